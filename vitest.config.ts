@@ -26,7 +26,7 @@ const slowFiles = [
 const slowFilePattern = new RegExp(`(${slowFiles.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
 
 /** Starts the slow files first. Without earlier timings, vitest would order files by size alone. */
-class LongestFirst extends BaseSequencer {
+class SlowFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification) => Number(slowFilePattern.test(moduleId));
     return (await super.sort(files)).sort((a, b) => rank(b) - rank(a));
@@ -71,7 +71,7 @@ const buildSetup = { globalSetup: 'tools/buildForTests.js' };
  * (`--mode compiled`) test the build. Without a mode, tests run on the sources, so watch mode
  * works.
  */
-function common(mode: string) {
+function commonOptions(mode: string) {
   const triesAll = mode === 'all';
   const compiled = triesAll || mode === 'compiled';
   const everyTest = {
@@ -108,10 +108,10 @@ function common(mode: string) {
   };
 }
 
-type Common = ReturnType<typeof common>;
+type CommonOptions = ReturnType<typeof commonOptions>;
 
 /** Projects whose tests run inside the vitest workers. */
-function inProcessProjects({ plugins, everyProject, files, added, left }: Common) {
+function inProcessProjects({ plugins, everyProject, files, added, left }: CommonOptions) {
   return [
     {
       plugins,
@@ -137,7 +137,7 @@ function inProcessProjects({ plugins, everyProject, files, added, left }: Common
 }
 
 /** The project whose tests start processes. Those processes always run the build. */
-function processProjects({ plugins, everyProject, files, added, left }: Common) {
+function processProjects({ plugins, everyProject, files, added, left }: CommonOptions) {
   return [
     {
       plugins,
@@ -164,8 +164,8 @@ export default defineConfig(({ mode }) => ({
     reporters: ['default', './vitest.slowest.ts'],
     // Use every core. By default vitest leaves one free, which is half of a two-core machine.
     maxWorkers: '100%',
-    sequence: { sequencer: LongestFirst },
+    sequence: { sequencer: SlowFirstSequencer },
     teardownTimeout: timeoutMs,
-    projects: [...inProcessProjects(common(mode)), ...processProjects(common(mode))],
+    projects: [...inProcessProjects(commonOptions(mode)), ...processProjects(commonOptions(mode))],
   },
 }));

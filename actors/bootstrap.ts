@@ -78,7 +78,7 @@ interface StoreInitializer {
 
 function initializeStore(
   { id, cluster, store }: JoinOptions,
-  { matchesExisting: isSame, write }: StoreInitializer,
+  { matchesExisting, write }: StoreInitializer,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     store.open((error, recovered) => {
@@ -88,7 +88,7 @@ function initializeStore(
         store.close(() => (failure === undefined ? resolve() : reject(failure)));
       if (identity === undefined) return write(close);
       const isSameServer = identity.clusterId === cluster && identity.serverId === id;
-      if (isSameServer && isSame(recovered)) return close(undefined);
+      if (isSameServer && matchesExisting(recovered)) return close(undefined);
       const message = `the store holds ${describeOwner(recovered)}; choose another one`;
       close(new RaftError('RAFT_WRONG_CLUSTER', 'notDone', `${message} for ${id} of ${cluster}`));
     });

@@ -70,9 +70,9 @@ export async function createCluster<C, R, Q = never, A = never>(
   const clock = systemClock();
   const cluster = new MemoryCluster(memoryServerFactory(clock, codec, options), clock, codec);
   for (const id of ids) await cluster.addServer(id, ids);
-  const elected = waitForLeader(cluster);
+  const leaderElected = waitForLeader(cluster);
   await Promise.all([...cluster.servers.values()].map((server) => server.start()));
-  await elected;
+  await leaderElected;
   return cluster;
 }
 
@@ -120,11 +120,11 @@ function memoryServerFactory<C, R, Q, A>(
  * shared an instance, each of them would apply every command to it.
  */
 function requireDistinctInstances<C, R, Q, A>(
-  make: MakeStateMachine<C, R, Q, A>,
+  factory: MakeStateMachine<C, R, Q, A>,
 ): MakeStateMachine<C, R, Q, A> {
   const instances = new Set<unknown>();
   return (id, surroundings) => {
-    const machine = make(id, surroundings);
+    const machine = factory(id, surroundings);
     if (!instances.has(machine)) instances.add(machine);
     else throw new RangeError('stateMachine: two servers got one object; make a new one each time');
     return machine;
@@ -146,8 +146,8 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
    */
   readonly #client: AsyncClient<C, R, Q, A>;
 
-  constructor(make: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {
-    this.#createServer = make;
+  constructor(factory: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {
+    this.#createServer = factory;
     this.events$ = toStream(this.#events);
     this.#clock = clock;
     this.#client = new AsyncClient({ port: this.#port, clock, codec });
@@ -186,9 +186,9 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
 
   /** Stops these servers and deletes them from `servers`. */
   async #stopServers(ids: readonly ServerId[]): Promise<void> {
-    const stops = ids.map(async (id) => this.servers.get(id)?.stop());
+    const stopPromises = ids.map(async (id) => this.servers.get(id)?.stop());
     for (const id of ids) this.servers.delete(id);
-    await Promise.all(stops);
+    await Promise.all(stopPromises);
   }
 
   leader(): Server<C, R, Q, A> | undefined {

@@ -96,7 +96,7 @@ export class Mailbox {
     this.#isDraining = true;
     try {
       for (let next = 0; !this.#isClosed; next++) {
-        this.#flush();
+        this.#flushRequests();
         const event = this.#events[next];
         if (event === undefined) break;
         this.#step(event);
@@ -109,7 +109,7 @@ export class Mailbox {
     }
   }
 
-  #flush(): void {
+  #flushRequests(): void {
     const { time, reads } = this.#options;
     if (this.#pendingProposals.length > 0) {
       const proposals = this.#pendingProposals;

@@ -186,7 +186,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly #clock: Clock;
   /** Why the server stopped; undefined until then. */
   #stopReason: string | undefined;
-  #stopping: Promise<void> | undefined;
+  #stopPromise: Promise<void> | undefined;
 
   constructor(options: ServerOptions<C, R, Q, A>) {
     const { id, transport, timeoutMs = 5_000, codec = jsonCodec } = options;
@@ -263,8 +263,8 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   transferLeadership(to?: ServerId): Promise<void> {
-    const begin = () => this.#actor.transferLeadership(to);
-    return this.#awaitOperation('RAFT_NOT_LEADER', begin, (event) => {
+    const startOperation = () => this.#actor.transferLeadership(to);
+    return this.#awaitOperation('RAFT_NOT_LEADER', startOperation, (event) => {
       if (event.type === 'leadershipLost') {
         return event.reason === 'newerTerm' || 'too few servers respond to elect a new leader';
       }
@@ -283,8 +283,8 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   takeSnapshot(): Promise<void> {
-    const begin = () => this.#actor.takeSnapshot();
-    return this.#awaitOperation('RAFT_OVERLOADED', begin, (event) => {
+    const startOperation = () => this.#actor.takeSnapshot();
+    return this.#awaitOperation('RAFT_OVERLOADED', startOperation, (event) => {
       if (event.type === 'snapshotTaken') return true;
       const hasFailed = event.type === 'snapshotFailed' && event.during === 'taking';
       return hasFailed ? event.error : undefined;
@@ -296,11 +296,11 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   stop(): Promise<void> {
-    this.#stopping ??= new Promise((resolve) => {
+    this.#stopPromise ??= new Promise((resolve) => {
       this.#stopRequests(stoppedReason);
       this.#actor.stop(resolve);
     });
-    return this.#stopping;
+    return this.#stopPromise;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -313,7 +313,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
    */
   #awaitOperation(
     code: RaftErrorCode,
-    begin: () => OperationResult,
+    startOperation: () => OperationResult,
     resultOf: (event: RaftEvent) => OperationResult,
   ): Promise<void> {
     const stoppedError = (outcome: 'notDone' | 'unknown') =>
@@ -330,7 +330,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
         next: (event) => settle(event.type === 'failed' ? event.error : resultOf(event)),
         complete: () => reject(stoppedError('unknown')),
       });
-      settle(begin());
+      settle(startOperation());
     });
   }
 

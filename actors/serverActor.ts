@@ -105,7 +105,7 @@ export class ServerActor {
   readonly #disk: DiskWrites;
   readonly #snapshots: Snapshots;
   readonly #startup: Startup;
-  readonly #roles: RoleWatch;
+  readonly #roleWatch: RoleWatch;
   readonly #steps = new Subject<ServerStep>();
   readonly #applied = new Subject<Applied>();
   readonly #events = new Subject<RaftEvent>();
@@ -203,11 +203,11 @@ export class ServerActor {
       covered: (index) => this.#proposals.onSnapshotInstalled(index),
       restored: () => {
         this.#members.onApplied(this.#context!.snapshot.configuration);
-        this.#runGuarded(() => this.#apply());
+        this.#runGuarded(() => this.#applyCommitted());
       },
       failed: (error) => this.#fail(error),
     });
-    this.#roles = new RoleWatch({
+    this.#roleWatch = new RoleWatch({
       onLeadershipGained: () => this.#onElected(),
       onLeadershipLost: () => this.#onLeadershipLost(),
       emit: (event) => this.#emit(event),
@@ -223,7 +223,7 @@ export class ServerActor {
       snapshots: this.#snapshots,
       isStopped: () => this.#isStopped,
       listen: () => this.#listen(),
-      begin: (recovered, snapshot) => this.#begin(recovered, snapshot),
+      begin: (recovered, snapshot) => this.#startStatechart(recovered, snapshot),
       stop: (done) => this.stop(done),
     });
   }
@@ -260,7 +260,7 @@ export class ServerActor {
     return {
       ...statusOf(this.#context, clock.monotonicMs(), clock.wallMs()),
       id: this.id,
-      role: isRunning ? this.#roles.role : 'stopped',
+      role: isRunning ? this.#roleWatch.role : 'stopped',
       lastApplied: this.#applier.lastApplied,
       logTimeMs: this.#applier.logTimeMs,
       ...(Math.abs(clock.aheadMs) > jumpMinMs ? { clockAheadMs: Math.round(clock.aheadMs) } : {}),
@@ -421,7 +421,7 @@ export class ServerActor {
    * Idempotent.
    */
   stop(done: () => void): void {
-    this.#halt('the server stopped');
+    this.#stopComponents('the server stopped');
     const { transport, store } = this.#options;
     transport.close(() =>
       store.close(() => {
@@ -436,8 +436,8 @@ export class ServerActor {
   #listen(): void {
     const { transport, store } = this.#options;
     store.listen({
-      persisted: (number) => {
-        if (!this.#isStopped) this.#disk.onPersisted(number);
+      persisted: (writeNumber) => {
+        if (!this.#isStopped) this.#disk.onPersisted(writeNumber);
       },
       failed: (error) => this.#fail(error),
       room: (hasRoom) => this.#disk.setHasFreeSpace(hasRoom),
@@ -456,7 +456,7 @@ export class ServerActor {
     pushAll(this.#subscriptions, subscriptions);
   }
 
-  #begin(recovered: Recovered, snapshot: Snapshot): void {
+  #startStatechart(recovered: Recovered, snapshot: Snapshot): void {
     const { currentTerm, votedFor, base, entries, commitIndex = 0 } = recovered;
     const { id, machine } = this.#options;
     const settings = this.#settings;
@@ -467,26 +467,26 @@ export class ServerActor {
     this.#members.onRecovered(commitIndex);
     const { stepper, effects } = createStepper(input, machine);
     this.#mailbox.begin(stepper);
-    this.#roles.begin(currentTerm);
+    this.#roleWatch.begin(currentTerm);
     if (this.#steps.observed) {
       const after = stepper.snapshot;
       this.#steps.next({ event: undefined, before: undefined, after, effects });
     }
     this.#members.onStep(stepper.snapshot.context);
-    for (const effect of effects) this.#perform(effect);
+    for (const effect of effects) this.#performEffect(effect);
     this.#mailbox.drain();
   }
 
   readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
-    this.#roles.onStep(event, before, after);
+    this.#roleWatch.onStep(event, before, after);
     const lostStateEvent = detectLostEntries(event, before, after);
     if (lostStateEvent !== undefined) this.#emit(lostStateEvent);
     if (event.type === 'InstallSnapshotResponse')
       this.#snapshots.checkTransferDone(event.from, before, after);
     this.#members.onStep(after.context);
     for (const effect of effects) {
-      if (!isSuperseded(effect, effects)) this.#perform(effect);
+      if (!isSuperseded(effect, effects)) this.#performEffect(effect);
     }
     if (this.#members.isRemoved(after.context)) this.#leaveCluster();
   };
@@ -516,11 +516,11 @@ export class ServerActor {
    */
   #lowestFeatureLevel(): number {
     const { transport } = this.#options;
-    const { featureLevel: own } = releaseFields;
+    const { featureLevel: ownLevel } = releaseFields;
     const { featureLevels } = transport;
-    if (featureLevels === undefined) return own;
+    if (featureLevels === undefined) return ownLevel;
     const others = serversOf(this.#context!.configuration).filter((id) => id !== this.id);
-    return minOf([own, ...others.map((id) => featureLevels.get(id) ?? 0)]);
+    return minOf([ownLevel, ...others.map((id) => featureLevels.get(id) ?? 0)]);
   }
 
   #emit(event: RaftEvent): void {
@@ -533,7 +533,7 @@ export class ServerActor {
 
   // ---- effects
 
-  #perform(effect: Effect): void {
+  #performEffect(effect: Effect): void {
     switch (effect.type) {
       case 'send':
         return this.#disk.send(effect);
@@ -545,7 +545,7 @@ export class ServerActor {
         return this.#time.timers.clear(effect.timer);
       case 'apply':
         this.#options.store.committed?.(effect.commitIndex);
-        return this.#apply();
+        return this.#applyCommitted();
       case 'confirmReads':
         this.#reads.queue.confirm(effect.batch, effect.readIndex);
         return this.#reads.serveReady(this.#applier.lastApplied);
@@ -564,7 +564,7 @@ export class ServerActor {
    * Applies committed entries, a limited batch per event-loop tick. Does nothing while the next
    * batch is already scheduled or a snapshot is being restored.
    */
-  #apply(): void {
+  #applyCommitted(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
     const hasMore = this.#applier.apply(log, commitIndex);
@@ -576,7 +576,7 @@ export class ServerActor {
     this.#isApplyDeferred = true;
     this.#time.clock.defer(() => {
       this.#isApplyDeferred = false;
-      if (!this.#isStopped) this.#runGuarded(() => this.#apply());
+      if (!this.#isStopped) this.#runGuarded(() => this.#applyCommitted());
     });
   }
 
@@ -623,7 +623,7 @@ export class ServerActor {
   /** Stops the server, and emits `finalEvent` once the transport and store are closed. */
   #shutDown(reason: string, finalEvent: RaftEvent): void {
     if (this.#isStopped) return;
-    this.#halt(reason);
+    this.#stopComponents(reason);
     const { transport, store } = this.#options;
     transport.close(() =>
       store.close(() => {
@@ -633,7 +633,7 @@ export class ServerActor {
     );
   }
 
-  #halt(reason: string): void {
+  #stopComponents(reason: string): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
     this.#mailbox.close();

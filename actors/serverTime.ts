@@ -30,9 +30,9 @@ export interface ServerTime {
 }
 
 export function createServerTime(options: ServerTimeOptions): ServerTime {
-  const { random, lastStampMs, post, emit: tell } = options;
+  const { random, lastStampMs, post, emit } = options;
   const clock = steadyClock(options.clock, options.jumpMaxMs, (ms) =>
-    tell({ type: 'clockJumped', ms }),
+    emit({ type: 'clockJumped', ms }),
   );
   const pace = new DelayMeter(
     (measured) => post({ type: 'paceMeasured', ...measured, atMs: clock.monotonicMs() }),
@@ -42,8 +42,8 @@ export function createServerTime(options: ServerTimeOptions): ServerTime {
     fire: (timer) => post({ type: `timer.${timer}`, atMs: clock.monotonicMs() }),
     overdue: () => post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() }),
     woke: (lateMs) => pace.recordTimerDelay(lateMs),
-    late: (ms) => tell({ type: 'stalled', ms: Math.round(ms) }),
+    late: (ms) => emit({ type: 'stalled', ms: Math.round(ms) }),
   });
-  const clusterTime = new ClusterTime(clock, lastStampMs, (ms) => tell({ type: 'clockApart', ms }));
+  const clusterTime = new ClusterTime(clock, lastStampMs, (ms) => emit({ type: 'clockApart', ms }));
   return { clock, clusterTime, pace, timers };
 }

@@ -53,7 +53,7 @@ export class Startup {
       if (error !== undefined) return done(error);
       if (isStopped()) return done(this.#stoppedError());
       const identityError = validateIdentity(recovered, clusterId, id);
-      if (identityError === undefined) this.#restore(recovered, done);
+      if (identityError === undefined) this.#restoreSnapshot(recovered, done);
       else store.close(() => done(identityError));
     });
   }
@@ -63,17 +63,17 @@ export class Startup {
   }
 
   /** Restores the newest snapshot before any message is received. */
-  #restore(recovered: Recovered, done: StartCallback): void {
+  #restoreSnapshot(recovered: Recovered, done: StartCallback): void {
     const { store, snapshots, isStopped } = this.#options;
-    if (recovered.snapshot === undefined) return this.#open(recovered, noSnapshot, done);
+    if (recovered.snapshot === undefined) return this.#openTransport(recovered, noSnapshot, done);
     snapshots.restoreAtStartup(recovered.snapshot, (error, snapshot) => {
       if (isStopped()) return done(this.#stoppedError());
       if (error !== undefined) return store.close(() => done(error));
-      this.#open(recovered, snapshot!, done);
+      this.#openTransport(recovered, snapshot!, done);
     });
   }
 
-  #open(recovered: Recovered, snapshot: Snapshot, done: StartCallback): void {
+  #openTransport(recovered: Recovered, snapshot: Snapshot, done: StartCallback): void {
     const { transport, isStopped, listen, begin, stop } = this.#options;
     let transportOptions: TransportOptions;
     try {

@@ -6,7 +6,7 @@
 import type { Clock } from './time/clock.js';
 
 /** Only responses of at least this many bytes count against the time budget. */
-const largeBytesMin = 64 * 1024;
+const largeResponseBytesMin = 64 * 1024;
 /** Time budget for building responses in one event-loop tick, in ms. */
 const sliceMsMax = 5;
 
@@ -40,16 +40,16 @@ export class TimeSlicer {
   }
 
   #chargeBudget(bytes: number): void {
-    if (bytes < largeBytesMin) return;
+    if (bytes < largeResponseBytesMin) return;
     const nowMs = this.#clock.monotonicMs();
     if (this.#sliceStartMs === undefined) {
       this.#sliceStartMs = nowMs;
-      this.#clock.defer(() => this.#resume());
+      this.#clock.defer(() => this.#startNextSlice());
     } else if (nowMs - this.#sliceStartMs >= sliceMsMax) this.#isBudgetSpent = true;
   }
 
   /** Resets the time budget, and runs queued tasks until it is spent. */
-  #resume(): void {
+  #startNextSlice(): void {
     this.#sliceStartMs = undefined;
     this.#isBudgetSpent = false;
     while (this.#queueHead < this.#queue.length && !this.#isBudgetSpent) {

@@ -24,13 +24,14 @@ export interface TransportInputOptions {
 /** Subscribes to the transport's streams, and returns the subscriptions. */
 export function subscribeToTransport(options: TransportInputOptions): readonly Subscription[] {
   const { transport, time, context, post } = options;
-  const { clock, clusterTime: heard } = time;
+  const { clock, clusterTime } = time;
   const deliver = (message: Message): void => {
     message.atMs = clock.monotonicMs();
     post(message);
     if (message.type !== 'AppendEntriesRequest') return;
     const { leaderId, currentTerm } = context() ?? {};
-    if (message.from === leaderId && message.term === currentTerm) heard.onAppendEntries(message);
+    if (message.from === leaderId && message.term === currentTerm)
+      clusterTime.onAppendEntries(message);
   };
   const subscribeToSignal = (
     type: 'pieceArrived' | 'connectionEnded',
@@ -48,7 +49,7 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
     ...subscribeToSignal('connectionEnded', transport.endings$),
     transport.notices$.subscribe((notice) => {
       if (notice.type === 'removed') options.onRemoved();
-      else if (notice.type === 'toldTime') heard.onPeerTime(notice.serverId, notice.wallMs);
+      else if (notice.type === 'toldTime') clusterTime.onPeerTime(notice.serverId, notice.wallMs);
       else if (notice.type === 'metStore') options.onStoreId(notice.serverId, notice.storeId);
     }),
   ];

@@ -10,15 +10,15 @@ import { defaultSettings } from '../machines/settings.js';
 import { createStepper } from '../machines/stepper.js';
 import { median } from './percentile.js';
 
-const rounds = 5;
+const roundCount = 5;
 const logLength = 5_000;
 const logCount = 20;
 const targetMicros = 5;
 
 /** Prints the result, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
-  measure(); // Run once without using the result, to warm up the JIT compiler.
-  const costMicros = median(Array.from({ length: rounds }, measure));
+  measureAppendMicros(); // Run once without using the result, to warm up the JIT compiler.
+  const costMicros = median(Array.from({ length: roundCount }, measureAppendMicros));
   const isMet = costMicros < targetMicros;
   print('One AppendEntries of one entry, follower, machine and stepper');
   const verdict = isMet ? 'met' : 'MISSED';
@@ -30,9 +30,9 @@ export async function run(print: (line: string) => void): Promise<boolean> {
  * Measures with several short logs, like those of a server that compacts. With one huge log,
  * garbage collection would dominate the time.
  */
-function measure(): number {
+function measureAppendMicros(): number {
   let micros = 0;
-  for (let log = 0; log < logCount; log++) micros += appendTo(newFollower());
+  for (let log = 0; log < logCount; log++) micros += timeAppends(newFollower());
   return micros / (logCount * logLength);
 }
 
@@ -50,9 +50,9 @@ function newFollower() {
   }).stepper;
 }
 
-function appendTo(follower: ReturnType<typeof newFollower>): number {
+function timeAppends(follower: ReturnType<typeof newFollower>): number {
   const bytes = new Uint8Array(100);
-  const before = process.cpuUsage();
+  const cpuBefore = process.cpuUsage();
   for (let index = 2; index < logLength + 2; index++) {
     const entry: Entry = {
       index,
@@ -77,6 +77,6 @@ function appendTo(follower: ReturnType<typeof newFollower>): number {
       sentMs: 0,
     });
   }
-  const { user, system } = process.cpuUsage(before);
+  const { user, system } = process.cpuUsage(cpuBefore);
   return user + system;
 }

@@ -6,7 +6,7 @@
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../actors/cluster.js';
 
-const levels = [
+const concurrencyLevels = [
   { outstanding: 1, goal: 40_000 },
   { outstanding: 64, goal: 250_000 },
   { outstanding: 256, goal: 500_000 },
@@ -30,7 +30,7 @@ const noopStateMachine: MakeStateMachine<Command, Uint8Array> = () => ({
  */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print('Three servers in one process, in memory, empty commands, one core');
-  for (const { outstanding, goal } of levels) {
+  for (const { outstanding, goal } of concurrencyLevels) {
     const cluster = await createCluster({
       servers: 3,
       stateMachine: noopStateMachine,
@@ -58,16 +58,16 @@ async function measureRate(
 ): Promise<number> {
   const leader = cluster.leader()!;
   const startMs = performance.now();
-  let completed = 0;
+  let completedCount = 0;
   const runClient = async (): Promise<void> => {
     while (performance.now() - startMs < durationMs) {
       const proposal = leader.propose(emptyBytes);
       if (!proposal.isLeader) throw new Error('the leader was lost');
       const outcome = await proposal.outcome;
       if (outcome.type !== 'done') throw outcome.error;
-      completed++;
+      completedCount++;
     }
   };
   await Promise.all(Array.from({ length: outstanding }, runClient));
-  return completed / ((performance.now() - startMs) / 1_000);
+  return completedCount / ((performance.now() - startMs) / 1_000);
 }

@@ -11,7 +11,7 @@ import { type KvHistoryOptions, kvHistory } from '../sim/linearizability/kvHisto
 import { median } from './percentile.js';
 import { formatNumber, type Print, tableLines } from './table.js';
 
-const rounds = 3;
+const roundCount = 3;
 const seeds = [1, 2, 3, 4, 5];
 /** The target time: three times what the Porcupine checker needs for a history of this size. */
 const targetMs = 450;
@@ -21,32 +21,32 @@ interface HistoryCase {
   readonly options: Omit<KvHistoryOptions, 'seed'>;
 }
 
-const size = { clients: 50, operations: 1_700, keys: 10 };
+const historySize = { clients: 50, operations: 1_700, keys: 10 };
 const historyCases: readonly HistoryCase[] = [
-  { name: 'with 10 keys', options: size },
-  { name: 'and 5 % unknown', options: { ...size, unknownPercent: 5 } },
-  { name: 'and a stale read', options: { ...size, defect: 'staleRead' } },
-  { name: 'and a lost append', options: { ...size, defect: 'lostAppend' } },
-  { name: 'and an append done twice', options: { ...size, defect: 'duplicatedAppend' } },
-  { name: 'with 5 keys', options: { ...size, keys: 5 } },
-  { name: 'with 3 keys', options: { ...size, keys: 3 } },
+  { name: 'with 10 keys', options: historySize },
+  { name: 'and 5 % unknown', options: { ...historySize, unknownPercent: 5 } },
+  { name: 'and a stale read', options: { ...historySize, defect: 'staleRead' } },
+  { name: 'and a lost append', options: { ...historySize, defect: 'lostAppend' } },
+  { name: 'and an append done twice', options: { ...historySize, defect: 'duplicatedAppend' } },
+  { name: 'with 5 keys', options: { ...historySize, keys: 5 } },
+  { name: 'with 3 keys', options: { ...historySize, keys: 3 } },
 ];
 
 /** Runs the benchmark, prints its results, and returns whether the target time was met. */
 export async function run(print: Print): Promise<boolean> {
   print(
     'Linearizability: 50 clients, 1,700 operations on a key-value store; CPU ms per ' +
-      `history, for ${seeds.length} histories, each the median of ${rounds} rounds`,
+      `history, for ${seeds.length} histories, each the median of ${roundCount} rounds`,
   );
   let isMet = true;
   const cells = historyCases.map(({ name, options }) => {
-    const timings = seeds.map((seed) => measure({ ...options, seed }));
+    const timings = seeds.map((seed) => measureCheck({ ...options, seed }));
     const times = timings.map(({ ms }) => ms);
-    const undecided = timings.filter(({ verdict }) => verdict === 'undecided').length;
-    if (undecided > 0 || maxOf(times) > targetMs) isMet = false;
+    const undecidedCount = timings.filter(({ verdict }) => verdict === 'undecided').length;
+    if (undecidedCount > 0 || maxOf(times) > targetMs) isMet = false;
     const ratio = median(timings.map(({ ms, onePassMs }) => ms / onePassMs));
     const figures = [minOf(times), median(times), maxOf(times), ratio];
-    return [name, ...figures.map(formatNumber), `${undecided}`];
+    return [name, ...figures.map(formatNumber), `${undecidedCount}`];
   });
   const header = ['', 'min', 'median', 'max', 'times one pass', 'undecided'];
   for (const line of tableLines(header, cells)) print(`  ${line}`);
@@ -60,19 +60,19 @@ interface CheckTiming {
   readonly verdict: string;
 }
 
-function measure(options: KvHistoryOptions): CheckTiming {
+function measureCheck(options: KvHistoryOptions): CheckTiming {
   const history = kvHistory(options);
   let verdict = '';
-  const times = Array.from({ length: rounds }, () =>
+  const times = Array.from({ length: roundCount }, () =>
     cpuTimeMs(() => {
       ({ verdict } = checkLinearizable(history, kv));
     }),
   );
-  const passes = 20;
+  const passCount = 20;
   const passesMs = cpuTimeMs(() => {
-    for (let i = 0; i < passes; i++) applyAll(history);
+    for (let i = 0; i < passCount; i++) applyAll(history);
   });
-  return { ms: median(times), onePassMs: passesMs / passes, verdict };
+  return { ms: median(times), onePassMs: passesMs / passCount, verdict };
 }
 
 /** Measures CPU time, which is less sensitive to other load than wall time. */
@@ -87,9 +87,9 @@ function cpuTimeMs(work: () => void): number {
 function applyAll(history: ReturnType<typeof kvHistory>): void {
   const states = new Map<string, string | null>();
   for (const { input } of history) {
-    const next = kv.step(states.get(input.key) ?? null, input);
+    const nextState = kv.step(states.get(input.key) ?? null, input);
     // Reading a character forces V8 to flatten the concatenated string.
-    if (next !== false && next !== null) next.charCodeAt(next.length - 1);
-    if (next !== false) states.set(input.key, next);
+    if (nextState !== false && nextState !== null) nextState.charCodeAt(nextState.length - 1);
+    if (nextState !== false) states.set(input.key, nextState);
   }
 }

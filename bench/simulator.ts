@@ -10,7 +10,7 @@ import { simulate } from '../sim/simulation.js';
 import { median } from './percentile.js';
 import type { Print } from './table.js';
 
-const rounds = 5;
+const roundCount = 5;
 const durationMs = 60_000;
 const requestsPerSecond = 20;
 /** The target speed on one core. */
@@ -28,12 +28,12 @@ export async function run(print: Print): Promise<boolean> {
     load.push({ at: atMs, client: load.length % 5, command: load.length });
   }
   print('Simulator: 5 servers, with codec, log store and all invariants, one core');
-  measure(scheduleWith(load)); // Run once without using the result, to warm up the JIT compiler.
-  const loadedSpeeds = Array.from({ length: rounds }, () => measure(scheduleWith(load)));
-  const idleSpeeds = Array.from({ length: rounds }, () => measure(scheduleWith([])));
+  measureSpeed(scheduleWith(load)); // Warms up the JIT compiler.
+  const loadedSpeeds = Array.from({ length: roundCount }, () => measureSpeed(scheduleWith(load)));
+  const idleSpeeds = Array.from({ length: roundCount }, () => measureSpeed(scheduleWith([])));
   const rate = median(loadedSpeeds.map((speed) => speed.eventsPerSecond));
-  report(print, `${requestsPerSecond} requests per virtual second`, loadedSpeeds);
-  report(print, 'idle', idleSpeeds);
+  printSpeeds(print, `${requestsPerSecond} requests per virtual second`, loadedSpeeds);
+  printSpeeds(print, 'idle', idleSpeeds);
   const isMet = rate >= targetEventsPerSecond;
   print(
     `  target: ${targetEventsPerSecond / 1_000} k events ` +
@@ -55,7 +55,7 @@ interface SimulatorSpeed {
  * Simulates the schedule and returns the speed. It is based on CPU time, which is less sensitive to
  * other load than wall time.
  */
-function measure(schedule: Schedule<number>): SimulatorSpeed {
+function measureSpeed(schedule: Schedule<number>): SimulatorSpeed {
   const before = process.cpuUsage();
   const result = simulate({ schedule, seed: 1, stateMachine: sumStateMachine, laws: raftLaws });
   const { user, system } = process.cpuUsage(before);
@@ -65,8 +65,11 @@ function measure(schedule: Schedule<number>): SimulatorSpeed {
   return { eventsPerSecond: result.events / seconds, timesRealTime: durationMs / 1_000 / seconds };
 }
 
-function report(print: Print, label: string, speeds: readonly SimulatorSpeed[]): void {
+function printSpeeds(print: Print, label: string, speeds: readonly SimulatorSpeed[]): void {
   const rate = Math.round(median(speeds.map((speed) => speed.eventsPerSecond)));
-  const times = Math.round(median(speeds.map((speed) => speed.timesRealTime)));
-  print(`  ${label}: ${rate.toLocaleString('en')} events per CPU second, ${times} times real time`);
+  const timesRealTime = Math.round(median(speeds.map((speed) => speed.timesRealTime)));
+  print(
+    `  ${label}: ${rate.toLocaleString('en')} events ` +
+      `per CPU second, ${timesRealTime} times real time`,
+  );
 }

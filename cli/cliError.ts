@@ -17,8 +17,8 @@ export class CliError extends Error {
   readonly exitCode: number;
 
   /** The message should state what is wrong, where, and how to fix it. */
-  constructor(line: string, { exitCode = 1, ...options }: CliErrorOptions = {}) {
-    super(oneLine(line, messageCharsMax), options);
+  constructor(message: string, { exitCode = 1, ...options }: CliErrorOptions = {}) {
+    super(oneLine(message, messageCharsMax), options);
     this.name = 'CliError';
     this.exitCode = exitCode;
   }
@@ -31,14 +31,14 @@ const flagsByOptionName = {
   'tls (ca, cert and key)': '--tls-ca, --tls-cert and --tls-key',
 } as const;
 
-function withCliFlags(line: string): string {
-  const replaceName = (text: string, [name, option]: readonly [string, string]) =>
+function withCliFlags(message: string): string {
+  const replaceNameWithFlag = (text: string, [name, option]: readonly [string, string]) =>
     text.replaceAll(name, option);
-  return Object.entries(flagsByOptionName).reduce(replaceName, line);
+  return Object.entries(flagsByOptionName).reduce(replaceNameWithFlag, message);
 }
 
 /** Rethrows a library error, whose message is meant for users, as a {@link CliError}. */
 export function throwAsCliError(error: unknown): never {
-  const line = error instanceof Error ? error.message : String(error);
-  throw new CliError(withCliFlags(line), { cause: error });
+  const message = error instanceof Error ? error.message : String(error);
+  throw new CliError(withCliFlags(message), { cause: error });
 }

@@ -63,11 +63,11 @@ function readBytes(file: string, bytesMax: number): Uint8Array | undefined {
     if (fstatSync(descriptor).size > bytesMax) return undefined;
     const chunk = new Uint8Array(chunkBytes);
     const chunks: Uint8Array[] = [];
-    for (let length = 0; length <= bytesMax; ) {
+    for (let byteCount = 0; byteCount <= bytesMax; ) {
       const bytesRead = readChunk(descriptor, chunk);
       if (bytesRead === 0) return Buffer.concat(chunks);
       chunks.push(chunk.slice(0, bytesRead));
-      length += bytesRead;
+      byteCount += bytesRead;
     }
     return undefined;
   } finally {

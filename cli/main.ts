@@ -7,7 +7,7 @@ import type { Actions } from './actions.js';
 import { CliError } from './cliError.js';
 import { program } from './program.js';
 
-const exitCode = { failed: 1, badUsage: 2 } as const;
+const exitCodes = { failed: 1, badUsage: 2 } as const;
 
 /** Commands are loaded lazily, so that a server does not load the simulator, for example. */
 const actions: Actions = {
@@ -43,7 +43,7 @@ const actions: Actions = {
 };
 
 /** Reads the version from package.json, whose path is relative to the compiled file in dist/cli. */
-function version(): string {
+function readVersion(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   return (JSON.parse(text) as { version: string }).version;
 }
@@ -51,11 +51,11 @@ function version(): string {
 function reportError(error: unknown): void {
   if (error instanceof CommanderError) {
     // Commander has already printed its message. --help and --version throw with exit code 0.
-    process.exitCode = error.exitCode === 0 ? 0 : exitCode.badUsage;
+    process.exitCode = error.exitCode === 0 ? 0 : exitCodes.badUsage;
     return;
   }
   const cliError = asCliError(error);
-  process.exitCode = cliError?.exitCode ?? exitCode.failed;
+  process.exitCode = cliError?.exitCode ?? exitCodes.failed;
   if (cliError !== undefined) {
     console.error(`raftchart: ${cliError.message}`);
     return;
@@ -89,8 +89,8 @@ function main(): void {
       reportError(new CliError('exiting early: a module awaits a promise that never settles'));
     isFinished = true;
   });
-  const running = program(version(), actions).parseAsync().catch(reportError);
-  void running.finally(() => {
+  const commandFinished = program(readVersion(), actions).parseAsync().catch(reportError);
+  void commandFinished.finally(() => {
     isFinished = true;
   });
 }

@@ -183,8 +183,8 @@ export function amountValue(text: string): number {
 export function clusterSizesValue(text: string): readonly number[] {
   const [, from = '', to = from] = /^([1-7])(?:\.\.([1-7]))?$/u.exec(text) ?? [];
   const sizes = Array.from({ length: 7 }, (_, i) => i + 1);
-  const chosen = sizes.filter((size) => size >= Number(from) && size <= Number(to));
-  if (from !== '' && chosen.length > 0) return chosen;
+  const chosenSizes = sizes.filter((size) => size >= Number(from) && size <= Number(to));
+  if (from !== '' && chosenSizes.length > 0) return chosenSizes;
   throw new InvalidArgumentError('Give a size from 1 to 7, or a range such as 3..5.');
 }
 
@@ -193,10 +193,10 @@ export function clusterSizesValue(text: string): readonly number[] {
  * catalogue, such as N1.
  */
 export function faultKindsValue(text: string): readonly FaultKind[] {
-  return [...new Set(text.split(',').flatMap(kindsNamed))];
+  return [...new Set(text.split(',').flatMap(faultKindsNamed))];
 }
 
-function kindsNamed(name: string): readonly FaultKind[] {
+function faultKindsNamed(name: string): readonly FaultKind[] {
   if (Object.hasOwn(faultRules, name)) return [name as FaultKind];
   const row = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined;
   if (row?.kinds !== undefined) return row.kinds;

@@ -6,7 +6,7 @@ export { sleep };
 /**
  * Tests a condition, and returns undefined while it does not hold. An exception ends the polling.
  */
-type Check<T> = () => T | undefined | Promise<T | undefined>;
+type ConditionCheck<T> = () => T | undefined | Promise<T | undefined>;
 
 const defaultIntervalMs = 20;
 
@@ -17,7 +17,7 @@ const defaultIntervalMs = 20;
 export async function poll<T>(
   timeoutMs: number,
   intervalMs: number,
-  check: Check<T>,
+  check: ConditionCheck<T>,
 ): Promise<T | undefined> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
@@ -31,7 +31,7 @@ export async function poll<T>(
 export async function waitFor<T>(
   description: string | (() => string),
   timeoutMs: number,
-  check: Check<T>,
+  check: ConditionCheck<T>,
 ): Promise<T> {
   const result = await poll(timeoutMs, defaultIntervalMs, check);
   if (result !== undefined) return result;

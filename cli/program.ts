@@ -12,9 +12,9 @@ import { addServerProtection, assertServerTls } from './cluster/securityOptions.
 import type { ServeOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
+  addServerCommand,
   assertListedInServers,
   requireServersOption,
-  serverCommand,
 } from './cluster/serverCommand.js';
 import type { ServersOptions } from './cluster/serverReports.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
@@ -114,7 +114,7 @@ const redisClusterOption = () =>
 
 function addInit(raftchart: Command, actions: Actions): void {
   const description = 'bootstrap one server of a new cluster, without starting it';
-  requireServersOption(serverCommand(raftchart, 'init', description))
+  requireServersOption(addServerCommand(raftchart, 'init', description))
     .addOption(groupsOption())
     .action((options: InitOptions, command: Command) => {
       assertListedInServers(options, command);
@@ -123,7 +123,7 @@ function addInit(raftchart: Command, actions: Actions): void {
 }
 
 function addServe(raftchart: Command, actions: Actions): void {
-  const serve = serverCommand(raftchart, 'serve', 'run one server of a cluster in this process')
+  const serve = addServerCommand(raftchart, 'serve', 'run one server of a cluster in this process')
     .option(
       '--servers <list>',
       'all servers: s1=host:port,s2=...; default: as stored in the data folder, which ' +
@@ -264,8 +264,8 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
 
 /** Returns the `--groups` option for a server that is being bootstrapped. */
 function groupsOption(helpPrefix = ''): Option {
-  const ports = 'each additional group uses a port 10 above the previous one';
-  const text = `${helpPrefix}number of Raft groups that share the keys; ${ports}`;
+  const portsHelp = 'each additional group uses a port 10 above the previous one';
+  const text = `${helpPrefix}number of Raft groups that share the keys; ${portsHelp}`;
   return new Option('--groups <number>', text).argParser(groupCountValue);
 }
 
@@ -274,9 +274,9 @@ function optionWithDefault(
   flags: string,
   text: string,
   parse: (value: string) => unknown,
-  value: string,
+  defaultText: string,
 ): Option {
-  return new Option(flags, text).argParser(parse).default(parse(value), value);
+  return new Option(flags, text).argParser(parse).default(parse(defaultText), defaultText);
 }
 
 function maxMemoryOption(description: string): Option {

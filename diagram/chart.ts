@@ -164,7 +164,7 @@ function transitionOf(
 ): ChartTransition {
   const targets = transition.target ?? [];
   // A compound state that targets itself re-enters its initial child, even without `reenter`.
-  const staysInItself =
+  const staysInOwnState =
     node.type === 'atomic' && !transition.reenter && targets.every((target) => target === node);
   const condition = transition.guard === undefined ? undefined : conditionOf(transition.guard);
   return {
@@ -177,7 +177,7 @@ function transitionOf(
     condition,
     rules: actionNames(transition.actions),
     targets: targets.map(({ id }) => id),
-    isInternal: targets.length === 0 || staysInItself,
+    isInternal: targets.length === 0 || staysInOwnState,
     isForbidden: targets.length === 0 && transition.actions.length === 0,
     reenters:
       node.type !== 'atomic' &&
@@ -199,7 +199,7 @@ function isWithin(state: AnyStateNode, ancestor: AnyStateNode): boolean {
 
 function initialOf(node: AnyStateNode): ChartBeginning | undefined {
   if (node.type === 'history' && node.parent !== undefined) {
-    return { rules: [], targets: defaultOfHistory(node, node.parent) };
+    return { rules: [], targets: historyDefaultTargets(node, node.parent) };
   }
   if (node.type !== 'compound') return undefined;
   const { actions, target } = node.initial;
@@ -211,7 +211,7 @@ function historyOf({ history }: AnyStateNode): 'shallow' | 'deep' {
 }
 
 /** Resolves a history state's default target, which is relative to its parent: `sibling.child`. */
-function defaultOfHistory(node: AnyStateNode, parent: AnyStateNode): readonly string[] {
+function historyDefaultTargets(node: AnyStateNode, parent: AnyStateNode): readonly string[] {
   const target: unknown = node.config.target;
   if (typeof target !== 'string') {
     return parent.type === 'compound' ? parent.initial.target.map(({ id }) => id) : [];

@@ -43,10 +43,10 @@ export function hasFrame(chart: Chart): boolean {
 
 /** Formats the properties and internal transitions of a state, one per line. */
 export function stateLines(state: ChartState): readonly string[] {
-  const internal = state.transitions.filter(({ isInternal }) => isInternal);
+  const internalTransitions = state.transitions.filter(({ isInternal }) => isInternal);
   return [
     ...propertiesOf(state).map(({ label, texts }) => `${label} / ${texts.join(', ')}`),
-    ...internal.flatMap((transition) => transitionTexts([transition])),
+    ...internalTransitions.flatMap((transition) => transitionTexts([transition])),
   ];
 }
 
@@ -58,7 +58,7 @@ export function transitionTexts(transitions: readonly ChartTransition[]): readon
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {
     const { event, guard, rules, taken } = transition;
-    const notes = [...notesOf(transition), ...(taken === undefined ? [] : [countText(taken)])];
+    const notes = [...notesOf(transition), ...(taken === undefined ? [] : [longTakenText(taken)])];
     const suffix = [
       guard === undefined ? '' : ` [${guard}]`,
       rules.length === 0 ? '' : ` / ${rules.join(', ')}`,
@@ -96,7 +96,7 @@ export function takenText(taken: number | true): string {
 /** The maximum length of the text that {@link takenText} returns. */
 export const takenLengthMax = 6;
 
-function countText(taken: number | true): string {
+function longTakenText(taken: number | true): string {
   if (taken === true) return 'taken';
   return taken === 0 ? 'never taken' : `taken ${taken} times`;
 }

@@ -107,7 +107,7 @@ export function formatValue(value: unknown): string {
 }
 
 /** The placeholder for an anonymous inline guard, action or actor. */
-const unnamed = '(unnamed)';
+const unnamedPlaceholder = '(unnamed)';
 
 /**
  * For each type of built-in XState action, a function that formats the action as a list of words.
@@ -136,7 +136,7 @@ const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => re
     [builtInActionTypes.stopChild]: ({ actorRef }) => ['stop', formatTarget(actorRef)],
     [builtInActionTypes.spawnChild]: ({ src, id, input }) => [
       'spawn',
-      typeof src === 'string' ? src : unnamed,
+      typeof src === 'string' ? src : unnamedPlaceholder,
       ...(typeof id === 'string' ? ['as', id] : []),
       ...formatInput(input),
     ],
@@ -160,9 +160,9 @@ export function actionName(action: unknown): string | undefined {
 function nameWithParams(guardOrAction: unknown): string {
   if (typeof guardOrAction === 'string') return guardOrAction;
   if (typeof guardOrAction === 'function')
-    return inferredNames.has(guardOrAction.name) ? unnamed : guardOrAction.name;
+    return inferredNames.has(guardOrAction.name) ? unnamedPlaceholder : guardOrAction.name;
   const { type, params } = guardOrAction as BuiltInFunction;
-  const name = typeof type === 'string' ? type : unnamed;
+  const name = typeof type === 'string' ? type : unnamedPlaceholder;
   if (params === undefined) return name;
   if (typeof params === 'function') return name + computedPlaceholder;
   if (typeof params !== 'object' || params === null) return `${name}(${formatValue(params)})`;
@@ -265,9 +265,9 @@ export function invocationOf(
   { id, src, input }: InvokeDefinition,
   index: number,
 ): Invocation {
-  const logic = isInline(src) ? unnamed : String(src);
+  const logic = isInline(src) ? unnamedPlaceholder : String(src);
   // If the source gives an invocation no id, XState generates one from its position in the state.
-  const hasId = id !== defaultInvokeId(stateId, index);
-  const name = hasId && id !== logic ? `${logic} as ${id}` : logic;
-  return { name: [name, ...formatInput(input)].join(' '), actor: hasId ? id : logic, id };
+  const hasExplicitId = id !== defaultInvokeId(stateId, index);
+  const name = hasExplicitId && id !== logic ? `${logic} as ${id}` : logic;
+  return { name: [name, ...formatInput(input)].join(' '), actor: hasExplicitId ? id : logic, id };
 }

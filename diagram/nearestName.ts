@@ -20,12 +20,12 @@ export function nearestName(misspelled: string, names: readonly string[]): strin
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 0; i < a.length; i++) {
-    const next = [i + 1];
+    const nextRow = [i + 1];
     for (let j = 0; j < b.length; j++) {
       const substitutionCost = row[j]! + (a[i] === b[j] ? 0 : 1);
-      next.push(Math.min(substitutionCost, row[j + 1]! + 1, next[j]! + 1));
+      nextRow.push(Math.min(substitutionCost, row[j + 1]! + 1, nextRow[j]! + 1));
     }
-    row = next;
+    row = nextRow;
   }
   return row[b.length]!;
 }

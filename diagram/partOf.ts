@@ -24,15 +24,18 @@ export function partOf(chart: Chart, name: string): Chart {
     ...transition,
     targets: [...new Set(transition.targets.map((id) => topLevelIdOf.get(id) ?? id))],
   });
-  const cut: Chart = {
+  const reducedChart: Chart = {
     ...retargetState(chart, retarget),
     ...(chart.initial && { initial: { rules: [], targets: [part.id] } }),
     states: chart.states.map((state) =>
       state === part ? retargetDeep(part, retarget) : asFinalState(state),
     ),
   };
-  const reached = new Set(edgesOf(cut).map(({ to }) => to));
-  return { ...cut, states: cut.states.filter(({ id }) => id === part.id || reached.has(id)) };
+  const targetIds = new Set(edgesOf(reducedChart).map(({ to }) => to));
+  return {
+    ...reducedChart,
+    states: reducedChart.states.filter(({ id }) => id === part.id || targetIds.has(id)),
+  };
 }
 
 function retargetDeep(

@@ -9,12 +9,12 @@ import { nearestName } from './nearestName.js';
  */
 export function withActive(chart: Chart, names: readonly string[]): Chart {
   const active = new Set(names.map((name) => findState(chart, name)));
-  const mark = (state: ChartState): ChartState => ({
+  const markActive = (state: ChartState): ChartState => ({
     ...state,
     ...(statesOf(state).some((candidate) => active.has(candidate)) ? { isActive: true } : {}),
-    states: state.states.map(mark),
+    states: state.states.map(markActive),
   });
-  return mark(chart);
+  return markActive(chart);
 }
 
 function findState(chart: Chart, name: string): ChartState {
@@ -22,10 +22,10 @@ function findState(chart: Chart, name: string): ChartState {
   const exact = states.find(({ id }) => id === name || id === `${chart.id}.${name}`);
   if (exact !== undefined) return exact;
   const matches = states.filter(({ id }) => id.endsWith(`.${name}`));
-  const [state, another] = matches;
-  if (state !== undefined && another === undefined) return state;
+  const [state, secondMatch] = matches;
+  if (state !== undefined && secondMatch === undefined) return state;
   const ids = states.slice(1).map(({ id }) => id.replace(`${chart.id}.`, ''));
-  if (another !== undefined) {
+  if (secondMatch !== undefined) {
     throw new RangeError(
       `several states are called ${name}: ${matches.map(({ id }) => id).join(', ')}`,
     );

@@ -46,7 +46,7 @@ export function changeTo(
 ): Configuration {
   const oldVoterIds = votersOf(config);
   const withRole = (role: Member['role']) => (id: ServerId) => ({
-    ...memberOf(id, config, knownMembers),
+    ...findMember(id, config, knownMembers),
     role,
   });
   const learnerIds = wanted.filter((id) => !oldVoterIds.includes(id));
@@ -66,10 +66,10 @@ export function changeTo(
 }
 
 /** Returns the joint configuration, which follows once the learners have caught up. */
-export function joint(config: Configuration): Configuration {
+export function jointConfiguration(config: Configuration): Configuration {
   const voters = config.members.filter(({ role }) => role === 'voter');
   const members = config.wanted.map((id) => ({
-    ...memberOf(id, config, []),
+    ...findMember(id, config, []),
     role: 'voter' as const,
   }));
   return nextConfiguration(config, members, voters);
@@ -79,7 +79,7 @@ export function joint(config: Configuration): Configuration {
  * Returns the final configuration of a change. The ids of removed servers are recorded in
  * `retired`, so that they are never reused.
  */
-export function settled(config: Configuration): Configuration {
+export function settledConfiguration(config: Configuration): Configuration {
   return nextConfiguration(config, config.members, [], { wanted: [] });
 }
 
@@ -92,7 +92,7 @@ export function singleServerConfiguration(
   id: ServerId,
   fingerprint: string,
 ): Configuration {
-  return nextConfiguration(config, [{ ...memberOf(id, config, []), role: 'voter' }], [], {
+  return nextConfiguration(config, [{ ...findMember(id, config, []), role: 'voter' }], [], {
     wanted: [],
     founding: fingerprint,
   });
@@ -124,7 +124,7 @@ function nextConfiguration(
   return configuration(0, members, outgoing, record);
 }
 
-function memberOf(id: ServerId, config: Configuration, knownMembers: readonly Member[]): Member {
+function findMember(id: ServerId, config: Configuration, knownMembers: readonly Member[]): Member {
   return [...knownMembers, ...config.members, ...config.outgoing].find(
     (member) => member.id === id,
   )!;
@@ -139,7 +139,7 @@ interface ChartArgs {
   readonly event: ChangeEvent;
 }
 
-const bringsNobody = ({ context, event }: ChartArgs): boolean =>
+const addsNoVoters = ({ context, event }: ChartArgs): boolean =>
   event.type === 'ChangeMembers' &&
   event.wanted.every((id) => votersOf(context.configuration).includes(id));
 
@@ -150,9 +150,9 @@ const changeSetup = setup({
     input: {} as { members: readonly Member[] },
   },
   guards: {
-    bringsNobody,
+    bringsNobody: addsNoVoters,
     changesNobody: (args) =>
-      bringsNobody(args) &&
+      addsNoVoters(args) &&
       args.event.type === 'ChangeMembers' &&
       args.event.wanted.length === votersOf(args.context.configuration).length,
     hasCaughtUp: ({ event }) => event.type === 'committed' && event.hasCaughtUp,
@@ -162,8 +162,10 @@ const changeSetup = setup({
       if (event.type !== 'ChangeMembers') return {};
       return { configuration: changeTo(context.configuration, event.wanted, event.known) };
     }),
-    joint: assign(({ context }) => ({ configuration: joint(context.configuration) })),
-    settled: assign(({ context }) => ({ configuration: settled(context.configuration) })),
+    joint: assign(({ context }) => ({ configuration: jointConfiguration(context.configuration) })),
+    settled: assign(({ context }) => ({
+      configuration: settledConfiguration(context.configuration),
+    })),
   },
 });
 

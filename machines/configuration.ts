@@ -58,9 +58,9 @@ export function configuration(
   outgoing: readonly Member[] = [],
   changes: Partial<ChangeRecord> = {},
 ): Configuration {
-  const halves = outgoing.length === 0 ? [members] : [members, outgoing];
-  const voters = halves.map((half) =>
-    half.filter((member) => member.role === 'voter').map((member) => member.id),
+  const memberSets = outgoing.length === 0 ? [members] : [members, outgoing];
+  const voters = memberSets.map((memberSet) =>
+    memberSet.filter((member) => member.role === 'voter').map((member) => member.id),
   );
   return { index, members, outgoing, voters, ...noChanges, ...changes };
 }

@@ -7,13 +7,13 @@ import { createActor, createMachine, type EventFrom } from 'xstate';
 import { type StateConfig, withoutOnePart } from '../properties/support/chartMutants.js';
 import { installSnapshot, logBase } from '../properties/support/script.js';
 import {
-  chunkStored,
-  chunkTaken,
+  afterChunkAccepted,
+  afterChunkStored,
   expectedOffset,
   type Installation,
   installationMachine,
+  isChunkWanted,
   isStoring,
-  isWanted,
   isWritingSnapshot,
 } from './installation.js';
 
@@ -57,9 +57,10 @@ const events: fc.Arbitrary<InstallationEvent[]> = fc.array(
 
 /** Applies an event with the plain functions, as the server does. */
 function applyEvent(before: Installation | undefined, event: InstallationEvent) {
-  if (event.type === 'chunk') return isWanted(before, event) ? chunkTaken(event) : before;
+  if (event.type === 'chunk')
+    return isChunkWanted(before, event) ? afterChunkAccepted(event) : before;
   if (event.type === 'chunkStored') {
-    return isStoring(before, event.base, event.offset) ? chunkStored(before) : before;
+    return isStoring(before, event.base, event.offset) ? afterChunkStored(before) : before;
   }
   if (event.type === 'snapshotStored') return before?.state === 'completing' ? undefined : before;
   return before?.state === 'waiting' ? before : undefined;
@@ -152,41 +153,41 @@ describe('installation', () => {
   });
 
   it('records the leader, snapshot and end offset of an accepted chunk', () => {
-    expect(chunkTaken(chunk(2, 9, 1, false))).toEqual({
+    expect(afterChunkAccepted(chunk(2, 9, 1, false))).toEqual({
       leaderId: 'S2',
       term: 2,
       base: logBase(9, 1),
       state: 'storing',
       offset: 20,
     });
-    expect(chunkTaken(chunk(2, 9, 1, true)).state).toBe('completing');
+    expect(afterChunkAccepted(chunk(2, 9, 1, true)).state).toBe('completing');
   });
 
   it('expects offset 0 for an unknown snapshot, and otherwise the next offset', () => {
-    const taken = chunkTaken(chunk(2, 9, 0, false));
+    const taken = afterChunkAccepted(chunk(2, 9, 0, false));
     expect(expectedOffset(undefined, chunk(2, 9, 3, false))).toBe(0);
-    expect(expectedOffset(chunkStored(taken), chunk(2, 9, 3, false))).toBe(10);
+    expect(expectedOffset(afterChunkStored(taken), chunk(2, 9, 3, false))).toBe(10);
     expect(expectedOffset(taken, chunk(2, 12, 3, false))).toBe(0);
     expect(expectedOffset(taken, chunk(3, 9, 3, false))).toBe(0);
   });
 
   it('expects no offset while a chunk is being written', () => {
     for (const isLast of [false, true]) {
-      const taken = chunkTaken(chunk(2, 9, 0, isLast));
+      const taken = afterChunkAccepted(chunk(2, 9, 0, isLast));
       expect(expectedOffset(taken, chunk(2, 9, 0, isLast))).toBeUndefined();
       expect(expectedOffset(taken, chunk(2, 9, 1, isLast))).toBeUndefined();
     }
   });
 
   it('reports a write in progress only for the matching snapshot', () => {
-    const taken = chunkTaken(chunk(2, 9, 0, false));
-    const last = chunkTaken(chunk(2, 9, 0, true));
+    const taken = afterChunkAccepted(chunk(2, 9, 0, false));
+    const last = afterChunkAccepted(chunk(2, 9, 0, true));
     for (const installation of [taken, last]) {
       expect(isWritingSnapshot(installation, logBase(9, 1))).toBe(true);
       expect(isWritingSnapshot(installation, logBase(9, 2))).toBe(false);
       expect(isWritingSnapshot(installation, logBase(12, 1))).toBe(false);
     }
-    expect(isWritingSnapshot(chunkStored(taken), logBase(9, 1))).toBe(false);
+    expect(isWritingSnapshot(afterChunkStored(taken), logBase(9, 1))).toBe(false);
     expect(isWritingSnapshot(undefined, logBase(9, 1))).toBe(false);
   });
 });

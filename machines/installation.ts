@@ -33,7 +33,7 @@ export interface Installation {
 type Chunk = Pick<InstallSnapshotRequest, 'from' | 'term' | 'base' | 'offset' | 'bytes' | 'isLast'>;
 
 /** Whether to accept a chunk: true for the next expected one, or the first of a newer snapshot. */
-export function isWanted(installation: Installation | undefined, chunk: Chunk): boolean {
+export function isChunkWanted(installation: Installation | undefined, chunk: Chunk): boolean {
   if (installation === undefined || isNewerSnapshot(installation, chunk)) return chunk.offset === 0;
   if (!isSameSnapshot(installation, chunk)) return false;
   return installation.state === 'waiting' && chunk.offset === installation.offset;
@@ -52,7 +52,14 @@ export function expectedOffset(
 }
 
 /** Returns the installation state after a chunk has been accepted and its write has begun. */
-export function chunkTaken({ from, term, base, offset, bytes, isLast }: Chunk): Installation {
+export function afterChunkAccepted({
+  from,
+  term,
+  base,
+  offset,
+  bytes,
+  isLast,
+}: Chunk): Installation {
   const state = isLast ? 'completing' : 'storing';
   return { leaderId: from, term, base, state, offset: offset + bytes.length };
 }
@@ -83,7 +90,7 @@ export function isWritingSnapshot(
  * Returns the installation state after a chunk has been written, in which the next chunk is
  * expected.
  */
-export function chunkStored(installation: Installation): Installation {
+export function afterChunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }
 
@@ -103,30 +110,32 @@ type InstallationEvent =
   | { readonly type: 'snapshotStored' }
   | { readonly type: 'snapshotFailed' };
 
-interface Context {
+interface InstallationContext {
   readonly installation: Installation | undefined;
 }
 
 const installationSetup = setup({
-  types: { context: {} as Context, events: {} as InstallationEvent },
+  types: { context: {} as InstallationContext, events: {} as InstallationEvent },
   guards: {
     isWanted: ({ context, event }) =>
-      event.type === 'chunk' && isWanted(context.installation, event),
+      event.type === 'chunk' && isChunkWanted(context.installation, event),
     isLastWanted: ({ context, event }) =>
-      event.type === 'chunk' && event.isLast && isWanted(context.installation, event),
+      event.type === 'chunk' && event.isLast && isChunkWanted(context.installation, event),
     isStoring: ({ context, event }) =>
       event.type === 'chunkStored' && isStoring(context.installation, event.base, event.offset),
   },
   actions: {
     chunkTaken: assign(({ event }) =>
-      event.type === 'chunk' ? { installation: chunkTaken(event) } : {},
+      event.type === 'chunk' ? { installation: afterChunkAccepted(event) } : {},
     ),
-    chunkStored: assign(({ context }) => ({ installation: chunkStored(context.installation!) })),
+    chunkStored: assign(({ context }) => ({
+      installation: afterChunkStored(context.installation!),
+    })),
     forget: assign({ installation: undefined }),
   },
 });
 
-const chunk = [
+const chunkTransitions = [
   { guard: 'isLastWanted', target: 'completing', actions: 'chunkTaken' },
   { guard: 'isWanted', target: 'storing', actions: 'chunkTaken' },
 ] as const;
@@ -139,18 +148,18 @@ export const installationMachine = installationSetup.createMachine({
   initial: 'idle',
   context: { installation: undefined },
   states: {
-    idle: { on: { chunk } },
+    idle: { on: { chunk: chunkTransitions } },
     storing: {
       on: {
-        chunk, // only from a newer leader or snapshot
+        chunk: chunkTransitions, // only from a newer leader or snapshot
         chunkStored: { guard: 'isStoring', target: 'waiting', actions: 'chunkStored' },
         snapshotFailed: { target: 'idle', actions: 'forget' },
       },
     },
-    waiting: { on: { chunk } },
+    waiting: { on: { chunk: chunkTransitions } },
     completing: {
       on: {
-        chunk, // only from a newer leader or snapshot
+        chunk: chunkTransitions, // only from a newer leader or snapshot
         snapshotStored: { target: 'idle', actions: 'forget' },
         snapshotFailed: { target: 'idle', actions: 'forget' },
       },

@@ -70,8 +70,8 @@ export function progressWith(
   followerId: ServerId,
   updated: Progress,
 ): Leadership['progress'] {
-  const next: Record<ServerId, Progress> = {};
-  for (const id in progress) next[id] = progress[id]!;
-  next[followerId] = updated;
-  return next;
+  const progressCopy: Record<ServerId, Progress> = {};
+  for (const id in progress) progressCopy[id] = progress[id]!;
+  progressCopy[followerId] = updated;
+  return progressCopy;
 }

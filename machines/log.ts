@@ -87,11 +87,11 @@ export class Log {
    * Returns up to `count` entries starting at `from`, or at `firstIndex` if that is later. Their
    * total size is at most `bytes`, unless the first entry alone is larger.
    */
-  slice(from: number, count: number, bytes = Number.POSITIVE_INFINITY): readonly Entry[] {
+  slice(from: number, count: number, bytesMax = Number.POSITIVE_INFINITY): readonly Entry[] {
     const entries: Entry[] = [];
     const first = Math.max(from, this.firstIndex);
     const end = Math.min(this.lastIndex, first + count - 1);
-    let bytesLeft = bytes;
+    let bytesLeft = bytesMax;
     for (let index = first; index <= end; index++) {
       const entry = this.entryAt(index)!;
       bytesLeft -= entry.bytes.length;
@@ -103,11 +103,11 @@ export class Log {
 
   /** Returns the total payload size of the entries from index `from` to the end. */
   bytesFrom(from: number): number {
-    let bytes = 0;
+    let byteCount = 0;
     for (let index = Math.max(from, this.firstIndex); index <= this.lastIndex; index++) {
-      bytes += this.entryAt(index)!.bytes.length;
+      byteCount += this.entryAt(index)!.bytes.length;
     }
-    return bytes;
+    return byteCount;
   }
 
   /** Returns a log with `entries` appended. Their indexes must be contiguous with this log. */
@@ -115,11 +115,11 @@ export class Log {
     if (entries.length === 0) return this;
     invariant(entries[0]!.index === this.lastIndex + 1, 'Log Matching', 'an append leaves a gap');
     const chunks = this.#writableChunks();
-    let used = this.lastIndex + 1 - this.#firstChunkIndex;
+    let usedSlots = this.lastIndex + 1 - this.#firstChunkIndex;
     for (const entry of entries) {
-      if (used % chunkLength === 0) chunks.push([]);
+      if (usedSlots % chunkLength === 0) chunks.push([]);
       chunks[chunks.length - 1]!.push(entry);
-      used++;
+      usedSlots++;
     }
     const last = entries[entries.length - 1]!;
     return new Log(this.base, last.index, last.term, chunks, this.#firstChunkIndex);
@@ -187,14 +187,17 @@ export class Log {
    * at this log's end.
    */
   #writableChunks(): Entry[][] {
-    const length = this.lastIndex + 1 - this.#firstChunkIndex;
-    const count = Math.ceil(length / chunkLength);
-    const used = length - (count - 1) * chunkLength;
+    const slotCount = this.lastIndex + 1 - this.#firstChunkIndex;
+    const chunkCount = Math.ceil(slotCount / chunkLength);
+    const lastChunkLength = slotCount - (chunkCount - 1) * chunkLength;
     const chunks = this.#chunks;
-    if (count === chunks.length && (count === 0 || chunks[count - 1]!.length === used))
+    if (
+      chunkCount === chunks.length &&
+      (chunkCount === 0 || chunks[chunkCount - 1]!.length === lastChunkLength)
+    )
       return chunks;
-    const copy = chunks.slice(0, count);
-    if (count > 0) copy[count - 1] = copy[count - 1]!.slice(0, used);
+    const copy = chunks.slice(0, chunkCount);
+    if (chunkCount > 0) copy[chunkCount - 1] = copy[chunkCount - 1]!.slice(0, lastChunkLength);
     return copy;
   }
 }

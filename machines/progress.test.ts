@@ -5,17 +5,17 @@ import { createActor, createMachine, type EventFrom } from 'xstate';
 import { type StateConfig, withoutOnePart } from '../properties/support/chartMutants.js';
 import { logBase } from '../properties/support/script.js';
 import {
-  accepted,
-  chunkSent,
-  compacted,
+  afterAccepted,
+  afterChunkSent,
+  afterEntriesSent,
+  afterRefused,
   heartbeatIndex,
   initialProgress,
   isCurrentRefusal,
   maySend,
   type Progress,
   progressMachine,
-  refused,
-  sent,
+  startSnapshotting,
 } from './progress.js';
 import { defaultSettings } from './settings.js';
 
@@ -53,12 +53,13 @@ function isImpossible({ state, matchIndex }: Progress, event: ProgressEvent): bo
 
 /** Applies an event with the plain functions, as the leader does. */
 function applyEvent(progress: Progress, event: ProgressEvent): Progress {
-  if (event.type === 'sent') return sent(progress, event.lastIndex, event.bytes, event.nowMs);
-  if (event.type === 'accepted') return accepted(progress, event.matchIndex, event.nowMs);
-  if (event.type === 'compacted') return compacted(progress, event.base, event.nowMs);
-  if (event.type === 'chunkSent') return chunkSent(progress, event.offset, event.nowMs);
+  if (event.type === 'sent')
+    return afterEntriesSent(progress, event.lastIndex, event.bytes, event.nowMs);
+  if (event.type === 'accepted') return afterAccepted(progress, event.matchIndex, event.nowMs);
+  if (event.type === 'compacted') return startSnapshotting(progress, event.base, event.nowMs);
+  if (event.type === 'chunkSent') return afterChunkSent(progress, event.offset, event.nowMs);
   if (!isCurrentRefusal(progress, event.prevLogIndex)) return progress;
-  return refused(progress, event.nextIndex);
+  return afterRefused(progress, event.nextIndex);
 }
 
 /** Runs random events through both chart and functions. Returns the transitions seen. */
@@ -137,20 +138,27 @@ describe('progress', () => {
   });
 
   it('allows only one probe in flight', () => {
-    const probed = sent(initialProgress(5, 0), 5, 10, 0);
+    const probed = afterEntriesSent(initialProgress(5, 0), 5, 10, 0);
     expect(maySend(initialProgress(5, 0), defaultSettings)).toBe(true);
     expect(maySend(probed, defaultSettings)).toBe(false);
-    expect(maySend(accepted(probed, 5, 0), defaultSettings)).toBe(true);
-    expect(maySend(refused(probed, 3), defaultSettings)).toBe(true);
+    expect(maySend(afterAccepted(probed, 5, 0), defaultSettings)).toBe(true);
+    expect(maySend(afterRefused(probed, 3), defaultSettings)).toBe(true);
   });
 
   it('limits the messages and bytes in flight', () => {
     const settings = { ...defaultSettings, messagesInFlightMax: 2, bytesInFlightMax: 100 };
-    const replicating = accepted(initialProgress(1, 0), 0, 0);
-    expect(maySend(sent(replicating, 1, 99, 0), settings)).toBe(true);
-    expect(maySend(sent(replicating, 1, 100, 0), settings)).toBe(false);
-    expect(maySend(sent(sent(replicating, 1, 1, 0), 2, 1, 0), settings)).toBe(false);
-    expect(maySend(accepted(sent(sent(replicating, 1, 1, 0), 2, 1, 0), 1, 0), settings)).toBe(true);
+    const replicating = afterAccepted(initialProgress(1, 0), 0, 0);
+    expect(maySend(afterEntriesSent(replicating, 1, 99, 0), settings)).toBe(true);
+    expect(maySend(afterEntriesSent(replicating, 1, 100, 0), settings)).toBe(false);
+    expect(
+      maySend(afterEntriesSent(afterEntriesSent(replicating, 1, 1, 0), 2, 1, 0), settings),
+    ).toBe(false);
+    expect(
+      maySend(
+        afterAccepted(afterEntriesSent(afterEntriesSent(replicating, 1, 1, 0), 2, 1, 0), 1, 0),
+        settings,
+      ),
+    ).toBe(true);
   });
 
   it('starts by probing from the end of the leader’s log (Figure 2, nextIndex)', () => {
@@ -164,8 +172,8 @@ describe('progress', () => {
   });
 
   it('pauses entries during a snapshot transfer, and resumes after it (§7)', () => {
-    const replicating = sent(accepted(initialProgress(5, 0), 4, 0), 5, 10, 0);
-    const snapshotting = compacted(replicating, logBase(9, 2), 70);
+    const replicating = afterEntriesSent(afterAccepted(initialProgress(5, 0), 4, 0), 5, 10, 0);
+    const snapshotting = startSnapshotting(replicating, logBase(9, 2), 70);
     expect(snapshotting).toMatchObject({
       state: 'snapshotting',
       matchIndex: 4,
@@ -175,40 +183,46 @@ describe('progress', () => {
       installing: { base: logBase(9, 2), offset: 0, sentMs: 70 },
     });
     expect(maySend(snapshotting, defaultSettings)).toBe(false);
-    expect(maySend(accepted(snapshotting, 8, 0), defaultSettings)).toBe(false);
-    expect(accepted(snapshotting, 9, 0)).toMatchObject({ state: 'replicating', nextIndex: 10 });
-    expect(accepted(snapshotting, 11, 0)).toMatchObject({ state: 'replicating', nextIndex: 12 });
+    expect(maySend(afterAccepted(snapshotting, 8, 0), defaultSettings)).toBe(false);
+    expect(afterAccepted(snapshotting, 9, 0)).toMatchObject({
+      state: 'replicating',
+      nextIndex: 10,
+    });
+    expect(afterAccepted(snapshotting, 11, 0)).toMatchObject({
+      state: 'replicating',
+      nextIndex: 12,
+    });
   });
 
   it('anchors heartbeats at the last index sent, to detect lost messages', () => {
-    const replicating = accepted(initialProgress(5, 0), 4, 0);
+    const replicating = afterAccepted(initialProgress(5, 0), 4, 0);
     expect(heartbeatIndex(initialProgress(5, 0), 0, defaultSettings)).toBe(4);
     expect(heartbeatIndex(replicating, 0, defaultSettings)).toBe(4);
-    expect(heartbeatIndex(sent(replicating, 7, 100, 0), 0, defaultSettings)).toBe(7);
+    expect(heartbeatIndex(afterEntriesSent(replicating, 7, 100, 0), 0, defaultSettings)).toBe(7);
   });
 
   it('anchors heartbeats at matchIndex while a large backlog is progressing', () => {
     const settings = { ...defaultSettings, bytesPerMessageMax: 100, electionTimeoutMinMs: 200 };
-    const replicating = accepted(initialProgress(5, 0), 4, 0);
-    const smallBacklog = sent(replicating, 7, 100, 1_000);
-    const largeBacklog = sent(smallBacklog, 8, 1, 1_100);
+    const replicating = afterAccepted(initialProgress(5, 0), 4, 0);
+    const smallBacklog = afterEntriesSent(replicating, 7, 100, 1_000);
+    const largeBacklog = afterEntriesSent(smallBacklog, 8, 1, 1_100);
     expect(heartbeatIndex(smallBacklog, 1_100, settings)).toBe(7);
     expect(heartbeatIndex(largeBacklog, 1_199, settings)).toBe(4);
     expect(heartbeatIndex(largeBacklog, 1_200, settings)).toBe(8);
-    expect(heartbeatIndex(accepted(largeBacklog, 4, 1_200), 1_200, settings)).toBe(8);
-    const later = sent(accepted(largeBacklog, 5, 1_190), 9, 50, 1_190);
+    expect(heartbeatIndex(afterAccepted(largeBacklog, 4, 1_200), 1_200, settings)).toBe(8);
+    const later = afterEntriesSent(afterAccepted(largeBacklog, 5, 1_190), 9, 50, 1_190);
     expect(heartbeatIndex(later, 1_389, settings)).toBe(5);
     expect(heartbeatIndex(later, 1_390, settings)).toBe(9);
   });
 
   it('anchors heartbeats at index 0 during a snapshot transfer (§7)', () => {
-    const snapshotting = compacted(initialProgress(5, 0), logBase(9, 2), 70);
+    const snapshotting = startSnapshotting(initialProgress(5, 0), logBase(9, 2), 70);
     expect(heartbeatIndex(snapshotting, 70, defaultSettings)).toBe(0);
   });
 
   it('records the offset and send time of the chunk in flight', () => {
-    const snapshotting = compacted(initialProgress(5, 0), logBase(9, 2), 70);
-    expect(chunkSent(snapshotting, 300, 80)).toEqual({
+    const snapshotting = startSnapshotting(initialProgress(5, 0), logBase(9, 2), 70);
+    expect(afterChunkSent(snapshotting, 300, 80)).toEqual({
       ...snapshotting,
       installing: { base: logBase(9, 2), offset: 300, sentMs: 80 },
     });

@@ -107,7 +107,7 @@ export function maySend(progress: Progress, settings: Settings): boolean {
 }
 
 /** Records that entries up to `lastIndex`, of total size `bytes`, were sent. */
-export function sent(
+export function afterEntriesSent(
   progress: Progress,
   lastIndex: number,
   bytes: number,
@@ -127,26 +127,26 @@ export function sent(
  * never lowers `matchIndex`. A snapshot transfer continues until the follower has everything that
  * the snapshot covers.
  */
-export function accepted(progress: Progress, matchIndex: number, nowMs: number): Progress {
-  const match = Math.max(progress.matchIndex, matchIndex);
+export function afterAccepted(progress: Progress, matchIndex: number, nowMs: number): Progress {
+  const newMatchIndex = Math.max(progress.matchIndex, matchIndex);
   const { state, installing } = progress;
-  if (installing !== undefined && match < installing.base.index) {
-    return match === progress.matchIndex
+  if (installing !== undefined && newMatchIndex < installing.base.index) {
+    return newMatchIndex === progress.matchIndex
       ? progress
-      : { ...progress, matchIndex: match, movedMs: nowMs };
+      : { ...progress, matchIndex: newMatchIndex, movedMs: nowMs };
   }
   const isReplicating = state === 'replicating';
   const inFlight = isReplicating
-    ? progress.inFlight.filter((request) => request.lastIndex > match)
+    ? progress.inFlight.filter((request) => request.lastIndex > newMatchIndex)
     : noneInFlight;
   return patchProgress(progress, {
     state: 'replicating',
-    matchIndex: match,
-    nextIndex: Math.max(isReplicating ? progress.nextIndex : 0, match + 1),
+    matchIndex: newMatchIndex,
+    nextIndex: Math.max(isReplicating ? progress.nextIndex : 0, newMatchIndex + 1),
     isProbed: false,
     inFlight,
     bytesInFlight: inFlight.reduce((bytes, request) => bytes + request.bytes, 0),
-    movedMs: match > progress.matchIndex ? nowMs : progress.movedMs,
+    movedMs: newMatchIndex > progress.matchIndex ? nowMs : progress.movedMs,
     installing: undefined,
   });
 }
@@ -160,7 +160,7 @@ export function isCurrentRefusal(progress: Progress, prevLogIndex: number): bool
 }
 
 /** Records a log mismatch: probes again from `nextIndex`, but never below `matchIndex + 1`. */
-export function refused(progress: Progress, nextIndex: number): Progress {
+export function afterRefused(progress: Progress, nextIndex: number): Progress {
   return {
     ...progress,
     state: 'probing',
@@ -172,7 +172,7 @@ export function refused(progress: Progress, nextIndex: number): Progress {
 }
 
 /** Starts sending the snapshot at `base`, because the entries the follower needs were compacted. */
-export function compacted(progress: Progress, base: LogBase, nowMs: number): Progress {
+export function startSnapshotting(progress: Progress, base: LogBase, nowMs: number): Progress {
   return {
     ...progress,
     state: 'snapshotting',
@@ -198,7 +198,7 @@ export function heartbeatIndex(progress: Progress, nowMs: number, settings: Sett
 }
 
 /** Records that the snapshot chunk at `offset` was sent. */
-export function chunkSent(progress: Progress, offset: number, nowMs: number): Progress {
+export function afterChunkSent(progress: Progress, offset: number, nowMs: number): Progress {
   const { base } = progress.installing!;
   return { ...progress, installing: { base, offset, sentMs: nowMs } };
 }
@@ -244,18 +244,26 @@ const progressSetup = setup({
   actions: {
     sent: assign(
       updateOn<'sent'>((progress, event) =>
-        sent(progress, event.lastIndex, event.bytes, event.nowMs),
+        afterEntriesSent(progress, event.lastIndex, event.bytes, event.nowMs),
       ),
     ),
     accepted: assign(
-      updateOn<'accepted'>((progress, event) => accepted(progress, event.matchIndex, event.nowMs)),
+      updateOn<'accepted'>((progress, event) =>
+        afterAccepted(progress, event.matchIndex, event.nowMs),
+      ),
     ),
-    refused: assign(updateOn<'refused'>((progress, event) => refused(progress, event.nextIndex))),
+    refused: assign(
+      updateOn<'refused'>((progress, event) => afterRefused(progress, event.nextIndex)),
+    ),
     compacted: assign(
-      updateOn<'compacted'>((progress, event) => compacted(progress, event.base, event.nowMs)),
+      updateOn<'compacted'>((progress, event) =>
+        startSnapshotting(progress, event.base, event.nowMs),
+      ),
     ),
     chunkSent: assign(
-      updateOn<'chunkSent'>((progress, event) => chunkSent(progress, event.offset, event.nowMs)),
+      updateOn<'chunkSent'>((progress, event) =>
+        afterChunkSent(progress, event.offset, event.nowMs),
+      ),
     ),
   },
 });

@@ -16,9 +16,9 @@ export type Halves = readonly (readonly ServerId[])[];
  */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {
-    let count = 0;
-    for (const id of voters) if (agrees(id)) count++;
-    if (count <= voters.length / 2) return false;
+    let agreeingCount = 0;
+    for (const id of voters) if (agrees(id)) agreeingCount++;
+    if (agreeingCount <= voters.length / 2) return false;
   }
   return halves.length > 0;
 }
@@ -32,18 +32,21 @@ export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): bool
  * Returns the largest value that a quorum has reached. Applied to `matchIndex`, this is the highest
  * index that could be committed.
  */
-export function quorumValue(halves: Halves, reached: (id: ServerId) => number): number {
+export function quorumValue(halves: Halves, valueOfVoter: (id: ServerId) => number): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const voters of halves) {
     if (voters.length === 0) return 0;
-    lowest = Math.min(lowest, majorityValue(voters, reached));
+    lowest = Math.min(lowest, majorityValue(voters, valueOfVoter));
   }
   return halves.length === 0 ? 0 : lowest;
 }
 
 /** Returns the largest value that a majority of `voters` has reached. */
-function majorityValue(voters: readonly ServerId[], reached: (id: ServerId) => number): number {
-  if (voters.length === 1) return reached(voters[0]!);
-  const values = voters.map(reached).sort((a, b) => b - a);
+function majorityValue(
+  voters: readonly ServerId[],
+  valueOfVoter: (id: ServerId) => number,
+): number {
+  if (voters.length === 1) return valueOfVoter(voters[0]!);
+  const values = voters.map(valueOfVoter).sort((a, b) => b - a);
   return values[Math.floor(voters.length / 2)]!;
 }

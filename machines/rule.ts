@@ -30,7 +30,7 @@ interface Snapshot<C> {
   readonly context: C;
 }
 
-type Perform<F> = readonly {
+type PerformActions<F> = readonly {
   readonly type: 'perform';
   readonly params: { effects: readonly F[] };
 }[];
@@ -47,9 +47,9 @@ export function rule<C, F>(step: (context: C, event: never) => Answer<C, F>): an
     _scope: unknown,
     snapshot: Snapshot<C>,
     { context, event }: ResolveArguments<C>,
-  ): [next: Snapshot<C>, params: undefined, actions: Perform<F> | undefined] => {
+  ): [next: Snapshot<C>, params: undefined, actions: PerformActions<F> | undefined] => {
     const { patch, effects } = step(context, event);
-    const perform: Perform<F> | undefined =
+    const perform: PerformActions<F> | undefined =
       effects.length === 0 ? undefined : [{ type: 'perform', params: { effects } }];
     return [{ ...snapshot, context: { ...context, ...patch } }, undefined, perform];
   };

@@ -42,7 +42,7 @@ const roles = { follower, preCandidate, candidate, leader };
 export type Role = keyof typeof roles;
 
 /** The transitions for local storage and latency events, which apply in every role (§7). */
-const localEvents = {
+const localTransitions = {
   persisted: { actions: 'noteSaved' },
   snapshotTaken: { actions: 'compactLog' },
   chunkStored: { guard: 'isStoringChunk', actions: 'acknowledgeChunk' },
@@ -61,7 +61,7 @@ export const server = raft.createMachine({
   initial: 'follower',
   context: initialContext,
   states: roles,
-  on: localEvents,
+  on: localTransitions,
 });
 
 export type ServerSnapshot = SnapshotFrom<typeof server>;
@@ -84,7 +84,7 @@ export function roleMachine(role: Role): AnyStateMachine {
     id: 'raft',
     initial: role,
     context: initialContext,
-    on: localEvents,
+    on: localTransitions,
     states: { ...finalStates, [role]: roles[role] } as unknown as typeof roles,
   });
 }

@@ -87,10 +87,15 @@ export function settingsFlaw(settings: Settings): string | undefined {
     const minimum = isTrailingLimit || name === 'clockDriftPercentMax' ? 0 : 1;
     if (!(value >= minimum)) return `${name}: ${value} must be a number of at least ${minimum}`;
   }
-  const invertedPair = orderedPairs.find(([small, large]) => settings[small] > settings[large]);
+  const invertedPair = orderedPairs.find(
+    ([lowerSetting, upperSetting]) => settings[lowerSetting] > settings[upperSetting],
+  );
   if (invertedPair !== undefined) {
-    const [small, large] = invertedPair;
-    return `${small}: ${settings[small]} is more than ${large}, ${settings[large]}`;
+    const [lowerSetting, upperSetting] = invertedPair;
+    return (
+      `${lowerSetting}: ${settings[lowerSetting]} is more ` +
+      `than ${upperSetting}, ${settings[upperSetting]}`
+    );
   }
   if (2 * settings.heartbeatMs > settings.electionTimeoutMinMs) {
     return (

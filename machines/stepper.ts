@@ -52,8 +52,8 @@ export function createStepper(
     },
     step(event) {
       effects = [];
-      const fastResult = table && tryFastStep(table, snapshot, event, effects, onTransition);
-      if (fastResult !== undefined) snapshot = fastResult;
+      const fastSnapshot = table && tryFastStep(table, snapshot, event, effects, onTransition);
+      if (fastSnapshot !== undefined) snapshot = fastSnapshot;
       else stepper.resume(machine.transition(snapshot, event, scope) as ServerSnapshot);
       return effects;
     },
@@ -84,10 +84,10 @@ function tryFastStep(
 ): ServerSnapshot | undefined {
   const { context } = snapshot;
   const guardArgs = { context, event };
-  for (const { transition: line, guard, rule } of table.get(event.type) ?? []) {
+  for (const { transition, guard, rule } of table.get(event.type) ?? []) {
     if (guard !== undefined && !guard(guardArgs)) continue;
     if (rule === undefined) return undefined;
-    onTransition?.(line);
+    onTransition?.(transition);
     const outcome = rule(context, event);
     for (const effect of outcome.effects) effects.push(effect);
     return withContext(snapshot, patchContext(context, outcome.patch));

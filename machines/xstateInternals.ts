@@ -130,14 +130,14 @@ export function transitionsByEvent({
   return transitions as ReadonlyMap<string, readonly TransitionDefinition[]>;
 }
 
-type ByName = Readonly<Record<string, unknown>>;
+type ImplementationsByName = Readonly<Record<string, unknown>>;
 
 /** Returns a machine's named implementations. */
 export function implementationsOf(machine: AnyStateMachine): {
-  readonly actions: ByName;
-  readonly guards: ByName;
-  readonly delays: ByName;
-  readonly actors: ByName;
+  readonly actions: ImplementationsByName;
+  readonly guards: ImplementationsByName;
+  readonly delays: ImplementationsByName;
+  readonly actors: ImplementationsByName;
 } {
   return machine.implementations as never;
 }

@@ -1,13 +1,14 @@
 /** A non-cryptographic 64-bit hash of a run's events, to check that two runs are identical. */
 export class Digest {
-  #a = 0x9e3779b9;
-  #b = 0x85ebca6b;
+  #highHash = 0x9e3779b9;
+  #lowHash = 0x85ebca6b;
 
   /** Adds a number, truncated to a multiple of 1/16. */
   add(value: number): void {
     const x = (value * 16) | 0;
-    this.#a = Math.imul(this.#a ^ x, 0x21f0aaad) ^ (this.#a >>> 15);
-    this.#b = Math.imul(this.#b ^ this.#a, 0x735a2d97) ^ (this.#b >>> 13) ^ x;
+    this.#highHash = Math.imul(this.#highHash ^ x, 0x21f0aaad) ^ (this.#highHash >>> 15);
+    this.#lowHash =
+      Math.imul(this.#lowHash ^ this.#highHash, 0x735a2d97) ^ (this.#lowHash >>> 13) ^ x;
   }
 
   addBytes(bytes: Uint8Array): void {
@@ -21,6 +22,6 @@ export class Digest {
   /** Returns the hash as 16 hexadecimal digits. */
   toString(): string {
     const hex = (x: number) => (x >>> 0).toString(16).padStart(8, '0');
-    return hex(this.#a) + hex(this.#b);
+    return hex(this.#highHash) + hex(this.#lowHash);
   }
 }

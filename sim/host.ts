@@ -124,7 +124,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     this.disk = new SectorDisk(
       (kind, _file, run) => {
         const complete = () => this.whenRunning(run);
-        if (kind === 'sync') this.diskFaults.sync(complete);
+        if (kind === 'sync') this.diskFaults.scheduleSync(complete);
         else complete();
       },
       `disk of ${id}`,
@@ -157,7 +157,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     const drawn = (sector: number, write: number) =>
       draw(this.#environment.seed, purposes.sector, this.number, sector, write);
     this.disk.crash((_file, sector, write) => drawn(sector, write) % 2 === 0);
-    return this.#startLater();
+    return this.#holdDownUntilHealed();
   }
 
   /** Kills the process. Unsynced writes survive in the page cache. */
@@ -165,7 +165,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     if (!this.#endProcess()) return nothingToHeal;
     mattered();
     this.disk.kill();
-    return this.#startLater();
+    return this.#holdDownUntilHealed();
   }
 
   /** Kills the process and replaces its data folder. The returned function restarts the server. */
@@ -173,7 +173,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     this.#endProcess();
     this.folder.replace(folder);
     this.#environment.observer.folderReplaced(this, isAnotherStore);
-    return this.#startLater();
+    return this.#holdDownUntilHealed();
   }
 
   /** Starts a second process on the folder of a running server, and checks that it is refused. */
@@ -211,7 +211,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       // Ignore whatever the dying process does in the rest of this step.
       this.#incarnation++;
       const resume = this.scheduler.pause(() => {});
-      const start = this.#startLater();
+      const start = this.#holdDownUntilHealed();
       this.#environment.clock.schedule(0, () => {
         this.kill(mattered)();
         resume();
@@ -223,7 +223,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
 
   /** Makes disk operations fail. A server that stops as a result restarts when the fault heals. */
   failDisk(operation: DiskOperation, mattered: OnFaultEffect): Heal {
-    return this.diskFaults.fail(operation, mattered, () => {
+    return this.diskFaults.addFailure(operation, mattered, () => {
       if (this.#hasFailed) this.kill()();
     });
   }
@@ -235,9 +235,9 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     return isRunning && this.diskFaults.isHealthy && hasState;
   }
 
-  #syncMs(sync: number): number {
+  #syncMs(syncNumber: number): number {
     const { seed, schedule } = this.#environment;
-    const drawn = draw(seed, purposes.disk, this.number, sync);
+    const drawn = draw(seed, purposes.disk, this.number, syncNumber);
     const isBootstrapped = this.#incarnation > 0;
     const slowMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
     return minSyncMs + (drawn % 16) / 16 + slowMs;
@@ -247,7 +247,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
    * Keeps the server down. The returned function restarts it, unless another fault still keeps it
    * down.
    */
-  #startLater(): Heal {
+  #holdDownUntilHealed(): Heal {
     this.#downFaultCount++;
     let isHealed = false;
     return () => {

@@ -17,7 +17,7 @@ export class MembershipTracker {
   /** The initial members. */
   readonly founders: readonly ServerId[];
   /** The latest configuration that any server has known to be committed. */
-  #committed: Configuration = noConfiguration;
+  #committedConfiguration: Configuration = noConfiguration;
 
   constructor(founders: readonly ServerId[]) {
     this.founders = founders;
@@ -28,8 +28,11 @@ export class MembershipTracker {
    * configuration is missed, because each one is committed in a step of some leader.
    */
   onStep({ configuration, commitIndex }: ServerContext): void {
-    if (configuration.index > this.#committed.index && configuration.index <= commitIndex) {
-      this.#committed = configuration;
+    if (
+      configuration.index > this.#committedConfiguration.index &&
+      configuration.index <= commitIndex
+    ) {
+      this.#committedConfiguration = configuration;
     }
   }
 
@@ -39,12 +42,15 @@ export class MembershipTracker {
    * the target of a pending change.
    */
   voterSetsOf(servers: readonly TrackedServer[]): Halves {
-    const byIndex = new Map([[this.#committed.index, [this.#committed]]]);
+    const byIndex = new Map([[this.#committedConfiguration.index, [this.#committedConfiguration]]]);
     for (const { lastContext } of servers) {
-      if (lastContext === undefined || lastContext.configuration.index <= this.#committed.index)
+      if (
+        lastContext === undefined ||
+        lastContext.configuration.index <= this.#committedConfiguration.index
+      )
         continue;
       for (const config of activeConfigurations(lastContext)) {
-        if (config.index <= this.#committed.index) continue;
+        if (config.index <= this.#committedConfiguration.index) continue;
         byIndex.set(config.index, [...(byIndex.get(config.index) ?? []), config]);
       }
     }

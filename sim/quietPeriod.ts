@@ -55,20 +55,21 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
     healedMs = Math.max(healedMs, faultScheduler.stop(deadlineMs));
   });
   run.runUntil(healedMs);
-  const healthy = hosts.filter(({ isHealthy }) => isHealthy);
-  const hasQuorum = () => hasConnectedQuorum(healthy, activeFaults, members.voterSetsOf(healthy));
+  const healthyServers = hosts.filter(({ isHealthy }) => isHealthy);
+  const hasQuorum = () =>
+    hasConnectedQuorum(healthyServers, activeFaults, members.voterSetsOf(healthyServers));
   if (run.isBroken || !hasQuorum()) return;
   const startMs = run.nowMs;
-  const commitBefore = highestCommit(hosts);
-  const hasProgress = () => highestCommit(hosts) > commitBefore;
+  const commitBefore = highestCommitIndex(hosts);
+  const hasProgress = () => highestCommitIndex(hosts) > commitBefore;
   probeUntil(run, quietMs, hasProgress);
   if (run.isBroken) return;
   observer.leftAlone(hasProgress() ? run.nowMs - startMs : undefined);
   if (run.isBroken) return;
-  probeUntil(run, quietMs, () => !isJoint(hosts));
+  probeUntil(run, quietMs, () => !hasJointConfiguration(hosts));
   // A membership change requested earlier may have started by now and added unreachable members.
   if (!hasQuorum()) return;
-  observer.changesOver(!isJoint(hosts));
+  observer.changesOver(!hasJointConfiguration(hosts));
   letClientsSettle(run);
   if (clients.unsettled.length === 0) {
     run.intervene((replica) => replica.clients.stop());
@@ -106,11 +107,11 @@ function letClientsSettle<C, R>(run: QuietRun<C, R>): void {
 const uncommittedCount = (context: ServerContext | undefined): number =>
   context === undefined ? 0 : context.log.lastIndex - context.commitIndex;
 
-function highestCommit(hosts: readonly Host<any, any>[]): number {
+function highestCommitIndex(hosts: readonly Host<any, any>[]): number {
   return maxOf(hosts.map(({ actor }) => actor?.snapshot?.context.commitIndex ?? 0));
 }
 
-function isJoint(hosts: readonly Host<any, any>[]): boolean {
+function hasJointConfiguration(hosts: readonly Host<any, any>[]): boolean {
   const context = leaderOf(hosts)?.actor?.snapshot?.context;
   return context !== undefined && changeState(context.configuration) === 'joint';
 }
@@ -126,10 +127,10 @@ interface QuorumCandidate {
 function hasConnectedQuorum(
   servers: readonly QuorumCandidate[],
   activeFaults: ActiveFaults,
-  halves: Halves,
+  voterSets: Halves,
 ): boolean {
-  const healthy = servers.filter(
-    ({ id, isHealthy }) => isHealthy && halves.some((half) => half.includes(id)),
+  const healthyServers = servers.filter(
+    ({ id, isHealthy }) => isHealthy && voterSets.some((voterSet) => voterSet.includes(id)),
   );
   const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
     activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
@@ -141,11 +142,11 @@ function hasConnectedQuorum(
     clique: readonly QuorumCandidate[],
     candidates: readonly QuorumCandidate[],
   ): boolean => {
-    if (isQuorum(halves, (id) => clique.some((member) => member.id === id))) return true;
+    if (isQuorum(voterSets, (id) => clique.some((member) => member.id === id))) return true;
     return candidates.some((next, index) => {
       const reachesAll = clique.every((member) => areConnected(member, next));
       return reachesAll && extendsToQuorum([...clique, next], candidates.slice(index + 1));
     });
   };
-  return extendsToQuorum([], healthy);
+  return extendsToQuorum([], healthyServers);
 }

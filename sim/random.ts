@@ -31,9 +31,9 @@ let seedSalt = 0;
  * 1, or 0 for none. This lets a fork diverge from its original run, although its components keep
  * the original seed.
  */
-export function withSeedSalt<T>(future: number, run: () => T): T {
+export function withSeedSalt<T>(salt: number, run: () => T): T {
   const previousSalt = seedSalt;
-  seedSalt = future;
+  seedSalt = salt;
   try {
     return run();
   } finally {

@@ -70,7 +70,7 @@ export class Simulation<C = unknown, R = unknown> {
   readonly #tracer: Tracer;
   readonly #clients: Clients<C, R>;
   readonly #faultScheduler: FaultScheduler<C, R>;
-  readonly #detected: Refusal[] = [];
+  readonly #startRefusals: Refusal[] = [];
   #stepCount = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
   #areInternalsExposed = false;
@@ -78,7 +78,7 @@ export class Simulation<C = unknown, R = unknown> {
    * The salt that this fork mixes into the seed, so that it diverges from its original run; 0 for
    * none.
    */
-  #future = 0;
+  #seedSalt = 0;
 
   /**
    * Builds the cluster and schedules its faults and requests. A simulation that shares its `clock`
@@ -112,7 +112,7 @@ export class Simulation<C = unknown, R = unknown> {
         this.#faultScheduler.onTriggers(this.#hosts[number]!, [trigger]),
       onOperationsLost: (operations: readonly Operation<C, R>[]) =>
         this.#clients.markUnknown(operations),
-      onStartRefused: (refusal: Refusal) => this.#detected.push(refusal),
+      onStartRefused: (refusal: Refusal) => this.#startRefusals.push(refusal),
     };
     this.#network = network;
     this.#observer = observer;
@@ -170,13 +170,13 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /** Sets a listener for every delivered message. */
-  set onDelivery(listener: ((crossing: MessageTransit) => void) | undefined) {
+  set onDelivery(listener: ((transit: MessageTransit) => void) | undefined) {
     this.#network.onDelivery = listener;
   }
 
   /** Runs the next event. Returns false if there is none or an invariant is violated. */
   step(): boolean {
-    if (this.isBroken || !withSeedSalt(this.#future, () => this.#clock.step())) return false;
+    if (this.isBroken || !withSeedSalt(this.#seedSalt, () => this.#clock.step())) return false;
     this.#stepCount++;
     return !this.isBroken;
   }
@@ -228,7 +228,7 @@ export class Simulation<C = unknown, R = unknown> {
       fork.#intervene(apply);
     }
     fork.#replayTo(this.#stepCount, this.nowMs);
-    if (future !== 0) fork.#intervene((simulation) => (simulation.#future = future));
+    if (future !== 0) fork.#intervene((simulation) => (simulation.#seedSalt = future));
     return fork;
   }
 
@@ -274,7 +274,7 @@ export class Simulation<C = unknown, R = unknown> {
       violations,
       history: this.#clients.history,
       faults: this.#faultScheduler.counts,
-      detected: [...this.#detected],
+      detected: [...this.#startRefusals],
       sometimes,
     };
   }
@@ -283,7 +283,7 @@ export class Simulation<C = unknown, R = unknown> {
     const { machine, guards = false } = this.#options;
     if (!guards) return machine;
     return withGuardOutcomes(machine ?? serverMachine, ({ guard, holds }) =>
-      this.#tracer.guard({ guard, holds }),
+      this.#tracer.recordGuardResult({ guard, holds }),
     );
   }
 
@@ -309,7 +309,7 @@ export class Simulation<C = unknown, R = unknown> {
 
   #intervene(apply: (simulation: Simulation<C, R>) => void): void {
     this.#interventions.push({ steps: this.#stepCount, nowMs: this.nowMs, apply });
-    withSeedSalt(this.#future, () => apply(this));
+    withSeedSalt(this.#seedSalt, () => apply(this));
   }
 
   /** Replays until this run has taken `steps` steps and reached `nowMs`. */

@@ -18,10 +18,10 @@ const laneWidth = 5;
 
 /** The character that draws a server's lane, by role. */
 const laneStrokes = { follower: '│', preCandidate: '┆', candidate: '┊', leader: '┃' } as const;
-const downStroke = ' ';
+const serverDownStroke = ' ';
 
 /** One line of the diagram: its time, the drawn lanes and the caption beside them. */
-interface Line {
+interface DiagramLine {
   readonly at: number;
   readonly lanes: string;
   readonly text: string;
@@ -33,7 +33,7 @@ export function spaceTime(
   trace: readonly TraceEvent[],
   { linesMax = 60 }: SpaceTimeOptions = {},
 ): string[] {
-  const drawing = new Drawing(servers);
+  const drawing = new DiagramBuilder(servers);
   for (const event of trace) drawing.add(event);
   const { lines } = drawing;
   const lastLines = lines.slice(-linesMax);
@@ -48,8 +48,8 @@ export function spaceTime(
   ];
 }
 
-class Drawing {
-  readonly lines: Line[] = [];
+class DiagramBuilder {
+  readonly lines: DiagramLine[] = [];
   readonly #servers: readonly ServerId[];
   readonly #lastSteps = new Map<ServerId, StepEvent>();
 
@@ -117,7 +117,7 @@ class Drawing {
     const [fromColumn, toColumn] = [from, to].map(
       (id) => this.#servers.indexOf(id ?? '') * laneWidth,
     );
-    const lanes = this.#servers.map((id) => this.#stroke(id).padEnd(laneWidth));
+    const lanes = this.#servers.map((id) => this.#laneCharacter(id).padEnd(laneWidth));
     const cells = lanes.join('').split('');
     if (fromColumn! >= 0 && toColumn! >= 0 && fromColumn !== toColumn) {
       const [left, right] = [Math.min(fromColumn!, toColumn!), Math.max(fromColumn!, toColumn!)];
@@ -131,9 +131,11 @@ class Drawing {
     this.lines.push({ at, lanes: cells.join(''), text });
   }
 
-  #stroke(id: ServerId): string {
+  #laneCharacter(id: ServerId): string {
     const last = this.#lastSteps.get(id);
-    return last === undefined ? downStroke : laneStrokes[last.role as keyof typeof laneStrokes];
+    return last === undefined
+      ? serverDownStroke
+      : laneStrokes[last.role as keyof typeof laneStrokes];
   }
 }
 

@@ -14,22 +14,22 @@ export class Tracer {
   readonly #listener: ((event: TraceEvent) => void) | undefined;
   #eventCount = 0;
   /** The results of the statechart guards that were evaluated since the last step. */
-  readonly #guards: GuardAnswer[] = [];
+  readonly #guardResults: GuardAnswer[] = [];
 
   constructor(clock: VirtualClock, listener: ((event: TraceEvent) => void) | undefined) {
     this.#clock = clock;
     this.#listener = listener;
   }
 
-  guard(guardResult: GuardAnswer): void {
-    this.#guards.push(guardResult);
+  recordGuardResult(guardResult: GuardAnswer): void {
+    this.#guardResults.push(guardResult);
   }
 
   stepped(server: ServerId, { event, after }: ServerStep): void {
     const cause = this.#beginEvent();
     if (this.#listener === undefined) return;
     const { currentTerm, votedFor, log, commitIndex } = after.context;
-    const guards = this.#guards.splice(0);
+    const guards = this.#guardResults.splice(0);
     this.#emit(cause, {
       type: 'step',
       server,

@@ -27,8 +27,8 @@ export interface Coverage {
 
 export class CoverageCounter {
   readonly #transitionCounts: Map<string, number>;
-  #paths = 0;
-  #events = 0;
+  #pathCount = 0;
+  #eventCount = 0;
 
   /** `transitionNames` lists every transition of the chart. */
   constructor(transitionNames: readonly string[]) {
@@ -39,9 +39,9 @@ export class CoverageCounter {
    * Adds one test path to the counts. Each element lists the transitions that one step took;
    * `path[0]` is the initial state.
    */
-  add(path: readonly { readonly lines: readonly string[] }[]): void {
-    this.#paths++;
-    this.#events += path.length - 1;
+  addPath(path: readonly { readonly lines: readonly string[] }[]): void {
+    this.#pathCount++;
+    this.#eventCount += path.length - 1;
     for (const { lines } of path) {
       for (const name of lines)
         this.#transitionCounts.set(name, this.#transitionCounts.get(name)! + 1);
@@ -50,8 +50,8 @@ export class CoverageCounter {
 
   result(states: number, isWhole: boolean): Coverage {
     return {
-      paths: this.#paths,
-      events: this.#events,
+      paths: this.#pathCount,
+      events: this.#eventCount,
       states,
       isWhole,
       lines: Object.fromEntries(this.#transitionCounts),

@@ -87,7 +87,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
  * The virtual time that the servers need to initialize their stores and begin their startup, in ms.
  */
 const bootstrapMs = 10;
-const withinMsDefault = 10_000;
+const defaultTimeoutMs = 10_000;
 
 /** Creates a cluster and starts its servers. There is no leader until virtual time advances. */
 export function createTestCluster<C, R, Q = never, A = never>(
@@ -101,7 +101,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly events$: Connection<C, R, Q, A>['events$'];
   readonly #simulation: Simulation<C, R>;
   readonly #faults: InjectedFaults;
-  readonly #time: TimeKeeper;
+  readonly #timeKeeper: TimeKeeper;
   readonly #port: ClusterPort;
   readonly #client: AsyncClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
@@ -121,7 +121,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
     this.clock = exactClock(this.#simulation.surroundings.clock);
     this.#faults = new InjectedFaults(this.#simulation);
-    this.#time = new TimeKeeper(this.#simulation, () => this.#subscribeToNewServers());
+    this.#timeKeeper = new TimeKeeper(this.#simulation, () => this.#subscribeToNewServers());
     this.#port = new ClusterPort(this.#simulation.servers, this.clock);
     this.#client = new AsyncClient({ port: this.#port, clock: this.clock });
     this.events$ = toStream(this.#events);
@@ -188,15 +188,15 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     const addresses = Object.fromEntries(add.map((id) => [id, id]));
     const actors = () => this.#simulation.servers.flatMap(({ actor }) => actor ?? []);
     const [log, port, clock] = [mostAdvancedLog(actors), this.#port, this.clock];
-    const dependencies = { log, events$: this.#events, port, clock, timeoutMs: withinMsDefault };
+    const dependencies = { log, events$: this.#events, port, clock, timeoutMs: defaultTimeoutMs };
     await requestMembersChange(dependencies, { add: addresses, remove }, options);
   }
 
   async advance(ms: number): Promise<void> {
-    await this.#time.advance(ms);
+    await this.#timeKeeper.advance(ms);
   }
 
-  async eventually<T>(condition: () => T, withinMs = withinMsDefault): Promise<NonNullable<T>> {
+  async eventually<T>(condition: () => T, withinMs = defaultTimeoutMs): Promise<NonNullable<T>> {
     let result: T | undefined;
     let cause: unknown;
     const isMet = () => {
@@ -208,18 +208,18 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       if (isPromise(result)) throw new TypeError('the condition returned a promise; use settled()');
       return Boolean(result);
     };
-    if (await this.#time.advance(withinMs, isMet)) return result!;
+    if (await this.#timeKeeper.advance(withinMs, isMet)) return result!;
     const message = `condition not met within ${withinMs} ms of virtual time: ${String(condition)}`;
     throw new Error(`${message}\n${this.#faults.describe()}`, { cause });
   }
 
-  async settled<T>(promise: PromiseLike<T>, withinMs = withinMsDefault): Promise<T> {
+  async settled<T>(promise: PromiseLike<T>, withinMs = defaultTimeoutMs): Promise<T> {
     let isSettled = false;
     const settle = () => {
       isSettled = true;
     };
     promise.then(settle, settle);
-    if (await this.#time.advance(withinMs, () => isSettled)) return promise;
+    if (await this.#timeKeeper.advance(withinMs, () => isSettled)) return promise;
     const message = `within ${withinMs} ms of virtual time the promise did not settle`;
     throw new Error(`${message}\n${this.#faults.describe()}`);
   }
@@ -229,7 +229,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   }
 
   check(): void {
-    this.#time.check();
+    this.#timeKeeper.check();
   }
 
   /** Stops the cluster immediately. Pending requests reject with RAFT_STOPPED. */
@@ -237,7 +237,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     // Do not await the client's `stop`: closing its session needs virtual time, which no longer
     // advances.
     void this.#client.stop();
-    this.#time.stop();
+    this.#timeKeeper.stop();
     this.#events.complete();
   }
 
@@ -279,7 +279,7 @@ class InjectedFaults {
   readonly #simulation: Simulation<any, any>;
   /** The function that ends each active fault, keyed by kind and server id. */
   readonly #activeFaults = new Map<string, EndFault>();
-  #partitions: readonly EndFault[] = [];
+  #partitionHealers: readonly EndFault[] = [];
 
   constructor(simulation: Simulation<any, any>) {
     this.#simulation = simulation;
@@ -290,7 +290,7 @@ class InjectedFaults {
     const groupOf = new Map<number, number>();
     groups.forEach((ids, group) => {
       for (const id of ids) {
-        const { number } = this.#server(id);
+        const { number } = this.#serverById(id);
         if (groupOf.has(number)) throw new RangeError(`${id} is in two groups`);
         groupOf.set(number, group);
       }
@@ -300,24 +300,24 @@ class InjectedFaults {
       const [fromGroup, toGroup] = [groupOf.get(from), groupOf.get(to)];
       return from !== to && (fromGroup === undefined || fromGroup !== toGroup);
     };
-    this.#partitions = [...this.#partitions, weather.add({ cuts, mattered: () => {} })];
+    this.#partitionHealers = [...this.#partitionHealers, weather.add({ cuts, mattered: () => {} })];
   }
 
   heal(): void {
-    for (const end of this.#partitions) end();
-    this.#partitions = [];
+    for (const end of this.#partitionHealers) end();
+    this.#partitionHealers = [];
   }
 
   /** Starts a fault. Does nothing if that fault is already active. */
   begin(kind: ServerFaultKind, id: ServerId): void {
-    const { number: server } = this.#server(id);
+    const { number: server } = this.#serverById(id);
     const key = `${kind} ${id}`;
     if (!this.#activeFaults.has(key))
       this.#activeFaults.set(key, this.#simulation.begin({ kind, server }));
   }
 
   end(kind: ServerFaultKind, id: ServerId): void {
-    this.#server(id);
+    this.#serverById(id);
     const key = `${kind} ${id}`;
     this.#activeFaults.get(key)?.();
     this.#activeFaults.delete(key);
@@ -328,11 +328,11 @@ class InjectedFaults {
     const servers = this.#simulation.servers.map(
       (server) => `${server.id} ${describeServer(server)}`,
     );
-    const partitionNote = this.#partitions.length > 0 ? '; the network is partitioned' : '';
+    const partitionNote = this.#partitionHealers.length > 0 ? '; the network is partitioned' : '';
     return `At ${Math.round(this.#simulation.nowMs)} ms: ${servers.join(', ')}${partitionNote}`;
   }
 
-  #server(id: ServerId): SimulatedServer {
+  #serverById(id: ServerId): SimulatedServer {
     const { servers } = this.#simulation;
     const match = servers.find((server) => server.id === id);
     if (match !== undefined) return match;

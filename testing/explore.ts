@@ -51,19 +51,19 @@ export function exploreModel(options: ExploreModelOptions): ExploredPaths {
   const queue: (readonly PathStep[])[] = [[]];
   const paths: ModelPath[] = [];
   let isTruncated = false;
-  for (let next = 0; next < queue.length; next++) {
-    const steps = queue[next]!;
+  for (let queueIndex = 0; queueIndex < queue.length; queueIndex++) {
+    const steps = queue[queueIndex]!;
     const moves = possibleMoves(model, steps.at(-1) ?? initial, events);
     for (const move of moves) {
-      const longer = appendStep(steps, initial, move);
+      const extendedPath = appendStep(steps, initial, move);
       const isKnown = (last: PathStep) => visited.has(stateKey(last));
-      const path = isKnown(longer.at(-1)!)
-        ? (repeatUntilNewState(longer, move, isKnown) ?? longer)
-        : longer;
-      const text = stateKey(path.at(-1)!);
-      const isNew = !visited.has(text);
+      const path = isKnown(extendedPath.at(-1)!)
+        ? (repeatUntilNewState(extendedPath, move, isKnown) ?? extendedPath)
+        : extendedPath;
+      const pathEndKey = stateKey(path.at(-1)!);
+      const isNew = !visited.has(pathEndKey);
       if (isNew && visited.size < limit) {
-        visited.add(text);
+        visited.add(pathEndKey);
         queue.push(path);
         continue;
       }
@@ -93,11 +93,11 @@ function possibleMoves(
   const moves: Move[] = events(snapshot)
     .filter((event) => canReceive(event, snapshot))
     .map((event) => ({ eventAt: () => event, step: (before) => model.step(before, event) }));
-  const fire: Move = {
+  const fireTimerMove: Move = {
     eventAt: (before) => before.clock.timers[0]!.event,
-    step: (before) => model.fire(before),
+    step: (before) => model.fireNextTimer(before),
   };
-  return clock.timers.length === 0 ? moves : [...moves, fire];
+  return clock.timers.length === 0 ? moves : [...moves, fireTimerMove];
 }
 
 /**
@@ -117,19 +117,19 @@ function repeatUntilNewState(
   move: Move,
   isKnown: (last: PathStep) => boolean,
 ): readonly PathStep[] | undefined {
-  const longer = [...path];
+  const extendedPath = [...path];
   for (let repeat = 0; repeat < repeatsMax; repeat++) {
-    const last = longer.at(-1)!;
-    const [first, ...waiting] = last.clock.timers;
-    if (first === undefined || waiting.length === 0 || last.snapshot.status !== 'active') {
+    const last = extendedPath.at(-1)!;
+    const [first, ...laterTimers] = last.clock.timers;
+    if (first === undefined || laterTimers.length === 0 || last.snapshot.status !== 'active') {
       return undefined;
     }
-    const waited = { ...last, clock: clockBeforeNextTimer(last.clock) };
-    const next = appendStep([], waited, move)[0]!;
+    const stateAfterWait = { ...last, clock: clockBeforeNextTimer(last.clock) };
+    const next = appendStep([], stateAfterWait, move)[0]!;
     if (next.clock.nowMs <= last.clock.nowMs) return undefined;
-    if (!waiting.some((timer) => next.clock.timers.includes(timer))) return undefined;
-    longer.push(next);
-    if (!isKnown(next)) return longer;
+    if (!laterTimers.some((timer) => next.clock.timers.includes(timer))) return undefined;
+    extendedPath.push(next);
+    if (!isKnown(next)) return extendedPath;
   }
   return undefined;
 }

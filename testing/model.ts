@@ -36,9 +36,9 @@ export interface ModelClock {
 const initialClock: ModelClock = { nowMs: 0, timers: [] };
 
 /** Returns the clock after a step's actions have armed or cancelled timers. */
-function clockAfter(clock: ModelClock, performed: readonly ExecutedAction[]): ModelClock {
+function clockAfter(clock: ModelClock, executedActions: readonly ExecutedAction[]): ModelClock {
   let { timers } = clock;
-  for (const { type, params } of performed) {
+  for (const { type, params } of executedActions) {
     const { event, id, sendId, delay } = Object(params) as BuiltInActionParams;
     if (type === builtInActionTypes.cancel) {
       const last = timers.findLast((timer) => timer.id === sendId);
@@ -80,14 +80,14 @@ export class MachineModel {
   readonly #start: ModelStart;
   readonly #scope: AnyActorScope;
   readonly #transitionNames: ReadonlyMap<AnyTransitionDefinition, string>;
-  #taken: string[] = [];
-  #performed: ExecutedAction[] = [];
+  #takenTransitions: string[] = [];
+  #executedActions: ExecutedAction[] = [];
 
   constructor(machine: AnyStateMachine, start: ModelStart) {
     this.#machine = machine;
     this.#start = start;
     this.#transitionNames = transitionNames(machine);
-    this.#scope = inertScope(machine, start.input, (action) => this.#performed.push(action));
+    this.#scope = inertScope(machine, start.input, (action) => this.#executedActions.push(action));
     onTransitionsTaken(this.#scope, (lines) => this.#recordTransitions(lines));
   }
 
@@ -109,18 +109,22 @@ export class MachineModel {
   }
 
   /** Advances time to the next timer and fires it. Rethrows errors of the machine. */
-  fire({ snapshot, clock }: ModelState): ModelState {
+  fireNextTimer({ snapshot, clock }: ModelState): ModelState {
     const { event } = clock.timers[0]!;
     const after = clockAtNextTimer(clock);
     return this.#runStep(after, () => this.#machine.transition(snapshot, event, this.#scope));
   }
 
   #runStep(clock: ModelClock, step: () => unknown): ModelState {
-    this.#taken = [];
-    this.#performed = [];
+    this.#takenTransitions = [];
+    this.#executedActions = [];
     const snapshot = step() as AnyMachineSnapshot;
     if (snapshot.status === 'error') throw snapshot.error;
-    return { snapshot, lines: this.#taken, clock: clockAfter(clock, this.#performed) };
+    return {
+      snapshot,
+      lines: this.#takenTransitions,
+      clock: clockAfter(clock, this.#executedActions),
+    };
   }
 
   /**
@@ -143,17 +147,17 @@ export class MachineModel {
         dueMs: msOf(delay),
       })),
     );
-    const distinct = timers.filter(
+    const distinctTimers = timers.filter(
       ({ id }, index) => timers.findIndex((timer) => timer.id === id) === index,
     );
-    return distinct.toSorted((a, b) => a.dueMs - b.dueMs);
+    return distinctTimers.toSorted((a, b) => a.dueMs - b.dueMs);
   }
 
   #recordTransitions(transitions: readonly AnyTransitionDefinition[]): void {
     for (const transition of transitions) {
       const name = this.#transitionNames.get(transition);
       // The initial transition has no name and is not counted.
-      if (name !== undefined) this.#taken.push(name);
+      if (name !== undefined) this.#takenTransitions.push(name);
     }
   }
 }

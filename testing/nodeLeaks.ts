@@ -68,7 +68,7 @@ export function createLeakDetector(): LeakDetector | undefined {
 }
 
 class NodeLeakDetector implements LeakDetector {
-  readonly #opened = new Map<number, OpenResource>();
+  readonly #resourcesById = new Map<number, OpenResource>();
   /** The async resources that belong to this test: the current one and its descendants. */
   readonly #testResources = new WeakSet<object>();
   readonly #hook: AsyncHook;
@@ -82,9 +82,9 @@ class NodeLeakDetector implements LeakDetector {
         // Ignore a leaked timer from an earlier test that keeps re-arming itself.
         if (isTimer(opener) && !this.#testResources.has(opener)) return;
         this.#testResources.add(resource);
-        this.#opened.set(id, { type, resource, origin: new Error('opened') });
+        this.#resourcesById.set(id, { type, resource, origin: new Error('opened') });
       },
-      destroy: (id) => this.#opened.delete(id),
+      destroy: (id) => this.#resourcesById.delete(id),
     }).enable();
   }
 
@@ -101,19 +101,19 @@ class NodeLeakDetector implements LeakDetector {
 
   stop(): void {
     this.#hook.disable();
-    this.#opened.clear();
+    this.#resourcesById.clear();
   }
 
   #openResources(): readonly OpenResource[] {
-    for (const [id, opened] of this.#opened) {
+    for (const [id, opened] of this.#resourcesById) {
       // Check the timer's own flag, because Node calls the `destroy` hook a few ticks late.
-      if (opened.resource._destroyed === true) this.#opened.delete(id);
+      if (opened.resource._destroyed === true) this.#resourcesById.delete(id);
       else if (opened.location === undefined) {
         opened.location = locationIn(opened.origin.stack ?? '', opened.type);
-        if (opened.location === undefined) this.#opened.delete(id);
+        if (opened.location === undefined) this.#resourcesById.delete(id);
       }
     }
-    return [...this.#opened.values()];
+    return [...this.#resourcesById.values()];
   }
 }
 
@@ -121,13 +121,14 @@ class NodeLeakDetector implements LeakDetector {
 function locationIn(stack: string, type: string): string | undefined {
   const frames = stack.split('\n').slice(2);
   const isFromConsole = frames.some((frame) => frame.includes('node:internal/console'));
-  const outer = frames.filter((frame) => !platformFrame.test(frame));
-  const [innermost] = outer;
+  const callerFrames = frames.filter((frame) => !platformFrame.test(frame));
+  const [innermost] = callerFrames;
   if (isFromConsole || (innermost !== undefined && testRunnerFrame.test(innermost)))
     return undefined;
   const isTimer = type === 'Timeout' || type === 'Immediate';
   if (innermost === undefined) return isTimer ? undefined : '';
-  const userFrame = outer.find((frame) => !/[\\/]node_modules[\\/]/u.test(frame)) ?? innermost;
+  const userFrame =
+    callerFrames.find((frame) => !/[\\/]node_modules[\\/]/u.test(frame)) ?? innermost;
   const position = /\(?(?:async )?((?:file:\/\/)?[^\s()]+:\d+:\d+)\)?$/u.exec(
     userFrame.trim(),
   )?.[1];

@@ -8,8 +8,8 @@ import {
   changeMachine,
   changeState,
   changeTo,
-  joint,
-  settled,
+  jointConfiguration,
+  settledConfiguration,
   votersOf,
 } from '../machines/change.js';
 import { clientMachine } from '../machines/client/client.js';
@@ -21,24 +21,24 @@ import type {
 import { createClientStepper } from '../machines/client/clientStepper.js';
 import { configuration } from '../machines/configuration.js';
 import {
-  chunkStored,
-  chunkTaken,
+  afterChunkAccepted,
+  afterChunkStored,
   type Installation,
   installationMachine,
+  isChunkWanted,
   isStoring,
-  isWanted,
   isWritingSnapshot,
 } from '../machines/installation.js';
 import {
-  accepted,
-  chunkSent,
-  compacted,
+  afterAccepted,
+  afterChunkSent,
+  afterEntriesSent,
+  afterRefused,
   initialProgress,
   isCurrentRefusal,
   type Progress,
   progressMachine,
-  refused,
-  sent,
+  startSnapshotting,
 } from '../machines/progress.js';
 import { logBase, members, threeServers } from '../properties/support/script.js';
 import type { Sut } from './sut.js';
@@ -57,8 +57,8 @@ describe('a membership change', () => {
       send(event) {
         const state = changeState(config);
         if (event.type === 'committed') {
-          if (state === 'joint') config = settled(config);
-          else if (state === 'learning' && event.hasCaughtUp) config = joint(config);
+          if (state === 'joint') config = settledConfiguration(config);
+          else if (state === 'learning' && event.hasCaughtUp) config = jointConfiguration(config);
           return;
         }
         const hasSameSize = event.wanted.length === votersOf(config).length;
@@ -101,15 +101,15 @@ describe('the progress of a follower', () => {
   function progressSut(): Sut<typeof progressMachine> {
     let progress = initialProgress(2, 0);
     const next: { [T in string]: (event: any) => Progress } = {
-      sent: ({ lastIndex, bytes }) => sent(progress, lastIndex, bytes, nowMs),
-      accepted: ({ matchIndex }) => accepted(progress, matchIndex, nowMs),
+      sent: ({ lastIndex, bytes }) => afterEntriesSent(progress, lastIndex, bytes, nowMs),
+      accepted: ({ matchIndex }) => afterAccepted(progress, matchIndex, nowMs),
       refused: (event) =>
         isCurrentRefusal(progress, event.prevLogIndex)
-          ? refused(progress, event.nextIndex)
+          ? afterRefused(progress, event.nextIndex)
           : progress,
-      compacted: (event) => compacted(progress, event.base, nowMs),
+      compacted: (event) => startSnapshotting(progress, event.base, nowMs),
       chunkSent: ({ offset }) =>
-        progress.state === 'snapshotting' ? chunkSent(progress, offset, nowMs) : progress,
+        progress.state === 'snapshotting' ? afterChunkSent(progress, offset, nowMs) : progress,
     };
     return {
       send: (event) => {
@@ -165,10 +165,10 @@ describe('the installation of a snapshot', () => {
     return {
       send: (event) => {
         if (event.type === 'chunk') {
-          if (isWanted(installation, event)) installation = chunkTaken(event);
+          if (isChunkWanted(installation, event)) installation = afterChunkAccepted(event);
         } else if (event.type === 'chunkStored') {
           if (isStoring(installation, event.base, event.offset)) {
-            installation = chunkStored(installation);
+            installation = afterChunkStored(installation);
           }
         } else if (
           installation !== undefined &&

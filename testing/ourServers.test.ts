@@ -10,7 +10,7 @@ import {
   type ServerEvent,
   type ServerInput,
 } from '../machines/context.js';
-import { chunkTaken } from '../machines/installation.js';
+import { afterChunkAccepted } from '../machines/installation.js';
 import { logStart } from '../machines/log.js';
 import { type Role, roleMachine, type ServerSnapshot, type server } from '../machines/server.js';
 import { defaultSettings } from '../machines/settings.js';
@@ -61,7 +61,10 @@ describe('a server', () => {
     const chunk = installSnapshot({ from: 'S2', term: 2, index: 8 });
     if (role === 'follower') return snapshot;
     if (context.leadership === undefined) {
-      return { ...snapshot, context: { ...context, installation: chunkTaken(chunk) } } as never;
+      return {
+        ...snapshot,
+        context: { ...context, installation: afterChunkAccepted(chunk) },
+      } as never;
     }
     const progressEntries = Object.entries(context.leadership.progress);
     const progress = Object.fromEntries(

@@ -47,7 +47,7 @@ export interface Path<M extends AnyStateMachine> {
   readonly test: (sut: Sut<M>) => Promise<void>;
 }
 
-const limitDefault = 500;
+const defaultStateLimit = 500;
 
 /** Returns the paths of a machine, in a form that `it.each` accepts. */
 export function paths<M extends AnyStateMachine, const E extends readonly EventFromLogic<M>[]>(
@@ -65,7 +65,7 @@ export function selectPaths<M extends AnyStateMachine>(
   model: MachineModel,
   options: PathOptions<M>,
 ): ExploredPaths {
-  const { limit = limitDefault, cover = 'events' } = options;
+  const { limit = defaultStateLimit, cover = 'events' } = options;
   if (!(Number.isSafeInteger(limit) && limit >= 1)) {
     throw new RangeError(`limit: ${limit} is not a positive integer`);
   }
@@ -80,12 +80,12 @@ export function selectPaths<M extends AnyStateMachine>(
 
 /** Keeps each path that takes a transition which no earlier path takes. */
 function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly ModelPath[] {
-  const taken = new Set<string>();
+  const takenTransitions = new Set<string>();
   return candidates.filter(({ initial, steps }) => {
-    const before = taken.size;
+    const before = takenTransitions.size;
     for (const { lines } of [initial, ...steps])
-      for (const transition of lines) taken.add(transition);
-    return taken.size > before;
+      for (const transition of lines) takenTransitions.add(transition);
+    return takenTransitions.size > before;
   });
 }
 

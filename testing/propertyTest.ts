@@ -45,14 +45,14 @@ export async function propertyTest<M extends AnyStateMachine>(
     const initial = model.initialState();
     const steps = stepsOf(model, initial, generated as readonly EventObject[]);
     await replayPath({ initial, steps }, (await options.sut()) as unknown as Sut<AnyStateMachine>);
-    counter.add([initial, ...steps]);
+    counter.addPath([initial, ...steps]);
     for (const { snapshot } of [initial, ...steps]) states.add(stateText(snapshot));
   });
   const report = await fc.check(property, { numRuns: runs, seed });
   if (report.failed) {
     const { counterexample, errorInstance, numShrinks } = report;
-    const shortest = (counterexample?.[0] ?? []) as readonly EventObject[];
-    throw new PropertyFailed(shortest, errorInstance, seed, numShrinks);
+    const shrunkEvents = (counterexample?.[0] ?? []) as readonly EventObject[];
+    throw new PropertyFailed(shrunkEvents, errorInstance, seed, numShrinks);
   }
   return counter.result(states.size, true);
 }
@@ -64,8 +64,8 @@ function stepsOf(model: MachineModel, initial: ModelState, events: readonly Even
     const last = steps.at(-1) ?? initial;
     if (last.snapshot.status !== 'active') break;
     // A timer event is possible only if that timer is the next one due.
-    const isNext = last.clock.timers[0]?.event.type === event.type;
-    if (isNext) steps.push({ event, ...model.fire(last) });
+    const isNextTimer = last.clock.timers[0]?.event.type === event.type;
+    if (isNextTimer) steps.push({ event, ...model.fireNextTimer(last) });
     else if (canReceive(event, last.snapshot)) steps.push({ event, ...model.step(last, event) });
   }
   return steps;

@@ -62,7 +62,7 @@ export async function testPaths<
   const counter = new CoverageCounter(model.lines);
   for (const path of paths) {
     await replayPath(path, (await options.sut()) as unknown as Sut<AnyStateMachine>);
-    counter.add([path.initial, ...path.steps]);
+    counter.addPath([path.initial, ...path.steps]);
   }
   const coverage = counter.result(states, !isTruncated);
   assertCoverage(coverage, options.unreachable ?? {});

@@ -21,14 +21,14 @@ export class TimeKeeper {
   readonly #simulation: Simulation<any, any>;
   /** Called after each simulation event. */
   readonly #onStep: () => void;
-  readonly #leaks: LeakDetector | undefined = createLeakDetector();
+  readonly #leakDetector: LeakDetector | undefined = createLeakDetector();
   #isAdvancing = false;
   #isStopped = false;
 
   constructor(simulation: Simulation<any, any>, onStep: () => void) {
     this.#simulation = simulation;
     this.#onStep = onStep;
-    if (this.#leaks !== undefined) detectorCleanup.register(this, this.#leaks);
+    if (this.#leakDetector !== undefined) detectorCleanup.register(this, this.#leakDetector);
   }
 
   /**
@@ -52,7 +52,7 @@ export class TimeKeeper {
 
   stop(): void {
     this.#isStopped = true;
-    this.#leaks?.stop();
+    this.#leakDetector?.stop();
   }
 
   /** Throws if an invariant has been violated. */
@@ -82,9 +82,9 @@ export class TimeKeeper {
   /** Lets pending promise callbacks run. Throws if a real timer or socket is pending. */
   async #drainPromises(): Promise<void> {
     await nextEventLoopTick();
-    for (let ticks = 0; this.#leaks?.isDueSoon === true && ticks < ticksMax; ticks++)
+    for (let ticks = 0; this.#leakDetector?.isDueSoon === true && ticks < ticksMax; ticks++)
       await nextEventLoopTick();
-    const pending = this.#leaks?.pending() ?? [];
+    const pending = this.#leakDetector?.pending() ?? [];
     if (pending.length > 0) throw new RealTimePending(pending);
   }
 }

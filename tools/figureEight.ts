@@ -47,16 +47,16 @@ export function figureEight(): { readonly svg: string; readonly runs: number } {
 function pictureOf(found: Found, runs: number): string {
   const { violation, case: testCase } = found;
   const [, index, term] = /without entry (\d+) of term (\d+)/u.exec(violation.detail)!;
-  const holders = new EntryHolders(Number(index), Number(term));
+  const holders = new EntryHolderTracker(Number(index), Number(term));
   const film = filmCase(testCase, { machine: machine!, laws: [holders.law, ...allLaws] });
   const marks = holders.marks(violation.at, `entry ${index} of term ${term}`);
   return toSvg(film, undefined, { marks, notes: notesOf(found, runs) });
 }
 
 /** Records the time intervals during which each server's log contains a given entry. */
-class EntryHolders {
+class EntryHolderTracker {
   readonly law: Law;
-  readonly #since = new Map<ServerId, number>();
+  readonly #heldSinceMs = new Map<ServerId, number>();
   readonly #spans: { server: ServerId; from: number; to: number }[] = [];
 
   constructor(index: number, term: number) {
@@ -67,11 +67,11 @@ class EntryHolders {
         sometimes: {},
         step: (server, { event, after }) => {
           const atMs = event?.atMs ?? 0;
-          const holds = after.context.log.termAt(index) === term;
-          const since = this.#since.get(server);
-          if (holds && since === undefined) this.#since.set(server, atMs);
-          if (holds || since === undefined) return undefined;
-          this.#since.delete(server);
+          const hasEntry = after.context.log.termAt(index) === term;
+          const since = this.#heldSinceMs.get(server);
+          if (hasEntry && since === undefined) this.#heldSinceMs.set(server, atMs);
+          if (hasEntry || since === undefined) return undefined;
+          this.#heldSinceMs.delete(server);
           this.#spans.push({ server, from: since, to: atMs });
           return undefined;
         },
@@ -80,8 +80,8 @@ class EntryHolders {
   }
 
   marks(to: number, label: string): readonly LogMark[] {
-    const open = [...this.#since].map(([server, from]) => ({ server, from, to }));
-    return [...this.#spans, ...open].map((span) => ({ ...span, said: label }));
+    const openSpans = [...this.#heldSinceMs].map(([server, from]) => ({ server, from, to }));
+    return [...this.#spans, ...openSpans].map((span) => ({ ...span, said: label }));
   }
 }
 

@@ -19,7 +19,9 @@ const tableHeader = `| id | bug | found by | how | runs | seconds | reduced to |
 
 /** Returns a Markdown table with one row per mutant. */
 export function mutantTable(mutants: readonly Mutant[], verdicts: Verdicts): string {
-  const rows = mutants.map((mutant) => `| ${cells(mutant, verdicts.get(mutant.id)).join(' | ')} |`);
+  const rows = mutants.map(
+    (mutant) => `| ${rowCells(mutant, verdicts.get(mutant.id)).join(' | ')} |`,
+  );
   return [tableHeader, ...rows].join('\n');
 }
 
@@ -51,7 +53,7 @@ export function removalSection(): string {
 
 function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget): string {
   const files = removalTests.map((file) => `\`${file}\``).join(', ');
-  const parts = Object.values(redundantParts).flatMap(Object.keys).length;
+  const redundantPartCount = Object.values(redundantParts).flatMap(Object.keys).length;
   const paragraphs = [
     `A search that finds nothing proves something only if it would have found a bug. So known bugs
     of Raft implementations are injected, one at a time, and the ordinary search must find each
@@ -73,7 +75,8 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     expressions, so a pattern without types matches both the source and the compiled code. It must
     occur exactly once in each.`,
     `In addition, each part of each statechart (a transition, its guard, an action, its target,
-    entry and exit actions) is removed in turn, and a unit test must fail: ${files}. ${parts}
+    entry and exit actions) is removed in turn, and a unit test must fail: ${files}.
+    ${redundantPartCount}
     parts are redundant; they are listed below, with the reasons.`,
   ];
   const body = paragraphs.map(wrapParagraph).join('\n\n');
@@ -101,7 +104,7 @@ function wrapParagraph(text: string): string {
   return lines.join('\n');
 }
 
-function cells({ id, bug }: Mutant, verdict: MutantVerdict | undefined): string[] {
+function rowCells({ id, bug }: Mutant, verdict: MutantVerdict | undefined): string[] {
   if (verdict === undefined || verdict.by === undefined) {
     return [id, bug, `**not found**: ${verdict?.why ?? 'not tried'}`, '', '', '', ''];
   }

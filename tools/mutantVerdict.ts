@@ -48,8 +48,8 @@ export interface ScheduleSize {
   readonly requests: number;
 }
 
-const dist = fileURLToPath(new URL('..', import.meta.url));
-const project = path.dirname(path.resolve(dist));
+const distFolder = fileURLToPath(new URL('..', import.meta.url));
+const projectFolder = path.dirname(path.resolve(distFolder));
 /**
  * The time that a search process gets for shrinking a failing schedule, in addition to its search
  * budget.
@@ -64,7 +64,7 @@ const testTimeoutMs = 600_000;
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};
   for (const change of text) {
-    const file = path.join(dist, change.file.replace(/\.ts$/u, '.js'));
+    const file = path.join(distFolder, change.file.replace(/\.ts$/u, '.js'));
     const url = pathToFileURL(file).href;
     try {
       sources[url] = applyTextChange(sources[url] ?? readFileSync(file, 'utf8'), change);
@@ -125,7 +125,7 @@ function summarizeCatches(mutant: Mutant, found: Detection[], seeds: number): Mu
     .map((item) => checkBaseline(mutant, item))
     .find((item) => item !== undefined);
   if (baselineFailure !== undefined) return baselineFailure;
-  const [smallest] = found.map(sizeOf).sort((a, b) => total(a) - total(b));
+  const [smallest] = found.map(sizeOf).sort((a, b) => itemCount(a) - itemCount(b));
   return {
     by: 'search',
     laws: [...new Set(found.map(({ violation }) => violation.law))].sort(),
@@ -152,7 +152,7 @@ function sizeOf({ case: { schedule } }: Found): ScheduleSize {
   return { faults: windows.length + cutOffs.length, requests: load.length };
 }
 
-function total({ faults, requests }: ScheduleSize): number {
+function itemCount({ faults, requests }: ScheduleSize): number {
   return faults + requests;
 }
 
@@ -170,7 +170,7 @@ function searchInChildProcess(
   timeoutMs: number,
 ): Promise<MutantSearchResult | string> {
   return new Promise((resolve) => {
-    const child = fork(path.join(dist, 'tools', 'mutantProcess.js'), {
+    const child = fork(path.join(distFolder, 'tools', 'mutantProcess.js'), {
       stdio: ['ignore', 2, 2, 'ipc'],
       serialization: 'advanced',
     });
@@ -203,17 +203,20 @@ export const removalTests = [
  * pass.
  */
 export async function runRemovalTests(): Promise<string | undefined> {
-  const failed = await countFailedTests(removalTests, []);
-  if (failed === 0) return undefined;
-  return `${removalTests.join(', ')}: ${failed === undefined ? 'no test ran' : `${failed} failed`}`;
+  const failedCount = await countFailedTests(removalTests, []);
+  if (failedCount === 0) return undefined;
+  return (
+    `${removalTests.join(', ')}: ` +
+    `${failedCount === undefined ? 'no test ran' : `${failedCount} failed`}`
+  );
 }
 
 /** Runs a unit test file against the mutated sources. */
 async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantVerdict> {
-  const failed = await countFailedTests([file], text);
-  if (failed === undefined) return { by: undefined, why: `${file} did not run` };
-  return failed > 0
-    ? { by: 'unitTest', file, failed }
+  const failedCount = await countFailedTests([file], text);
+  if (failedCount === undefined) return { by: undefined, why: `${file} did not run` };
+  return failedCount > 0
+    ? { by: 'unitTest', file, failed: failedCount }
     : { by: undefined, why: `missed, and ${file} passes` };
 }
 
@@ -225,9 +228,9 @@ async function countFailedTests(
   files: readonly string[],
   changes: readonly TextChange[],
 ): Promise<number | undefined> {
-  const vitest = path.join(project, 'node_modules', 'vitest', 'vitest.mjs');
-  const config = path.join(dist, 'properties', 'mutants', 'nodeMutantTests.js');
-  const options = ['--root', project, '--config', config, '--reporter', 'json'];
+  const vitest = path.join(projectFolder, 'node_modules', 'vitest', 'vitest.mjs');
+  const config = path.join(distFolder, 'properties', 'mutants', 'nodeMutantTests.js');
+  const options = ['--root', projectFolder, '--config', config, '--reporter', 'json'];
   const child = spawn(process.execPath, [vitest, 'run', ...options, ...files], {
     env: { ...process.env, [mutantVariable]: JSON.stringify(changes) },
     stdio: ['ignore', 'pipe', 'ignore'],

@@ -79,7 +79,7 @@ async function judgeAll(
 ): Promise<ReadonlyMap<string, MutantVerdict>> {
   const verdicts = new Map<string, MutantVerdict>();
   const queue = mutants.values();
-  const judgeNext = async (): Promise<void> => {
+  const judgeRemaining = async (): Promise<void> => {
     // All workers share one iterator, so each mutant is judged only once.
     for (const mutant of queue) {
       const verdict = await judge(mutant);
@@ -91,7 +91,7 @@ async function judgeAll(
       process.stdout.write(`${JSON.stringify({ id, ...verdict })}\n`);
     }
   };
-  await Promise.all(Array.from({ length: concurrency }, judgeNext));
+  await Promise.all(Array.from({ length: concurrency }, judgeRemaining));
   return verdicts;
 }
 
@@ -110,16 +110,16 @@ function describeVerdict(verdict: MutantVerdict): string {
 
 /** Parses the arguments. Throws for invalid ones. */
 function parseOptions(args: string[]): MutantsOptions {
-  const text = { type: 'string' } as const;
+  const stringOption = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
     args,
     options: {
-      ids: text,
-      seeds: text,
-      runs: text,
-      seconds: text,
-      'at-once': text,
+      ids: stringOption,
+      seeds: stringOption,
+      runs: stringOption,
+      seconds: stringOption,
+      'at-once': stringOption,
       fast: flag,
       check: flag,
       write: flag,
@@ -157,7 +157,7 @@ function parseCount(name: string, text: string | undefined, defaultValue: number
   throw new RangeError(`--${name}: ${text} is not a positive integer`);
 }
 
-function run(): Promise<number> {
+function runFromArguments(): Promise<number> {
   try {
     return main(parseOptions(process.argv.slice(2)));
   } catch (error) {
@@ -166,7 +166,7 @@ function run(): Promise<number> {
   }
 }
 
-run().then(
+runFromArguments().then(
   (code) => {
     process.exitCode = code;
   },

@@ -11,7 +11,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 /** The browser scripts, in dependency order: each comes after those that it needs at load time. */
-const scripts = [
+const scriptFiles = [
   'elements',
   'runModel',
   'viewport',
@@ -27,13 +27,13 @@ const scripts = [
   'page',
 ].map((name) => `${name}.js`);
 
-const styles = ['page', 'panel'].map((name) => `${name}.css`);
+const styleFiles = ['page', 'panel'].map((name) => `${name}.css`);
 
 /** Returns the source of the module, built from the files in the folder `browser`. */
 export function pageParts(browser: string): string {
   const read = (name: string) => readFileSync(path.join(browser, name), 'utf8');
-  const script = scripts.map((name) => stripModuleSyntax(read(name))).join('\n');
-  const style = styles.map(read).join('\n');
+  const script = scriptFiles.map((name) => stripModuleSyntax(read(name))).join('\n');
+  const style = styleFiles.map(read).join('\n');
   return [
     `export const pageScript = ${JSON.stringify(script)};`,
     `export const pageStyle = ${JSON.stringify(style)};`,
@@ -58,7 +58,8 @@ export function pagePartsPlugin(project: string) {
       path.resolve(importer ?? '', '..', name) === module ? module : undefined,
     load(this: { addWatchFile(file: string): void }, name: string): string | undefined {
       if (name !== module) return undefined;
-      for (const file of [...scripts, ...styles]) this.addWatchFile(path.join(browser, file));
+      for (const file of [...scriptFiles, ...styleFiles])
+        this.addWatchFile(path.join(browser, file));
       return pageParts(browser);
     },
   };

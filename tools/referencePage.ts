@@ -26,9 +26,11 @@ export function entryPage(entry: string, purpose: string, items: readonly ApiIte
     const ofKind = items.filter((item) => item.kind === kind).toSorted(byName);
     return ofKind.length === 0 ? [] : [`## ${title}`, ...formatGroups(ofKind)];
   });
-  const unknown = items.find(({ kind }) => sectionTitles[kind] === undefined);
-  if (unknown !== undefined)
-    throw new Error(`${unknown.kind} ${unknown.name} has no section in the reference`);
+  const itemWithoutSection = items.find(({ kind }) => sectionTitles[kind] === undefined);
+  if (itemWithoutSection !== undefined)
+    throw new Error(
+      `${itemWithoutSection.kind} ${itemWithoutSection.name} has no section in the reference`,
+    );
   return `${[`# ${entry}`, purpose, ...sections].join('\n\n')}\n`;
 }
 

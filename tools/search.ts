@@ -60,37 +60,37 @@ async function search({ minutes, scenarios, seed = clockSeed(), shard }: SearchO
     return;
   }
   const counter = new TransitionCounter();
-  const counting = countedBy(counter);
+  const countingOptions = countedBy(counter);
   const steps = campaign({
     schedules: schedules(),
-    play: (testCase) => play(testCase, counting),
+    play: (testCase) => play(testCase, countingOptions),
     transitions: () => counter.result,
     runs: Number.POSITIVE_INFINITY,
     seed,
     failuresMax,
     ...(shard && { shard }),
   });
-  let [yieldedMs, shownMs] = [startedMs, startedMs];
+  let [yieldedMs, progressShownMs] = [startedMs, startedMs];
   for (const progress of steps) {
     const nowMs = performance.now();
     const isOver = nowMs >= deadlineMs || progress.failures.length === failuresMax;
-    if (nowMs - shownMs >= progressIntervalMs) {
-      shownMs = nowMs;
+    if (nowMs - progressShownMs >= progressIntervalMs) {
+      progressShownMs = nowMs;
       process.stderr.write(
         `${progressLine(progress, undefined, nowMs - startedMs)}; seed ${seed}\n`,
       );
     }
-    if (isOver) return report(progress, nowMs - startedMs);
+    if (isOver) return reportCampaign(progress, nowMs - startedMs);
     if (nowMs - yieldedMs < yieldIntervalMs) continue;
     yieldedMs = nowMs;
     await new Promise(setImmediate);
   }
 }
 
-function report(campaign: Campaign, wallMs: number): void {
+function reportCampaign(campaign: Campaign, wallMs: number): void {
   const failure = clearest(campaign);
   for (const line of campaignLines(campaign, wallMs)) console.log(line);
-  if (failure !== undefined) save(failure, campaign.seed);
+  if (failure !== undefined) saveCounterexample(failure, campaign.seed);
   const isCovered = checkCoverage(campaign);
   process.exitCode = campaign.ok && isCovered ? verdictCodes.held : verdictCodes.broken;
 }
@@ -109,7 +109,7 @@ function checkCoverage(campaign: Campaign): boolean {
   return false;
 }
 
-function save({ run, violation, case: testCase }: Failure, seed: number): void {
+function saveCounterexample({ run, violation, case: testCase }: Failure, seed: number): void {
   const name = violation.law.toLowerCase().replaceAll(/[^a-z]+/gu, '-');
   const file = join(counterexamplesFolder, `${name}-${seed}-${run}.json`);
   mkdirSync(counterexamplesFolder, { recursive: true });

@@ -48,19 +48,21 @@ export interface ScenarioSearch {
 /** Runs scenarios until `isOver`, printing each failure. Returns true if none failed. */
 export async function searchScenarios(search: ScenarioSearch): Promise<boolean> {
   const { seed, shard = { index: 0, of: 1 }, isOver } = search;
-  let [played, failed] = [0, 0];
+  let [playedCount, failedCount] = [0, 0];
   for (let currentSeed = seed + shard.index; ; currentSeed += shard.of) {
     for (const { row, name, file, play } of rows) {
       // Yield to the event loop, so that signals are handled.
       await new Promise(setImmediate);
       if (isOver()) {
-        console.log(`Scenarios played, from seed ${seed} on: ${played}; failed: ${failed}.`);
-        return failed === 0;
+        console.log(
+          `Scenarios played, from seed ${seed} on: ${playedCount}; failed: ${failedCount}.`,
+        );
+        return failedCount === 0;
       }
       const failure = play(currentSeed);
-      played++;
+      playedCount++;
       if (failure === undefined) continue;
-      failed++;
+      failedCount++;
       console.log(`${row}: ${name}. Seed ${currentSeed}: ${failure}. To see it again:`);
       console.log(`  SEEDS=${currentSeed} ROWS=${row} ${testCommand}/${file}`);
     }

@@ -37,7 +37,7 @@ const diesAfter = 4;
 /** Simulates the transaction, and returns its events from the first command to the last. */
 function simulateTransaction(): readonly TimelineEvent[] {
   const events: TimelineEvent[] = [];
-  const applied = new Set<string>();
+  const appliedEntries = new Set<string>();
   const steps = ['0', '3', '6'].map((key) => ({ type: 'append', key, value: '1.0' }) as const);
   const move = (first: number, last: number, to: string) => {
     return { at: 500, client: 8, group: 'main', command: moveCommand({ first, last, to }) };
@@ -58,8 +58,8 @@ function simulateTransaction(): readonly TimelineEvent[] {
       apply(command, entry) {
         const result = machine.apply(command, entry) as unknown;
         const transactionCommand = codec!.readOrder(command);
-        const isFirst = !applied.has(`${group} ${entry.index}`);
-        applied.add(`${group} ${entry.index}`);
+        const isFirst = !appliedEntries.has(`${group} ${entry.index}`);
+        appliedEntries.add(`${group} ${entry.index}`);
         if (transactionCommand !== undefined && transactionCommand.order !== 'run' && isFirst) {
           const response = responseText(codec!.readAnswer(result)!);
           record({ group, label: transactionCommand.order, response });
@@ -92,8 +92,8 @@ function responseText(verdict: ParticipantResult<unknown>): string {
 }
 
 const width = 880;
-const left = 80;
-const top = 92;
+const leftMargin = 80;
+const topMargin = 92;
 const laneHeight = 62;
 
 const title =
@@ -113,9 +113,9 @@ const centred = ' text-anchor="middle"';
 /** Returns the picture as SVG. */
 export function transactionPicture(): string {
   const events = simulateTransaction();
-  const step = (width - left - 20) / events.length;
-  const x = (index: number) => Math.round(left + (index + 0.5) * step);
-  const y = (lane: string) => top + lanes.indexOf(lane) * laneHeight;
+  const columnWidth = (width - leftMargin - 20) / events.length;
+  const x = (index: number) => Math.round(leftMargin + (index + 0.5) * columnWidth);
+  const y = (lane: string) => topMargin + lanes.indexOf(lane) * laneHeight;
   const bottom = y(lanes.at(-1)!) + 44;
   const height = bottom + 70;
   const size = `viewBox="0 0 ${width} ${height}" width="${width}" height="${height}"`;
@@ -129,7 +129,7 @@ export function transactionPicture(): string {
     svgText('sentence', 14, 50, legend),
     ...lanes.flatMap((lane) => [
       svgText('name', 14, y(lane) + 5, lane),
-      `<path class="grid" d="M${left} ${y(lane)}H${width - 14}"/>`,
+      `<path class="grid" d="M${leftMargin} ${y(lane)}H${width - 14}"/>`,
     ]),
     ...groups.flatMap((group) => lockBar(events, group, x, y(group))),
     ...events.flatMap((event, index) => eventShapes(event, events, index, x(index), y)),
@@ -174,8 +174,8 @@ function eventShapes(
   ];
   if (response === undefined) return shapes;
   shapes.push(svgText('small', x, laneY + 20, response, centred));
-  const hasDied = events.slice(0, index).some((event) => event.group === client);
-  const from = y(hasDied ? 'main' : client);
+  const hasClientDied = events.slice(0, index).some((event) => event.group === client);
+  const from = y(hasClientDied ? 'main' : client);
   if (from === laneY) return shapes;
   const line = `<path class="arrow entries" d="M${x} ${from + 6}V${laneY - 26}"/>`;
   const head = `<path class="head entries" d="M${x} ${laneY - 23}l-4 -8h8z"/>`;

@@ -42,11 +42,11 @@ export function writeSchemas(): ReadonlyMap<string, string> {
 /** Replaces named subschemas with `$ref`s, and appends their definitions as `$defs`. */
 function withDefinitions(schema: Schema): object {
   const names = new Map(Object.entries(definitions).map(([name, value]) => [value, name]));
-  const used = new Set<string>();
+  const usedDefinitions = new Set<string>();
   const withRefs = (value: unknown): unknown => {
     const name = names.get(value as Schema);
     if (name === undefined) return mapChildren(value);
-    used.add(name);
+    usedDefinitions.add(name);
     return { $ref: `#/$defs/${name}` };
   };
   const mapChildren = (value: unknown): unknown => {
@@ -57,8 +57,8 @@ function withDefinitions(schema: Schema): object {
   const document = mapChildren(schema) as object;
   const $defs: Record<string, unknown> = {};
   // Iterating over `used` also visits the names that `mapChildren` adds to it meanwhile.
-  for (const name of used) $defs[name] = mapChildren(definitions[name]);
-  return used.size === 0 ? document : { ...document, $defs };
+  for (const name of usedDefinitions) $defs[name] = mapChildren(definitions[name]);
+  return usedDefinitions.size === 0 ? document : { ...document, $defs };
 }
 
 /** Formats JSON on one line if it fits after `prefixLength` characters, and else on several. */

@@ -120,7 +120,7 @@ export class Applier {
       if (isClockCheck && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
-      if (this.#replay !== undefined) this.#endReplayAt(entry);
+      if (this.#replay !== undefined) this.#endReplayIfPast(entry);
       this.#lastApplied = entry;
       this.#entriesSinceSnapshot++;
       this.#bytesSinceSnapshot += entry.bytes.length + entryOverheadBytes;
@@ -158,7 +158,7 @@ export class Applier {
    * Ends the startup replay if this entry has a higher index or term than the last entry that was
    * recovered from disk.
    */
-  #endReplayAt({ index, term }: Entry): void {
+  #endReplayIfPast({ index, term }: Entry): void {
     const { last, end } = this.#replay!;
     if (index <= last.index && term <= last.term) return;
     this.#replay = undefined;
@@ -256,7 +256,7 @@ class EntryView implements AppliedEntry {
   readonly index: number;
   readonly term: number;
   readonly at: number;
-  #draws = 0;
+  #drawCount = 0;
 
   constructor(entry: Entry) {
     this.index = entry.index;
@@ -266,7 +266,7 @@ class EntryView implements AppliedEntry {
 
   random(): number {
     let x = (Math.imul(this.index, 0x9e3779b1) ^ Math.imul(this.term, 0x85ebca6b)) >>> 0;
-    x = (x + Math.imul(++this.#draws, 0xc2b2ae35)) >>> 0;
+    x = (x + Math.imul(++this.#drawCount, 0xc2b2ae35)) >>> 0;
     x = Math.imul(x ^ (x >>> 16), 0x21f0aaad);
     x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
     return ((x ^ (x >>> 15)) >>> 0) / 2 ** 32;

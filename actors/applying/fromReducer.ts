@@ -59,27 +59,27 @@ export function deepCopy<T>(value: T): T {
  */
 function copyValue(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  const existing = copies.get(value);
-  if (existing !== undefined) return existing;
+  const existingCopy = copies.get(value);
+  if (existingCopy !== undefined) return existingCopy;
   const prototype: unknown = Object.getPrototypeOf(value);
-  const register = <C extends object>(copy: C): C => {
+  const rememberCopy = <C extends object>(copy: C): C => {
     copies.set(value, copy);
     return copy;
   };
   if (prototype === Map.prototype) {
-    const copy = register(new Map<unknown, unknown>());
+    const copy = rememberCopy(new Map<unknown, unknown>());
     for (const [key, item] of value as Map<unknown, unknown>)
       copy.set(copyValue(key, copies), copyValue(item, copies));
     return copy;
   }
   if (prototype === Set.prototype) {
-    const copy = register(new Set<unknown>());
+    const copy = rememberCopy(new Set<unknown>());
     for (const item of value as Set<unknown>) copy.add(copyValue(item, copies));
     return copy;
   }
   const isArray = Array.isArray(value);
   if (!isArray && prototype !== Object.prototype && prototype !== null) return value;
-  const copy = register(isArray ? [] : (Object.create(prototype as object | null) as object));
+  const copy = rememberCopy(isArray ? [] : (Object.create(prototype as object | null) as object));
   // Use defineProperty, because assigning to a key named __proto__ would change the prototype.
   for (const [key, item] of Object.entries(value)) {
     const property = { value: copyValue(item, copies), writable: true, enumerable: true };

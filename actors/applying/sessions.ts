@@ -89,10 +89,10 @@ interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   readonly generation: number;
 }
 
-const fresh: DedupDecision = { type: 'fresh' };
-const expired: DedupDecision = { type: 'expired' };
-const forgotten: DedupDecision = { type: 'forgotten' };
-const tooFar: DedupDecision = { type: 'tooFar' };
+const freshDecision: DedupDecision = { type: 'fresh' };
+const expiredDecision: DedupDecision = { type: 'expired' };
+const forgottenDecision: DedupDecision = { type: 'forgotten' };
+const tooFarDecision: DedupDecision = { type: 'tooFar' };
 
 export class SessionTable {
   readonly #limits: SessionLimits;
@@ -121,7 +121,7 @@ export class SessionTable {
   }
 
   open({ index, stampMs }: Pick<Entry, 'index' | 'stampMs'>): void {
-    this.#expire(stampMs);
+    this.#expireIdleSessions(stampMs);
     this.#sessions.set(index, {
       id: index,
       touchedMs: stampMs,
@@ -135,24 +135,25 @@ export class SessionTable {
 
   /** Applies a closeSession entry. An unknown session is ignored. */
   close({ sessionId, stampMs }: Pick<Entry, 'sessionId' | 'stampMs'>): void {
-    this.#expire(stampMs);
+    this.#expireIdleSessions(stampMs);
     const session = this.#sessions.get(sessionId);
-    if (session !== undefined) this.#drop(session);
+    if (session !== undefined) this.#dropSession(session);
   }
 
   /** Updates the session for a command's entry, and returns how to handle the command. */
   admit(
     entry: Pick<Entry, 'sessionId' | 'sequence' | 'firstUnacknowledged' | 'stampMs'>,
   ): DedupDecision {
-    this.#expire(entry.stampMs);
+    this.#expireIdleSessions(entry.stampMs);
     const session = this.#touch(entry.sessionId, entry.stampMs);
-    if (session === undefined) return expired;
-    this.#acknowledge(session, entry.firstUnacknowledged);
+    if (session === undefined) return expiredDecision;
+    this.#discardAcknowledged(session, entry.firstUnacknowledged);
     const { sequence } = entry;
-    if (sequence < session.firstUnacknowledged) return forgotten;
-    if (sequence >= session.firstUnacknowledged + this.#limits.requestsInFlightMax) return tooFar;
+    if (sequence < session.firstUnacknowledged) return forgottenDecision;
+    if (sequence >= session.firstUnacknowledged + this.#limits.requestsInFlightMax)
+      return tooFarDecision;
     const result = session.answers.get(sequence);
-    return result === undefined ? fresh : { type: 'answered', answer: result };
+    return result === undefined ? freshDecision : { type: 'answered', answer: result };
   }
 
   /** Caches the result of a `fresh` command that has just been applied. */
@@ -183,10 +184,10 @@ export class SessionTable {
   }
 
   /** Drops idle sessions. They are at the front of the table, since log time never decreases. */
-  #expire(nowMs: number): void {
+  #expireIdleSessions(nowMs: number): void {
     for (const session of this.#sessions.all.values()) {
       if (nowMs - session.touchedMs <= this.#limits.sessionExpiryMs) return;
-      this.#drop(session);
+      this.#dropSession(session);
     }
   }
 
@@ -205,12 +206,12 @@ export class SessionTable {
   }
 
   /** Discards acknowledged results. Does nothing unless `firstUnacknowledged` has advanced. */
-  #acknowledge(session: MutableSession, firstUnacknowledged: number): void {
-    const before = session.firstUnacknowledged;
-    if (firstUnacknowledged <= before) return;
+  #discardAcknowledged(session: MutableSession, firstUnacknowledged: number): void {
+    const previousFirst = session.firstUnacknowledged;
+    if (firstUnacknowledged <= previousFirst) return;
     session.firstUnacknowledged = firstUnacknowledged;
-    const end = Math.min(firstUnacknowledged, before + this.#limits.requestsInFlightMax);
-    for (let sequence = before; sequence < end; sequence++) {
+    const end = Math.min(firstUnacknowledged, previousFirst + this.#limits.requestsInFlightMax);
+    for (let sequence = previousFirst; sequence < end; sequence++) {
       const result = session.answers.get(sequence);
       if (result === undefined) continue;
       session.answers.delete(sequence);
@@ -220,10 +221,10 @@ export class SessionTable {
   }
 
   #evictOldest(): void {
-    for (const session of this.#sessions.all.values()) return this.#drop(session);
+    for (const session of this.#sessions.all.values()) return this.#dropSession(session);
   }
 
-  #drop(session: MutableSession): void {
+  #dropSession(session: MutableSession): void {
     this.#sessions.delete(session.id);
     this.#resultBytes -= session.bytes;
   }
@@ -234,5 +235,5 @@ function sizeOfResult(result: CachedResult): number {
 }
 
 function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
+  return numbers.reduce((total, value) => total + value, 0);
 }

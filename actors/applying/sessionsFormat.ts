@@ -76,12 +76,12 @@ function takeSlice(writer: ByteWriter): Uint8Array {
 export function* decodeSessions(
   limits: SessionLimits = sessionLimits,
 ): ByteParser<SessionSnapshot[]> {
-  const count = new ByteReader(yield 4).u32();
-  checkLimit('sessions', count, limits.sessionsMax);
+  const sessionCount = new ByteReader(yield 4).u32();
+  checkLimit('sessions', sessionCount, limits.sessionsMax);
   const sessions: SessionSnapshot[] = [];
   const ids = new Set<number>();
   let bytesLeft = limits.answerBytesMax;
-  while (sessions.length < count) {
+  while (sessions.length < sessionCount) {
     const head = new ByteReader(yield sessionHeaderBytes);
     const id = head.u53();
     if (ids.has(id)) throw new RangeError(`duplicate session ${id}`);
@@ -116,6 +116,6 @@ function* decodeResult(bytesLeft: number): ByteParser<[number, CachedResult]> {
   return [sequence, { index, threw: threw === 1, bytes }];
 }
 
-function checkLimit(label: string, count: number, max: number): void {
-  if (count > max) throw new RangeError(`${count} ${label} exceed the limit of ${max}`);
+function checkLimit(itemName: string, count: number, max: number): void {
+  if (count > max) throw new RangeError(`${count} ${itemName} exceed the limit of ${max}`);
 }

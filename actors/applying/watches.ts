@@ -51,8 +51,8 @@ export class Watches {
   /** Pending watches by id, in arrival order, which is also deadline order. */
   readonly #pending = new Map<number, PendingWatch>();
   #lastId = 0;
-  #queryBytes = 0;
-  #cancelSweep: Cancel | undefined;
+  #queryByteCount = 0;
+  #cancelTimeoutCheck: Cancel | undefined;
   #isStopped = false;
 
   constructor(options: WatchesOptions) {
@@ -79,9 +79,11 @@ export class Watches {
     const deadlineMs = clock.monotonicMs() + this.#limits.holdMs;
     const watch: PendingWatch = { query, respond, deadlineMs, cancel: () => {} };
     this.#pending.set(id, watch);
-    this.#queryBytes += query.length;
-    this.#cancelSweep ??= clock.schedule(this.#limits.holdMs, () => this.#sweep());
-    this.#register(id, watch);
+    this.#queryByteCount += query.length;
+    this.#cancelTimeoutCheck ??= clock.schedule(this.#limits.holdMs, () =>
+      this.#completeTimedOut(),
+    );
+    this.#startWatch(id, watch);
     return () => this.#finish(id);
   }
 
@@ -97,13 +99,13 @@ export class Watches {
     if (this.#pending.size >= watchesMax) {
       return `${watchesMax} watches are pending at this server, its limit (watchesMax); ${advice}`;
     }
-    if (this.#queryBytes + query.length > bytesMax) {
+    if (this.#queryByteCount + query.length > bytesMax) {
       return `a watch of ${query.length} bytes is beyond bytesMax, ${bytesMax}; ${advice}`;
     }
     return undefined;
   }
 
-  #register(id: number, watch: PendingWatch): void {
+  #startWatch(id: number, watch: PendingWatch): void {
     const { stateMachine } = this.#options;
     if (stateMachine.watch === undefined) {
       return this.#finish(id, { type: 'threw', message: 'the state machine has no watches' });
@@ -130,18 +132,18 @@ export class Watches {
     const watch = this.#pending.get(id);
     if (watch === undefined) return;
     this.#pending.delete(id);
-    this.#queryBytes -= watch.query.length;
+    this.#queryByteCount -= watch.query.length;
     if (this.#pending.size === 0) {
-      this.#cancelSweep?.();
-      this.#cancelSweep = undefined;
+      this.#cancelTimeoutCheck?.();
+      this.#cancelTimeoutCheck = undefined;
     }
     watch.cancel();
     if (response !== undefined) watch.respond(response);
   }
 
   /** Completes the watches that have timed out, and schedules the next timeout check. */
-  #sweep(): void {
-    this.#cancelSweep = undefined;
+  #completeTimedOut(): void {
+    this.#cancelTimeoutCheck = undefined;
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
     for (const [id, { query, deadlineMs: untilMs }] of this.#pending) {
@@ -150,7 +152,9 @@ export class Watches {
     }
     const [next] = this.#pending.values();
     if (next === undefined) return;
-    this.#cancelSweep ??= clock.schedule(next.deadlineMs - nowMs, () => this.#sweep());
+    this.#cancelTimeoutCheck ??= clock.schedule(next.deadlineMs - nowMs, () =>
+      this.#completeTimedOut(),
+    );
   }
 
   #queryNow(query: Uint8Array): ForwardAnswer {

@@ -31,15 +31,15 @@ export function createClient<C, R, Q = void, A = unknown>(
 ): Client<C, R, Q, A> {
   const { clock = systemClock(), port, ...rest } = options;
   const client = new AsyncClient<C, R, Q, A>({ ...rest, port, clock });
-  let stopping: Promise<void> | undefined;
+  let stopPromise: Promise<void> | undefined;
   const stop = (): Promise<void> => {
-    stopping ??= client.stop().then(() => new Promise((resolve) => port.close(resolve)));
-    return stopping;
+    stopPromise ??= client.stop().then(() => new Promise((resolve) => port.close(resolve)));
+    return stopPromise;
   };
   return {
-    execute: (command, call) => client.execute(command, call),
-    query: (query, call) => client.query(query, call),
-    watch: (query, call) => client.watch(query, call),
+    execute: (command, callOptions) => client.execute(command, callOptions),
+    query: (query, callOptions) => client.query(query, callOptions),
+    watch: (query, callOptions) => client.watch(query, callOptions),
     stop,
     [Symbol.asyncDispose]: stop,
   };

@@ -40,7 +40,7 @@ export class SessionClient {
   readonly #events: ClientEvent[] = [];
   #isStepping = false;
   #lastRequestId = 0;
-  #wakeMs = Number.POSITIVE_INFINITY;
+  #nextWakeMs = Number.POSITIVE_INFINITY;
   #cancelWake: Cancel | undefined;
   #stopCallbacks: (() => void)[] | undefined;
   #isStopped = false;
@@ -100,13 +100,13 @@ export class SessionClient {
     this.#isStepping = true;
     try {
       for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift())
-        for (const effect of this.#stepper.step(next)) this.#perform(effect);
+        for (const effect of this.#stepper.step(next)) this.#performEffect(effect);
     } finally {
       this.#isStepping = false;
     }
   }
 
-  #perform(effect: ClientEffect): void {
+  #performEffect(effect: ClientEffect): void {
     switch (effect.type) {
       case 'send': {
         const { number: requestId, attempt, call } = effect;
@@ -135,11 +135,11 @@ export class SessionClient {
    * timer is set to the earliest time requested.
    */
   #wakeBy(atMs: number): void {
-    if (atMs >= this.#wakeMs) return;
+    if (atMs >= this.#nextWakeMs) return;
     this.#cancelWake?.();
-    this.#wakeMs = atMs;
+    this.#nextWakeMs = atMs;
     this.#cancelWake = this.#clock.schedule(Math.max(0, atMs - this.#nowMs()), () => {
-      this.#wakeMs = Number.POSITIVE_INFINITY;
+      this.#nextWakeMs = Number.POSITIVE_INFINITY;
       this.#cancelWake = undefined;
       this.#dispatch({ type: 'wake', atMs: this.#nowMs() });
     });

@@ -34,7 +34,7 @@ export class WatchRequests {
   add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
     const watch: PendingWatch = { bytes, done, backoffMs: retryMinMs, cancelRetry: undefined };
     if (this.#isStopped) {
-      done(stopped);
+      done(stoppedOutcome);
       return () => {};
     }
     this.#watches.add(watch);
@@ -45,7 +45,7 @@ export class WatchRequests {
   /** Fails all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
-    for (const watch of this.#watches) this.#finish(watch, stopped);
+    for (const watch of this.#watches) this.#finish(watch, stoppedOutcome);
   }
 
   #send(watch: PendingWatch): void {
@@ -68,4 +68,8 @@ export class WatchRequests {
 }
 
 const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 } as const;
-const stopped = { type: 'notDone', cause: 'stopped', reason: 'the client was stopped' } as const;
+const stoppedOutcome = {
+  type: 'notDone',
+  cause: 'stopped',
+  reason: 'the client was stopped',
+} as const;

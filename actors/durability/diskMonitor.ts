@@ -25,14 +25,14 @@ const latencyFactor = 4;
 /** Caps the stall timeout that is derived from recent write latency, as a multiple of `stallMs`. */
 const stallFactorMax = 5;
 /** Assumed worst-case disk throughput. It is used to extend the stall timeout of large writes. */
-const bytesPerMs = 10_000;
+const worstCaseBytesPerMs = 10_000;
 
 export class DiskMonitor {
   readonly #options: DiskMonitorOptions;
   /** Sequence number of the latest write that is not yet durable; 0 if there is none. */
   #lastPendingWrite = 0;
   /** When the oldest pending write reached the head of the queue, in monotonic ms. */
-  #headSinceMs = 0;
+  #waitingSinceMs = 0;
   /** The sequence number and size of the largest pending write. */
   #largestWrite = { number: 0, bytes: 0 };
   /**
@@ -45,7 +45,7 @@ export class DiskMonitor {
   #isStopped = false;
   #condition: DiskCondition = 'ok';
   #cancelCheck: Cancel | undefined;
-  #cancelRetry: Cancel | undefined;
+  #cancelSpacePoll: Cancel | undefined;
 
   constructor(options: DiskMonitorOptions) {
     this.#options = options;
@@ -55,29 +55,29 @@ export class DiskMonitor {
     return this.#condition;
   }
 
-  onWrite(number: number, bytes = 0): void {
+  onWrite(writeNumber: number, bytes = 0): void {
     if (this.#sampledWrite.number === 0) {
       const atMs = this.#options.clock.monotonicMs();
       // Do not sample on a full disk: time spent waiting for free space is not disk latency.
-      if (this.#hasFreeSpace) this.#sampledWrite = { number, atMs };
-      if (this.#lastPendingWrite === 0) this.#headSinceMs = atMs;
+      if (this.#hasFreeSpace) this.#sampledWrite = { number: writeNumber, atMs };
+      if (this.#lastPendingWrite === 0) this.#waitingSinceMs = atMs;
     }
-    this.#lastPendingWrite = number;
-    if (bytes > this.#largestWrite.bytes) this.#largestWrite = { number, bytes };
+    this.#lastPendingWrite = writeNumber;
+    if (bytes > this.#largestWrite.bytes) this.#largestWrite = { number: writeNumber, bytes };
     if (this.#cancelCheck === undefined) this.#scheduleCheck(this.#options.stallMs);
   }
 
   /** Records that all writes up to and including the given one are durable. */
-  onPersisted(number: number): void {
+  onPersisted(writeNumber: number): void {
     const nowMs = this.#options.clock.monotonicMs();
-    if (number >= this.#sampledWrite.number && this.#sampledWrite.number > 0) {
+    if (writeNumber >= this.#sampledWrite.number && this.#sampledWrite.number > 0) {
       const latencyMs = nowMs - this.#sampledWrite.atMs;
       this.#sampledWrite = { number: 0, atMs: 0 };
       this.#options.onLatencySample(latencyMs);
     }
-    if (number >= this.#largestWrite.number) this.#largestWrite = { number: 0, bytes: 0 };
-    if (number >= this.#lastPendingWrite) this.#lastPendingWrite = 0;
-    else this.#headSinceMs = nowMs;
+    if (writeNumber >= this.#largestWrite.number) this.#largestWrite = { number: 0, bytes: 0 };
+    if (writeNumber >= this.#lastPendingWrite) this.#lastPendingWrite = 0;
+    else this.#waitingSinceMs = nowMs;
     this.#isStalled = false;
     this.#updateCondition();
   }
@@ -86,8 +86,8 @@ export class DiskMonitor {
     if (this.#isStopped) return;
     this.#hasFreeSpace = hasFreeSpace;
     if (!hasFreeSpace) this.#sampledWrite = { number: 0, atMs: 0 };
-    this.#cancelRetry?.();
-    this.#cancelRetry = hasFreeSpace
+    this.#cancelSpacePoll?.();
+    this.#cancelSpacePoll = hasFreeSpace
       ? undefined
       : this.#options.clock.schedule(freeSpacePollMs, () => this.#options.findRoom());
     this.#updateCondition();
@@ -96,26 +96,26 @@ export class DiskMonitor {
   stop(): void {
     this.#isStopped = true;
     this.#cancelCheck?.();
-    this.#cancelRetry?.();
+    this.#cancelSpacePoll?.();
   }
 
   /** Checks for a stall, and reschedules itself while writes are pending. */
-  #check(): void {
+  #checkForStall(): void {
     this.#cancelCheck = undefined;
     if (this.#lastPendingWrite === 0) return;
     const { clock } = this.#options;
-    const stallMs = this.#stallMs();
-    const waitedMs = clock.monotonicMs() - this.#headSinceMs;
+    const stallMs = this.#stallTimeoutMs();
+    const waitedMs = clock.monotonicMs() - this.#waitingSinceMs;
     this.#isStalled = waitedMs >= stallMs;
     const remainingMs = this.#isStalled ? stallMs : stallMs - waitedMs;
     this.#scheduleCheck(remainingMs);
     this.#updateCondition();
   }
 
-  #stallMs(): number {
-    const { stallMs, recentLatencyMs: usualMs } = this.#options;
-    const allowanceMs = Math.min(latencyFactor * usualMs(), stallFactorMax * stallMs);
-    return Math.max(stallMs, allowanceMs) + this.#largestWrite.bytes / bytesPerMs;
+  #stallTimeoutMs(): number {
+    const { stallMs, recentLatencyMs } = this.#options;
+    const allowanceMs = Math.min(latencyFactor * recentLatencyMs(), stallFactorMax * stallMs);
+    return Math.max(stallMs, allowanceMs) + this.#largestWrite.bytes / worstCaseBytesPerMs;
   }
 
   /**
@@ -126,7 +126,7 @@ export class DiskMonitor {
     const { clock } = this.#options;
     this.#cancelCheck = clock.schedule(ms, () =>
       clock.defer(() => {
-        if (!this.#isStopped) this.#check();
+        if (!this.#isStopped) this.#checkForStall();
       }),
     );
   }

@@ -32,7 +32,7 @@ export class DiskWrites {
   #recoveredCommitIndex = 0;
 
   constructor(options: DiskWritesOptions) {
-    const { store, time, stallMs, send, post, onConditionChange: changed } = options;
+    const { store, time, stallMs, send, post, onConditionChange } = options;
     const { clock, pace } = time;
     this.#options = options;
     this.#gate = new DurabilityGate(send);
@@ -43,8 +43,8 @@ export class DiskWrites {
       onLatencySample: (ms) => pace.recordSync(ms),
       findRoom: () => store.findRoom(),
       onChange: (disk) => {
-        const isQueued = disk === 'stalled' && store.isThreadPoolBusy?.() === true;
-        changed(isQueued ? { disk, cause: 'threadPool' } : { disk });
+        const isThreadPoolBusy = disk === 'stalled' && store.isThreadPoolBusy?.() === true;
+        onConditionChange(isThreadPoolBusy ? { disk, cause: 'threadPool' } : { disk });
         post({ type: 'diskChanged', disk, atMs: clock.monotonicMs() });
       },
     });
@@ -77,11 +77,11 @@ export class DiskWrites {
   }
 
   /** Handles the store's report that all writes up to and including the given one are durable. */
-  onPersisted(number: number): void {
+  onPersisted(writeNumber: number): void {
     const { time, post } = this.#options;
-    const lastIndex = this.#gate.onPersisted(number);
-    this.#monitor.onPersisted(number);
-    post({ type: 'persisted', number, lastIndex, atMs: time.clock.monotonicMs() });
+    const lastIndex = this.#gate.onPersisted(writeNumber);
+    this.#monitor.onPersisted(writeNumber);
+    post({ type: 'persisted', number: writeNumber, lastIndex, atMs: time.clock.monotonicMs() });
     this.#gate.releaseReady();
   }
 
@@ -113,14 +113,15 @@ export function assertKeepsCommitted(
   leaderId: ServerId | undefined,
 ): void {
   const isBaseSafe = base === undefined || base.index >= commitIndex;
-  const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
-  if (isBaseSafe && first > commitIndex) return;
-  const from = Math.min(first, base?.index ?? first);
+  const firstWrittenIndex = entries[0]?.index ?? Number.POSITIVE_INFINITY;
+  if (isBaseSafe && firstWrittenIndex > commitIndex) return;
+  const firstReplacedIndex = Math.min(firstWrittenIndex, base?.index ?? firstWrittenIndex);
   throw new RaftError(
     'RAFT_COMMITTED_LOST',
     'unknown',
     `${leaderId ?? 'the leader'}, elected in term ${currentTerm}, has lost committed entries: it ` +
-      `would replace those from ${from} to ${commitIndex} here. Another server has lost what it ` +
+      (`would replace those from ${firstReplacedIndex} to ` +
+        `${commitIndex} here. Another server has lost what it `) +
       'acknowledged, as with an older copy of its folder. ' +
       `Server ${id} stopped, and keeps its log. To keep these entries, stop all servers, and let ` +
       `${id} go on alone with "raftchart recover"; to give them up, ${replaceServerRemedy}`,

@@ -6,7 +6,7 @@ import type { Persist, Send } from '../../machines/effects.js';
 
 export class DurabilityGate {
   #durableWrite = 0;
-  #held: Send[] = [];
+  #heldMessages: Send[] = [];
   readonly #pendingWrites: { readonly number: number; readonly lastIndex: number }[] = [];
   readonly #release: (send: Send) => void;
 
@@ -30,28 +30,28 @@ export class DurabilityGate {
    */
   send(send: Send): void {
     if (send.awaits <= this.#durableWrite) this.#release(send);
-    else this.#held.push(send);
+    else this.#heldMessages.push(send);
   }
 
   /**
    * Marks all writes up to and including the given one as durable. Returns the last log index as of
    * that write.
    */
-  onPersisted(number: number): number {
-    this.#durableWrite = Math.max(this.#durableWrite, number);
-    const firstPending = this.#pendingWrites.findIndex((write) => write.number > number);
-    const completed = this.#pendingWrites.splice(
+  onPersisted(writeNumber: number): number {
+    this.#durableWrite = Math.max(this.#durableWrite, writeNumber);
+    const firstPending = this.#pendingWrites.findIndex((write) => write.number > writeNumber);
+    const completedWrites = this.#pendingWrites.splice(
       0,
       firstPending < 0 ? this.#pendingWrites.length : firstPending,
     );
-    return completed[completed.length - 1]?.lastIndex ?? 0;
+    return completedWrites[completedWrites.length - 1]?.lastIndex ?? 0;
   }
 
   /** Sends the held messages whose writes are durable. */
   releaseReady(): void {
-    if (this.#held.length === 0) return;
-    const held = this.#held;
-    this.#held = held.filter((send) => send.awaits > this.#durableWrite);
+    if (this.#heldMessages.length === 0) return;
+    const held = this.#heldMessages;
+    this.#heldMessages = held.filter((send) => send.awaits > this.#durableWrite);
     for (const send of held) if (send.awaits <= this.#durableWrite) this.#release(send);
   }
 }

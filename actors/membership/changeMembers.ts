@@ -62,10 +62,10 @@ export async function requestMembersChange(
   signal?.throwIfAborted();
   return new Promise((resolve, reject) => {
     const abort = () => {
-      pending.cancel();
+      pendingChange.cancel();
       reject(abortedError(signal?.reason));
     };
-    const pending = new PendingChange(options, change, (error) => {
+    const pendingChange = new PendingChange(options, change, (error) => {
       signal?.removeEventListener('abort', abort);
       if (error === undefined) resolve();
       else reject(error);
@@ -82,9 +82,9 @@ class PendingChange {
   readonly #deadlineMs: number;
   #cancelPoll: Cancel = () => {};
   /** The highest known term at the time when the leader's latest response arrived. */
-  #term = 0;
+  #termAtResponse = 0;
   /** Index of the change's first configuration entry, once known. */
-  #index: number | undefined;
+  #firstEntryIndex: number | undefined;
   /** The reason why the request's outcome is unknown; undefined unless it is unknown. */
   #unknownReason: string | undefined;
   #isFinished = false;
@@ -113,10 +113,10 @@ class PendingChange {
   }
 
   #sendRequest(): void {
-    [this.#index, this.#unknownReason] = [undefined, undefined];
-    const request = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
+    [this.#firstEntryIndex, this.#unknownReason] = [undefined, undefined];
+    const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 };
     this.#options.port.request(
-      { kind: 'changeMembers', ...request, bytes: encodeChange(this.#change) },
+      { kind: 'changeMembers', ...noSession, bytes: encodeChange(this.#change) },
       (response) => this.#onResponse(response),
     );
   }
@@ -129,8 +129,8 @@ class PendingChange {
       this.#cancelPoll = this.#options.clock.schedule(pollIntervalMs, () => this.#sendRequest());
       return;
     }
-    this.#term = this.#options.log.term;
-    if (response.type === 'done') this.#index = response.index;
+    this.#termAtResponse = this.#options.log.term;
+    if (response.type === 'done') this.#firstEntryIndex = response.index;
     else this.#unknownReason = response.reason;
     this.#poll();
   }
@@ -164,12 +164,12 @@ class PendingChange {
    * lacks the change, which means that the change was lost when the leader changed.
    */
   #checkProgress(view: MembershipView | undefined): boolean {
-    const hasResponse = this.#index !== undefined || this.#unknownReason !== undefined;
+    const hasResponse = this.#firstEntryIndex !== undefined || this.#unknownReason !== undefined;
     if (!hasResponse || view === undefined || !view.isCommitted) return false;
     const isSatisfied = satisfiesChange(view, this.#change);
-    if (view.index < (this.#index ?? (isSatisfied ? 0 : Number.POSITIVE_INFINITY)))
-      return this.#options.log.committedTerm > this.#term;
-    this.#index ??= view.index;
+    if (view.index < (this.#firstEntryIndex ?? (isSatisfied ? 0 : Number.POSITIVE_INFINITY)))
+      return this.#options.log.committedTerm > this.#termAtResponse;
+    this.#firstEntryIndex ??= view.index;
     this.#unknownReason = undefined;
     if (view.wanted.length > 0) return false;
     this.#finish(isSatisfied ? undefined : refusedError('the change was cancelled'));
@@ -185,20 +185,20 @@ class PendingChange {
 
 /** Returns a view of the log of whichever server has the highest commit index. */
 export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLog {
-  const highest = (valueOf: (server: ServerActor) => number) =>
+  const maxOverServers = (valueOf: (server: ServerActor) => number) =>
     maxOf([0, ...servers().map(valueOf)]);
   return {
     members() {
-      const commitIndex = highest((server) => server.commitIndex);
+      const commitIndex = maxOverServers((server) => server.commitIndex);
       return servers()
         .find((server) => server.commitIndex === commitIndex)
         ?.members();
     },
     get term() {
-      return highest((server) => server.term);
+      return maxOverServers((server) => server.term);
     },
     get committedTerm() {
-      return highest((server) => server.committedTerm);
+      return maxOverServers((server) => server.committedTerm);
     },
   };
 }

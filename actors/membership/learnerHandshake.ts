@@ -30,35 +30,37 @@ export function handshakeWithLearners(
   addresses: Readonly<Record<ServerId, string>>,
   done: (rejection: string | undefined, learners: readonly Member[]) => void,
 ): void {
-  const pending = new Map(Object.entries(addresses));
+  const pendingAddresses = new Map(Object.entries(addresses));
   const learners: Member[] = [];
-  let cancel: Cancel = () => {};
+  let cancelTimeout: Cancel = () => {};
   const finish = (rejection?: string) => {
-    cancel();
-    pending.clear();
+    cancelTimeout();
+    pendingAddresses.clear();
     done(rejection, learners);
   };
-  const reject = (id: ServerId, reason: string) => {
-    if (pending.has(id)) finish(`${id} at ${addresses[id]} cannot be added: ${reason}`);
+  const rejectServer = (id: ServerId, reason: string) => {
+    if (pendingAddresses.has(id)) finish(`${id} at ${addresses[id]} cannot be added: ${reason}`);
   };
   const onHandshake = (id: ServerId, { storeId, featureLevel }: Newcomer) => {
-    if (featureLevel < membersLevel) return reject(id, 'it runs an older release; upgrade it');
-    if (!pending.delete(id)) return;
+    if (featureLevel < membersLevel)
+      return rejectServer(id, 'it runs an older release; upgrade it');
+    if (!pendingAddresses.delete(id)) return;
     learners.push({ id, address: addresses[id]!, storeId, role: 'learner' });
-    if (pending.size === 0) finish();
+    if (pendingAddresses.size === 0) finish();
   };
-  if (pending.size === 0) return finish();
-  cancel = clock.schedule(handshakeTimeoutMs, () => {
-    for (const id of pending.keys()) reject(id, `it has not answered for ${handshakeTimeoutMs} ms`);
+  if (pendingAddresses.size === 0) return finish();
+  cancelTimeout = clock.schedule(handshakeTimeoutMs, () => {
+    for (const id of pendingAddresses.keys())
+      rejectServer(id, `it has not answered for ${handshakeTimeoutMs} ms`);
   });
-  for (const [id, address] of pending) {
+  for (const [id, address] of pendingAddresses) {
     if (transport.meet !== undefined) {
       transport.meet(id, address, (error, peer) => {
         if (peer !== undefined) onHandshake(id, peer);
-        else reject(id, error?.message ?? 'it does not answer');
+        else rejectServer(id, error?.message ?? 'it does not answer');
       });
     } else if (Object.hasOwn(servers, id))
       onHandshake(id, { storeId: '', featureLevel: membersLevel });
-    else reject(id, 'this transport reaches only the servers that it was opened with');
+    else rejectServer(id, 'this transport reaches only the servers that it was opened with');
   }
 }

@@ -91,7 +91,7 @@ export class MembershipManager {
   readonly #options: MembershipManagerOptions;
   /** Store ids by server id, as learned in handshakes. */
   readonly #storeIds = new Map<ServerId, string>();
-  readonly #waits = new IndexWaiters();
+  readonly #configurationWaiters = new IndexWaiters();
   #lastConfiguration: Configuration | undefined;
   #isCommitted = true;
   #leaderId: ServerId | undefined;
@@ -134,7 +134,7 @@ export class MembershipManager {
     const hasChanged =
       config !== this.#lastConfiguration || (!this.#isCommitted && commitIndex >= config.index);
     if (!hasChanged && leaderId === this.#leaderId) return;
-    if (config !== this.#lastConfiguration) this.#waits.advanceTo(config.index);
+    if (config !== this.#lastConfiguration) this.#configurationWaiters.advanceTo(config.index);
     this.#lastConfiguration = config;
     this.#isCommitted = commitIndex >= config.index;
     this.#leaderId = leaderId;
@@ -150,12 +150,12 @@ export class MembershipManager {
    * error if the server stops. Returns a cancel function.
    */
   whenConfigurationAfter(index: number, done: ReadCallback): Cancel {
-    return this.#waits.add(index + 1, done);
+    return this.#configurationWaiters.add(index + 1, done);
   }
 
   /** Fails all pending `whenConfigurationAfter` calls with `reason`. */
   stop(reason: string): void {
-    this.#waits.rejectAll(reason);
+    this.#configurationWaiters.rejectAll(reason);
   }
 
   /** Suppresses reports of configurations that were committed before startup. */
@@ -192,7 +192,7 @@ export class MembershipManager {
   startChange(change: MembersChange, done: ChangeStartCallback): void {
     const context = this.#requireLeader(done);
     if (context === undefined) return;
-    const rejection = this.#validate(context, this.#changeEvent(context, change, []), change);
+    const rejection = this.#validate(context, this.#toChangeEvent(context, change, []), change);
     if (rejection !== undefined) return done(rejection);
     handshakeWithLearners(this.#options, change.add ?? {}, (handshakeError, learners) => {
       if (handshakeError !== undefined) return done(handshakeError);
@@ -211,18 +211,19 @@ export class MembershipManager {
     const { id, context, post } = this.#options;
     const before = this.#requireLeader(done);
     if (before === undefined) return;
-    const event = this.#changeEvent(before, change, learners);
+    const event = this.#toChangeEvent(before, change, learners);
     const rejection = this.#validate(before, event, change);
     if (rejection !== undefined) return done(rejection);
-    const noQuorum = validateResultingQuorum(before, event, moves);
-    if (noQuorum !== undefined) return done(noQuorum.reason, undefined, noQuorum.isRetryable);
+    const quorumRejection = validateResultingQuorum(before, event, moves);
+    if (quorumRejection !== undefined)
+      return done(quorumRejection.reason, undefined, quorumRejection.isRetryable);
     post(event);
     const { index } = context()!.configuration;
     if (index > before.configuration.index) return done(undefined, index);
     done(`server ${id} is handing leadership over; try again`, undefined, true);
   }
 
-  #changeEvent(
+  #toChangeEvent(
     { configuration: config }: ServerContext,
     change: MembersChange,
     learners: readonly Member[],
@@ -306,9 +307,9 @@ export class MembershipManager {
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;
-    const isOld = (id: ServerId) => (featureLevels.get(id) ?? 0) < membersLevel;
-    const remaining = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
-    const outdatedId = remaining.find(isOld);
+    const runsOldRelease = (id: ServerId) => (featureLevels.get(id) ?? 0) < membersLevel;
+    const remainingServers = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
+    const outdatedId = remainingServers.find(runsOldRelease);
     if (outdatedId === undefined) return undefined;
     const reason = featureLevels.has(outdatedId)
       ? `${outdatedId} runs an older release without membership changes; upgrade it`
@@ -364,9 +365,9 @@ function validateChange(
   if (nonMember !== undefined) return `${nonMember} is no member: these are ${ids.join(', ')}`;
   const existingId = Object.keys(add).find((id) => ids.includes(id));
   if (existingId !== undefined) return `${existingId} is a member already; choose a new id`;
-  const remaining = knownMembers.filter(({ id }) => !remove.includes(id));
+  const remainingServers = knownMembers.filter(({ id }) => !remove.includes(id));
   const addresses = {
-    ...Object.fromEntries(remaining.map((m) => [m.id, m.address])),
+    ...Object.fromEntries(remainingServers.map((m) => [m.id, m.address])),
     ...newAddresses,
   };
   for (const [id, address] of Object.entries(newAddresses)) {

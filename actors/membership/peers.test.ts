@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changeTo, joint, settled } from '../../machines/change.js';
+import { changeTo, jointConfiguration, settledConfiguration } from '../../machines/change.js';
 import {
   type Configuration,
   configuration,
@@ -33,7 +33,11 @@ function twoChanges(): readonly Configuration[] {
   const initial = withAddresses(configuration(1, members(['S1', 'S2', 'S3'])));
   const replaced = (config: Configuration, wanted: string[]) => {
     const learning = withAddresses(changeTo(config, wanted, members(wanted)));
-    return [learning, joint(learning), settled(joint(learning))];
+    return [
+      learning,
+      jointConfiguration(learning),
+      settledConfiguration(jointConfiguration(learning)),
+    ];
   };
   const first = replaced(initial, ['S2', 'S3', 'S4']);
   return [initial, ...first, ...replaced(first.at(-1)!, ['S3', 'S4', 'S5'])];

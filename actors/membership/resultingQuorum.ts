@@ -38,7 +38,7 @@ export function handshakeWithMoved(
   const succeed = (): void => done({ errors, sinceMs: Number.NEGATIVE_INFINITY });
   if (moves.length === 0 || transport.meet === undefined) return succeed();
   const sinceMs = clock.monotonicMs();
-  const record = (id: ServerId, error: Error | undefined): void => {
+  const recordHandshake = (id: ServerId, error: Error | undefined): void => {
     if (errors.has(id)) return;
     errors.set(id, error);
     if (errors.size < moves.length) return;
@@ -48,9 +48,10 @@ export function handshakeWithMoved(
   };
   const cancelTimeout = clock.schedule(handshakeTimeoutMs, () => {
     for (const [id] of moves)
-      record(id, new Error(`it has not answered for ${handshakeTimeoutMs} ms`));
+      recordHandshake(id, new Error(`it has not answered for ${handshakeTimeoutMs} ms`));
   });
-  for (const [id, address] of moves) transport.meet(id, address, (error) => record(id, error));
+  for (const [id, address] of moves)
+    transport.meet(id, address, (error) => recordHandshake(id, error));
 }
 
 export interface QuorumRejection {
@@ -63,28 +64,29 @@ export interface QuorumRejection {
 export function validateResultingQuorum(
   context: ServerContext,
   { wanted, known, atMs }: EventOf<'ChangeMembers'>,
-  { errors: moves, sinceMs }: MoveResults,
+  { errors: moveErrors, sinceMs }: MoveResults,
 ): QuorumRejection | undefined {
-  const halves = [wanted, votersOf(context.configuration)];
-  const isSoleVoter = halves.flat().every((id) => id === context.id);
+  const voterSets = [wanted, votersOf(context.configuration)];
+  const isSoleVoter = voterSets.flat().every((id) => id === context.id);
   const isReachable = (id: ServerId): boolean =>
-    moves.has(id) ? moves.get(id) === undefined : hasRecentContact(context, id, atMs);
-  const failures = [...moves].flatMap(([id, error]) => {
+    moveErrors.has(id) ? moveErrors.get(id) === undefined : hasRecentContact(context, id, atMs);
+  const failures = [...moveErrors].flatMap(([id, error]) => {
     const { address } = known.find((member) => member.id === id)!;
     return error === undefined ? [] : { error, text: `${id} at ${address}: ${error.message}` };
   });
-  const invalid = failures.find(({ error }) => error instanceof RangeError);
-  if (invalid !== undefined) return { reason: invalid.error.message, isRetryable: false };
+  const invalidAddress = failures.find(({ error }) => error instanceof RangeError);
+  if (invalidAddress !== undefined)
+    return { reason: invalidAddress.error.message, isRetryable: false };
   // A sole voter needs no connections, so its address may be changed before it listens there.
   if (isSoleVoter) return undefined;
   const isConfirmed = (id: ServerId): boolean =>
-    isReachable(id) && (moves.has(id) || isContactCurrent(context, id, sinceMs));
-  const half = halves.find((ids) => !isQuorum([ids], isConfirmed));
-  if (half === undefined) return undefined;
-  const summary = `too few of ${half.join(', ')} answer to confirm the change`;
+    isReachable(id) && (moveErrors.has(id) || isContactCurrent(context, id, sinceMs));
+  const setWithoutQuorum = voterSets.find((ids) => !isQuorum([ids], isConfirmed));
+  if (setWithoutQuorum === undefined) return undefined;
+  const summary = `too few of ${setWithoutQuorum.join(', ')} answer to confirm the change`;
   return {
     reason: [summary, ...failures.map(({ text }) => text)].join('; '),
-    isRetryable: isQuorum(halves, isReachable),
+    isRetryable: isQuorum(voterSets, isReachable),
   };
 }
 

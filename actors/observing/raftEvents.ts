@@ -93,8 +93,8 @@ export function detectLostEntries(
   if (event.type !== 'AppendEntriesResponse' || event.success) return undefined;
   const { from: by } = event;
   const index = before.context.leadership?.progress[by]?.matchIndex ?? 0;
-  const remainingIndex = after.context.leadership?.progress[by]?.matchIndex ?? index;
-  return remainingIndex < index ? { type: 'entriesForgotten', by, index } : undefined;
+  const matchIndexAfter = after.context.leadership?.progress[by]?.matchIndex ?? index;
+  return matchIndexAfter < index ? { type: 'entriesForgotten', by, index } : undefined;
 }
 
 /** Returns the election and leadership events that a statechart step implies. */

@@ -114,11 +114,11 @@ export function membersStatusOf(configuration: Configuration) {
 
 /** Lists all servers that receive the log, with their roles. */
 export function membersOf({ members, outgoing }: Configuration): readonly MemberStatus[] {
-  const current = members.map(({ id, address, role }) => ({ id, address, role }));
-  const leaving = outgoing.filter(({ id }) => !members.some((member) => member.id === id));
+  const currentMembers = members.map(({ id, address, role }) => ({ id, address, role }));
+  const leavingMembers = outgoing.filter(({ id }) => !members.some((member) => member.id === id));
   return [
-    ...current,
-    ...leaving.map(({ id, address }) => ({ id, address, role: 'leaving' as const })),
+    ...currentMembers,
+    ...leavingMembers.map(({ id, address }) => ({ id, address, role: 'leaving' as const })),
   ];
 }
 

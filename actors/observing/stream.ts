@@ -30,8 +30,8 @@ export function toStream<T>(source: Observable<T>): Stream<T> {
     subscribe: (observer: Observer<T> | ((value: T) => void)) => source.subscribe(observer),
     [Symbol.asyncIterator]: () => iterate(source),
   };
-  const interop = (Symbol as unknown as { observable?: symbol }).observable ?? '@@observable';
-  Object.defineProperty(stream, interop, { value: () => stream });
+  const observableKey = (Symbol as unknown as { observable?: symbol }).observable ?? '@@observable';
+  Object.defineProperty(stream, observableKey, { value: () => stream });
   return stream;
 }
 
@@ -56,7 +56,7 @@ function iterate<T>(source: Observable<T>): AsyncIterator<T> {
 /** A bounded queue between a stream and one `for await` loop. */
 class ValueQueue<T> {
   readonly #values: T[] = [];
-  readonly #readers: ((result: IteratorResult<T>) => void)[] = [];
+  readonly #waitingReaders: ((result: IteratorResult<T>) => void)[] = [];
   #failure: RaftError | undefined;
   #isEnded = false;
 
@@ -65,7 +65,7 @@ class ValueQueue<T> {
    * the buffered values and then an error.
    */
   put(value: T): boolean {
-    const reader = this.#readers.shift();
+    const reader = this.#waitingReaders.shift();
     if (reader !== undefined) reader({ done: false, value });
     else if (this.#values.length < bufferedValuesMax) this.#values.push(value);
     else {
@@ -79,7 +79,7 @@ class ValueQueue<T> {
   /** Marks the end of the stream. */
   end(): void {
     this.#isEnded = true;
-    for (const reader of this.#readers.splice(0)) reader(endResult);
+    for (const reader of this.#waitingReaders.splice(0)) reader(endResult);
   }
 
   /** Discards the buffered values and ends the stream. */
@@ -97,7 +97,7 @@ class ValueQueue<T> {
     this.#failure = undefined;
     if (failure !== undefined) return Promise.reject(failure);
     if (this.#isEnded) return Promise.resolve(endResult);
-    return new Promise((resolve) => this.#readers.push(resolve));
+    return new Promise((resolve) => this.#waitingReaders.push(resolve));
   }
 }
 

@@ -20,8 +20,8 @@ export class IndexWaiters {
 
   advanceTo(lastApplied: number): void {
     if (this.#waiters.size === 0) return;
-    const reached = [...this.#waiters].filter(({ index }) => index <= lastApplied);
-    for (const waiter of reached) if (this.#waiters.delete(waiter)) waiter.done(undefined);
+    const dueWaiters = [...this.#waiters].filter(({ index }) => index <= lastApplied);
+    for (const waiter of dueWaiters) if (this.#waiters.delete(waiter)) waiter.done(undefined);
   }
 
   rejectAll(reason: string): void {

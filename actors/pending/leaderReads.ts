@@ -26,17 +26,17 @@ export class LeaderReads {
   readonly queue = new ReadQueue();
   readonly #options: LeaderReadsOptions;
   /** The timer that proposes the next `tick` entry, and its due time on the monotonic clock. */
-  #tick: { readonly atMs: number; readonly cancel: Cancel } | undefined;
+  #tickTimer: { readonly atMs: number; readonly cancel: Cancel } | undefined;
 
   constructor(options: LeaderReadsOptions) {
     this.#options = options;
   }
 
   serveReady(lastApplied: number): void {
-    const ready = this.queue.takeReady(lastApplied);
-    if (ready.length === 0) return;
-    if (this.#isTimerDue()) this.#tickThenServe(ready);
-    else for (const read of ready) read(undefined);
+    const readyReads = this.queue.takeReady(lastApplied);
+    if (readyReads.length === 0) return;
+    if (this.#isTimerDue()) this.#tickThenServe(readyReads);
+    else for (const read of readyReads) read(undefined);
   }
 
   /**
@@ -44,29 +44,29 @@ export class LeaderReads {
    * fires even if no other entries are appended.
    */
   scheduleTick(): void {
-    const { stateMachine, clock, isLeader, runGuarded: guarded, propose } = this.#options;
+    const { stateMachine, clock, isLeader, runGuarded, propose } = this.#options;
     const dueMs = stateMachine.dueMs?.();
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
     const atMs = clock.monotonicMs() + waitMs;
     // Keep the scheduled tick if it is due sooner. Otherwise steady traffic would postpone the tick
     // forever.
-    if (this.#tick !== undefined && this.#tick.atMs <= atMs) return;
+    if (this.#tickTimer !== undefined && this.#tickTimer.atMs <= atMs) return;
     this.#cancelTick();
     const cancel = clock.schedule(waitMs, () => {
-      this.#tick = undefined;
+      this.#tickTimer = undefined;
       if (!isLeader()) return;
-      guarded(() => {
+      runGuarded(() => {
         if (this.#isTimerDue()) propose(proposal('tick'), () => {});
         else this.scheduleTick();
       });
     });
-    this.#tick = { atMs, cancel };
+    this.#tickTimer = { atMs, cancel };
   }
 
   #cancelTick(): void {
-    this.#tick?.cancel();
-    this.#tick = undefined;
+    this.#tickTimer?.cancel();
+    this.#tickTimer = undefined;
   }
 
   /** Handles the loss of leadership: fails the reads that can no longer be served. */
@@ -80,9 +80,9 @@ export class LeaderReads {
     this.queue.rejectPending(reason);
   }
 
-  #tickThenServe(ready: readonly ReadCallback[]): void {
+  #tickThenServe(readyReads: readonly ReadCallback[]): void {
     const settleReads: SettleCallback = ({ type }) => {
-      for (const read of ready)
+      for (const read of readyReads)
         read(type === 'done' ? undefined : 'the leader changed during the read');
     };
     if (!this.#options.propose(proposal('tick'), settleReads)) settleReads(notDone('no leader'));

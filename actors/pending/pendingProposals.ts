@@ -38,7 +38,7 @@ export class PendingProposals {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
     const earlier = this.#byIndex.get(index);
     this.#byIndex.set(index, { index, term, settle, deadlineMs, earlier });
-    this.#cancelTimer ??= this.#clock.schedule(this.#timeoutMs, () => this.#expire());
+    this.#cancelTimer ??= this.#clock.schedule(this.#timeoutMs, () => this.#settleTimedOut());
   }
 
   get size(): number {
@@ -63,8 +63,9 @@ export class PendingProposals {
    * Settles the proposals up to `index` as `unknown`, because a snapshot replaced their entries.
    */
   onSnapshotInstalled(index: number): void {
-    const covered = this.#removeWhere((pending) => pending.index <= index);
-    for (const { settle } of covered) settle(unknown('a snapshot took its place in the log'));
+    const coveredProposals = this.#removeWhere((pending) => pending.index <= index);
+    for (const { settle } of coveredProposals)
+      settle(unknown('a snapshot took its place in the log'));
   }
 
   /** Settles all proposals as `unknown`, because the server is stopping. */
@@ -74,23 +75,25 @@ export class PendingProposals {
     for (const { settle } of this.#removeWhere(() => true)) settle(unknown(reason));
   }
 
-  #expire(): void {
+  #settleTimedOut(): void {
     const nowMs = this.#clock.monotonicMs();
     const expired = this.#removeWhere(({ deadlineMs }) => deadlineMs <= nowMs);
     const deadlinesMs = this.#byIndex.all().map((latest) => oldestFirst(latest)[0]!.deadlineMs);
     const nextMs = deadlinesMs.reduce((earliest, ms) => Math.min(earliest, ms), Infinity);
     this.#cancelTimer =
-      nextMs === Infinity ? undefined : this.#clock.schedule(nextMs - nowMs, () => this.#expire());
+      nextMs === Infinity
+        ? undefined
+        : this.#clock.schedule(nextMs - nowMs, () => this.#settleTimedOut());
     for (const { settle } of expired) settle(unknown(`no answer within ${this.#timeoutMs} ms`));
   }
 
   #removeWhere(matches: (pending: PendingProposal) => boolean): PendingProposal[] {
     const removed: PendingProposal[] = [];
     for (const latest of this.#byIndex.all()) {
-      const chain = oldestFirst(latest);
-      const kept = chain.filter((pending) => !matches(pending));
-      if (kept.length === chain.length) continue;
-      pushAll(removed, chain.filter(matches));
+      const proposalsAtIndex = oldestFirst(latest);
+      const kept = proposalsAtIndex.filter((pending) => !matches(pending));
+      if (kept.length === proposalsAtIndex.length) continue;
+      pushAll(removed, proposalsAtIndex.filter(matches));
       this.#byIndex.take(latest.index);
       let earlier: PendingProposal | undefined;
       for (const pending of kept) earlier = { ...pending, earlier };
@@ -101,12 +104,12 @@ export class PendingProposals {
 }
 
 function oldestFirst(latest: PendingProposal): PendingProposal[] {
-  const chain: PendingProposal[] = [];
+  const proposalsAtIndex: PendingProposal[] = [];
   for (
     let pending: PendingProposal | undefined = latest;
     pending !== undefined;
     pending = pending.earlier
   )
-    chain.unshift(pending);
-  return chain;
+    proposalsAtIndex.unshift(pending);
+  return proposalsAtIndex;
 }

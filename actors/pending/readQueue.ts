@@ -13,13 +13,13 @@ interface ConfirmedBatch {
 }
 
 export class ReadQueue {
-  #queued: ReadCallback[] = [];
-  #inFlight: ReadCallback[] | undefined;
-  #confirmed: ConfirmedBatch[] = [];
+  #queuedReads: ReadCallback[] = [];
+  #inFlightReads: ReadCallback[] | undefined;
+  #confirmedBatches: ConfirmedBatch[] = [];
   #lastBatchId = 0;
 
   add(read: ReadCallback): void {
-    this.#queued.push(read);
+    this.#queuedReads.push(read);
   }
 
   /**
@@ -27,23 +27,26 @@ export class ReadQueue {
    * flight or no reads are queued.
    */
   nextBatch(): number | undefined {
-    if (this.#inFlight !== undefined || this.#queued.length === 0) return undefined;
-    this.#inFlight = this.#queued;
-    this.#queued = [];
+    if (this.#inFlightReads !== undefined || this.#queuedReads.length === 0) return undefined;
+    this.#inFlightReads = this.#queuedReads;
+    this.#queuedReads = [];
     return ++this.#lastBatchId;
   }
 
-  confirm(batch: number, readIndex: number): void {
-    if (batch !== this.#lastBatchId || this.#inFlight === undefined) return;
-    this.#confirmed.push({ readIndex, reads: this.#inFlight });
-    this.#inFlight = undefined;
+  confirm(batchId: number, readIndex: number): void {
+    if (batchId !== this.#lastBatchId || this.#inFlightReads === undefined) return;
+    this.#confirmedBatches.push({ readIndex, reads: this.#inFlightReads });
+    this.#inFlightReads = undefined;
   }
 
   /** Removes and returns the confirmed reads whose read index is at most `lastApplied`. */
   takeReady(lastApplied: number): readonly ReadCallback[] {
-    if (this.#confirmed.length === 0 || this.#confirmed[0]!.readIndex > lastApplied) return [];
-    const ready = this.#confirmed.filter((batch) => batch.readIndex <= lastApplied);
-    this.#confirmed = this.#confirmed.filter((batch) => batch.readIndex > lastApplied);
+    if (this.#confirmedBatches.length === 0 || this.#confirmedBatches[0]!.readIndex > lastApplied)
+      return [];
+    const ready = this.#confirmedBatches.filter((batch) => batch.readIndex <= lastApplied);
+    this.#confirmedBatches = this.#confirmedBatches.filter(
+      (batch) => batch.readIndex > lastApplied,
+    );
     return ready.flatMap((batch) => batch.reads);
   }
 
@@ -53,12 +56,14 @@ export class ReadQueue {
    * still be applied.
    */
   rejectPending(reason: string, commitIndex = 0): void {
-    const uncommitted = this.#confirmed.filter((batch) => batch.readIndex > commitIndex);
+    const uncommitted = this.#confirmedBatches.filter((batch) => batch.readIndex > commitIndex);
     const confirmed = uncommitted.flatMap((batch) => batch.reads);
-    const rejected = [...confirmed, ...(this.#inFlight ?? []), ...this.#queued];
-    this.#confirmed = this.#confirmed.filter((batch) => batch.readIndex <= commitIndex);
-    this.#inFlight = undefined;
-    this.#queued = [];
+    const rejected = [...confirmed, ...(this.#inFlightReads ?? []), ...this.#queuedReads];
+    this.#confirmedBatches = this.#confirmedBatches.filter(
+      (batch) => batch.readIndex <= commitIndex,
+    );
+    this.#inFlightReads = undefined;
+    this.#queuedReads = [];
     for (const read of rejected) read(reason);
   }
 }

@@ -11,7 +11,7 @@ import { ChurnMap } from './churnMap.js';
 
 const slotsMin = 64;
 /** A ring buffer with more slots than this is released as soon as it is empty. */
-const slotsKeptMax = 4_096;
+const emptyRingSlotsMax = 4_096;
 
 export class SequenceMap<T extends object> {
   /** The ring buffer. Its length is a power of two, and a key's low bits select its slot. */
@@ -19,7 +19,7 @@ export class SequenceMap<T extends object> {
   /** The ring buffer holds keys from `#first` up to, but excluding, `#end`. */
   #first = 0;
   #end = 0;
-  #count = 0;
+  #occupiedSlotCount = 0;
   /**
    * Entries with keys below `#first`. They are kept outside the ring, so that a long-lived entry
    * does not force it to grow.
@@ -27,7 +27,7 @@ export class SequenceMap<T extends object> {
   #stragglers = new ChurnMap<number, T>();
 
   get size(): number {
-    return this.#count + this.#stragglers.size;
+    return this.#occupiedSlotCount + this.#stragglers.size;
   }
 
   get(key: number): T | undefined {
@@ -36,12 +36,13 @@ export class SequenceMap<T extends object> {
   }
 
   set(key: number, value: T): void {
-    const canRebase = this.#count === 0 && (key >= this.#first || this.#stragglers.size === 0);
+    const canRebase =
+      this.#occupiedSlotCount === 0 && (key >= this.#first || this.#stragglers.size === 0);
     if (canRebase) this.#first = this.#end = key;
     if (key < this.#first) return this.#stragglers.set(key, value);
     if (key >= this.#end) this.#extendTo(key);
     const slot = key & (this.#slots.length - 1);
-    if (this.#slots[slot] === undefined) this.#count++;
+    if (this.#slots[slot] === undefined) this.#occupiedSlotCount++;
     this.#slots[slot] = value;
   }
 
@@ -68,7 +69,7 @@ export class SequenceMap<T extends object> {
     const values = this.all();
     this.#slots = emptySlots(slotsMin);
     this.#first = this.#end;
-    this.#count = 0;
+    this.#occupiedSlotCount = 0;
     this.#stragglers = new ChurnMap();
     return values;
   }
@@ -78,15 +79,15 @@ export class SequenceMap<T extends object> {
    * oldest entries to `#stragglers`.
    */
   #extendTo(key: number): void {
-    while (this.#count > 0 && key - this.#first >= this.#slots.length) {
-      if (2 * this.#count >= this.#slots.length) this.#grow();
+    while (this.#occupiedSlotCount > 0 && key - this.#first >= this.#slots.length) {
+      if (2 * this.#occupiedSlotCount >= this.#slots.length) this.#grow();
       else {
         const [first, value] = [this.#first, this.get(this.#first)!];
         this.#clearSlot(first);
         this.#stragglers.set(first, value);
       }
     }
-    if (this.#count === 0) this.#first = key;
+    if (this.#occupiedSlotCount === 0) this.#first = key;
     this.#end = key + 1;
   }
 
@@ -94,11 +95,11 @@ export class SequenceMap<T extends object> {
     const slots = this.#slots;
     const mask = slots.length - 1;
     slots[key & mask] = undefined;
-    this.#count--;
-    if (this.#count > 0) while (slots[this.#first & mask] === undefined) this.#first++;
+    this.#occupiedSlotCount--;
+    if (this.#occupiedSlotCount > 0) while (slots[this.#first & mask] === undefined) this.#first++;
     else {
       this.#first = this.#end;
-      if (mask >= slotsKeptMax) this.#slots = emptySlots(slotsMin);
+      if (mask >= emptyRingSlotsMax) this.#slots = emptySlots(slotsMin);
     }
   }
 

@@ -39,24 +39,24 @@ export interface ConfirmedQuery {
 
 export class QueryEvaluator {
   readonly #options: QueryEvaluatorOptions;
-  readonly #slices: TimeSlicer;
+  readonly #timeSlicer: TimeSlicer;
   #isStopped = false;
 
   constructor(options: QueryEvaluatorOptions) {
     this.#options = options;
-    this.#slices = new TimeSlicer(options.clock);
+    this.#timeSlicer = new TimeSlicer(options.clock);
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#slices.flush();
+    this.#timeSlicer.flush();
   }
 
   /** Evaluates a query once `index` has been applied locally. */
-  evaluateAt(index: number, { payload: what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
+  evaluateAt(index: number, { payload, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
     const { actor, clock } = this.#options;
     whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
-      if (rejection === undefined) this.#evaluate(what.bytes, whenRoom, done);
+      if (rejection === undefined) this.#evaluate(payload.bytes, whenRoom, done);
       else done({ type: 'notDone', reason: rejection });
     });
   }
@@ -78,14 +78,14 @@ export class QueryEvaluator {
    * or if the client cannot accept a response yet.
    */
   #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
-    this.#slices.run(() => {
-      let bytes = 0;
+    this.#timeSlicer.run(() => {
+      let resultByteCount = 0;
       whenRoom(() => {
         const response = this.#runQuery(query);
-        if (response.type === 'done') bytes = response.bytes.length;
+        if (response.type === 'done') resultByteCount = response.bytes.length;
         respond(response);
       });
-      return bytes;
+      return resultByteCount;
     });
   }
 

@@ -40,7 +40,7 @@ export class ForwardedResults {
    * For each tagged command, the encoded results of the applied entries that carry its tag, by log
    * index.
    */
-  readonly #awaited = new SequenceMap<Map<number, Uint8Array>>();
+  readonly #resultsByTag = new SequenceMap<Map<number, Uint8Array>>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
   /**
@@ -58,13 +58,13 @@ export class ForwardedResults {
   tag(tag: number, request: ForwardRequest): ForwardRequest {
     const { kind, sessionId, firstUnacknowledged, bytes } = request;
     if (sessionId !== 0 || !isCommand(request)) return request;
-    this.#awaited.set(tag, new Map());
+    this.#resultsByTag.set(tag, new Map());
     this.#subscription ??= this.#actor.applied$.subscribe((applied) => this.#onApplied(applied));
     return { kind, sessionId, sequence: tag, firstUnacknowledged, bytes };
   }
 
   forget(tag: number): void {
-    this.#awaited.take(tag);
+    this.#resultsByTag.take(tag);
   }
 
   /** Responds with the result of the entry at `index`, once that entry is applied locally. */
@@ -75,24 +75,24 @@ export class ForwardedResults {
     done: (response: ForwardAnswer) => void,
   ): void {
     whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
-      const bytes = this.#awaited.take(tag)?.get(index);
+      const bytes = this.#resultsByTag.take(tag)?.get(index);
       if (bytes !== undefined) done({ type: 'done', index, bytes });
       else done({ type: 'unknown', reason: `applied at ${index}, but ${reason}` });
     });
   }
 
   #onApplied({ entry, outcome }: Applied): void {
-    if (this.#awaited.size > 0) {
-      if (entry.sessionId === 0) this.#capture(entry, outcome);
+    if (this.#resultsByTag.size > 0) {
+      if (entry.sessionId === 0) this.#captureResult(entry, outcome);
       return;
     }
     this.#subscription?.unsubscribe();
     this.#subscription = undefined;
   }
 
-  #capture({ index, sequence }: Entry, outcome: EntryOutcome): void {
+  #captureResult({ index, sequence }: Entry, outcome: EntryOutcome): void {
     if (outcome.type !== 'done') return;
-    const results = this.#awaited.get(sequence);
+    const results = this.#resultsByTag.get(sequence);
     if (results === undefined) return;
     try {
       results.set(index, this.#encodeValue(outcome.value));
@@ -166,11 +166,11 @@ export class RequestHandler {
       return this.handle(forwarded, (response) => {
         if (response.type === 'done' && response.isLeftOut)
           return queries.serveForwarded(forwarded);
-        const trimmed = omitLargeResult(forwarded, response, forwardedResultBytesMax);
+        const trimmedResponse = omitLargeResult(forwarded, response, forwardedResultBytesMax);
         // The sender must apply the entry to get the result. Start a dummy read, because the
         // heartbeats that confirm leadership for it tell the sender the new commit index at once.
-        if (trimmed !== response) actor.read(() => {});
-        forwarded.answer(trimmed);
+        if (trimmedResponse !== response) actor.read(() => {});
+        forwarded.answer(trimmedResponse);
       });
     }
     const reason = `server ${actor.id} is in term ${actor.term}, not in ${forwarded.term}`;

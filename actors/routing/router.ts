@@ -62,10 +62,10 @@ interface Route {
 }
 
 /** How long the stream to a deposed leader stays open for its last responses, in ms. */
-const graceMs = 100;
+const deposedLeaderGraceMs = 100;
 
 /** Delay before retrying a rejected request, in ms. */
-const retryMs = 20;
+const retryDelayMs = 20;
 
 export class Router {
   readonly #options: RouterOptions;
@@ -76,9 +76,9 @@ export class Router {
   #route: Route | undefined;
   #queue: RoutedRequest[] = [];
   #lastRequestId = 0;
-  #isPumping = false;
+  #isDrainingQueue = false;
   #isStopped = false;
-  #cancelSweep: Cancel | undefined;
+  #cancelExpiryCheck: Cancel | undefined;
   #cancelRetry: Cancel | undefined;
 
   constructor(options: RouterOptions) {
@@ -114,8 +114,10 @@ export class Router {
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
     this.#queue.push({ id: ++this.#lastRequestId, payload, done, whenRoom, deadlineMs });
-    this.#cancelSweep ??= this.#options.clock.schedule(this.#timeoutMs, () => this.#sweep());
-    this.#pump();
+    this.#cancelExpiryCheck ??= this.#options.clock.schedule(this.#timeoutMs, () =>
+      this.#failExpired(),
+    );
+    this.#drainQueue();
   }
 
   /**
@@ -124,7 +126,7 @@ export class Router {
    */
   stop(): void {
     this.#isStopped = true;
-    this.#cancelSweep?.();
+    this.#cancelExpiryCheck?.();
     this.#cancelRetry?.();
     this.#localHandler.stop();
     const route = this.#route;
@@ -143,19 +145,21 @@ export class Router {
     const isDeposed = route !== undefined && (route.leaderId !== leaderId || route.term !== term);
     if (isDeposed) {
       route.isDraining = true;
-      route.cancelClose ??= this.#options.clock.schedule(graceMs, () => route.stream?.close());
+      route.cancelClose ??= this.#options.clock.schedule(deposedLeaderGraceMs, () =>
+        route.stream?.close(),
+      );
     }
-    this.#pump();
+    this.#drainQueue();
   }
 
   /** Sends the queued requests. Requests that a callback makes meanwhile are queued behind them. */
-  #pump(): void {
-    if (this.#isPumping) return;
-    this.#isPumping = true;
+  #drainQueue(): void {
+    if (this.#isDrainingQueue) return;
+    this.#isDrainingQueue = true;
     try {
       while (!this.#isStopped && this.#sendQueued());
     } finally {
-      this.#isPumping = false;
+      this.#isDrainingQueue = false;
     }
     if (this.#isStopped) this.#rejectQueued();
   }
@@ -171,13 +175,13 @@ export class Router {
     if (route === undefined || route.isDraining) return false;
     const requests = this.#queue;
     this.#queue = [];
-    let sent = 0;
-    for (; sent < requests.length && !route.isDraining; sent++) {
-      const request = requests[sent]!;
+    let sentCount = 0;
+    for (; sentCount < requests.length && !route.isDraining; sentCount++) {
+      const request = requests[sentCount]!;
       route.inFlight.set(request.id, request);
       this.#send(route, request);
     }
-    if (sent < requests.length) this.#queue = [...requests.slice(sent), ...this.#queue];
+    if (sentCount < requests.length) this.#queue = [...requests.slice(sentCount), ...this.#queue];
     return this.#queue.length > 0;
   }
 
@@ -187,9 +191,9 @@ export class Router {
     this.#route = undefined;
   }
 
-  #requeueRejected({ rejected: refused }: Route): void {
-    if (refused.length === 0) return;
-    this.#queue = [...refused.splice(0), ...this.#queue].sort((a, b) => a.id - b.id);
+  #requeueRejected({ rejected: rejectedRequests }: Route): void {
+    if (rejectedRequests.length === 0) return;
+    this.#queue = [...rejectedRequests.splice(0), ...this.#queue].sort((a, b) => a.id - b.id);
   }
 
   #rejectQueued(): void {
@@ -239,7 +243,7 @@ export class Router {
     if (isLeftOut) this.#completeLocally(response.index, request);
     else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(response);
     else this.#onRejected(route, request, response.reason);
-    if (route.isDraining && route.inFlight.size === 0) this.#pump();
+    if (route.isDraining && route.inFlight.size === 0) this.#drainQueue();
   }
 
   /**
@@ -247,9 +251,9 @@ export class Router {
    */
   #completeLocally(index: number, request: RoutedRequest): void {
     const { actor, clock } = this.#options;
-    const { id: number, payload, done, deadlineMs } = request;
+    const { id: requestId, payload, done, deadlineMs } = request;
     if (payload.kind === 'query') this.#queries.evaluateAt(index, request);
-    else this.#results.respondWhenApplied(index, number, { actor, clock, deadlineMs }, done);
+    else this.#results.respondWhenApplied(index, requestId, { actor, clock, deadlineMs }, done);
   }
 
   /**
@@ -261,9 +265,9 @@ export class Router {
     route.rejected.push(request);
     if (route.isDraining) return;
     route.isDraining = true;
-    this.#cancelRetry = this.#options.clock.schedule(retryMs, () => {
+    this.#cancelRetry = this.#options.clock.schedule(retryDelayMs, () => {
       this.#cancelRetry = undefined;
-      this.#pump();
+      this.#drainQueue();
     });
   }
 
@@ -271,17 +275,17 @@ export class Router {
     return request.deadlineMs <= this.#options.clock.monotonicMs();
   }
 
-  #sweep(): void {
+  #failExpired(): void {
     const route = this.#route;
     if (route !== undefined) this.#requeueRejected(route);
     const unsent = this.#expiredPrefix(this.#queue);
     const unanswered = this.#expiredPrefix(route?.inFlight.all() ?? []);
     this.#queue.splice(0, unsent.length);
-    for (const { id: number } of unanswered) {
-      route!.inFlight.take(number);
-      this.#results.forget(number);
+    for (const { id: requestId } of unanswered) {
+      route!.inFlight.take(requestId);
+      this.#results.forget(requestId);
     }
-    this.#scheduleSweep();
+    this.#scheduleExpiryCheck();
     for (const { done, lastRejection: rejection = 'no leader was found in time' } of unsent) {
       done({ type: 'notDone', reason: rejection });
     }
@@ -289,7 +293,7 @@ export class Router {
     for (const { payload, done } of unanswered) {
       done({ type: payload.kind === 'query' ? 'notDone' : 'unknown', reason });
     }
-    this.#pump();
+    this.#drainQueue();
   }
 
   /** Returns the expired requests. They are at the front, since deadlines follow request order. */
@@ -302,16 +306,19 @@ export class Router {
     return expired;
   }
 
-  #scheduleSweep(): void {
+  #scheduleExpiryCheck(): void {
     const { clock } = this.#options;
     const [inFlight] = this.#route?.inFlight.all() ?? [];
-    const [waiting] = this.#queue;
+    const [oldestQueued] = this.#queue;
     const noDeadline = Number.POSITIVE_INFINITY;
-    const nextMs = Math.min(inFlight?.deadlineMs ?? noDeadline, waiting?.deadlineMs ?? noDeadline);
-    this.#cancelSweep =
+    const nextMs = Math.min(
+      inFlight?.deadlineMs ?? noDeadline,
+      oldestQueued?.deadlineMs ?? noDeadline,
+    );
+    this.#cancelExpiryCheck =
       nextMs === noDeadline
         ? undefined
-        : clock.schedule(nextMs - clock.monotonicMs(), () => this.#sweep());
+        : clock.schedule(nextMs - clock.monotonicMs(), () => this.#failExpired());
   }
 }
 

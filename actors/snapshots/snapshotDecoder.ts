@@ -128,19 +128,19 @@ export class SnapshotDecoder {
   #readBody(code: number, body: Uint8Array): void {
     switch (code) {
       case sectionCodes.head:
-        return this.#withDamageErrors(() => this.#readHead(new ByteReader(body)));
+        return this.#reportErrorsAsDamage(() => this.#readHead(new ByteReader(body)));
       case sectionCodes.configuration:
         if (this.#configuration.length + body.length > configurationBytesMax)
           throw this.#damagedError(`a configuration of more than ${configurationBytesMax} bytes`);
         return this.#configuration.bytes(body);
       case sectionCodes.sessions:
-        return this.#withDamageErrors(() => this.#sessions.push(body));
+        return this.#reportErrorsAsDamage(() => this.#sessions.push(body));
       case sectionCodes.state:
         this.#emitHead();
         return this.#listener.state(body);
       default:
         this.#emitHead();
-        return this.#withDamageErrors(() => this.#readEnd(new ByteReader(body)));
+        return this.#reportErrorsAsDamage(() => this.#readEnd(new ByteReader(body)));
     }
   }
 
@@ -162,7 +162,7 @@ export class SnapshotDecoder {
   #emitHead(): void {
     if (this.#isHeadEmitted) return;
     this.#isHeadEmitted = true;
-    const configuration = this.#withDamageErrors(() =>
+    const configuration = this.#reportErrorsAsDamage(() =>
       decodeConfiguration(this.#configurationIndex, this.#configuration.finish()),
     );
     const sessions = this.#sessions.result;
@@ -171,7 +171,7 @@ export class SnapshotDecoder {
   }
 
   /** Runs `read`, and converts any error to a {@link SnapshotDamaged} at the current frame. */
-  #withDamageErrors<T>(read: () => T): T {
+  #reportErrorsAsDamage<T>(read: () => T): T {
     try {
       return read();
     } catch (error) {

@@ -72,9 +72,9 @@ export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array>
   yield* frames.section(sectionCodes.configuration, [encodeConfiguration(content.configuration)]);
   yield* frames.section(sectionCodes.sessions, encodeSessions(content.sessions));
   yield* frames.section(sectionCodes.state, content.state);
-  const total = new ByteWriter(8);
-  total.u53(frames.bytesWritten);
-  yield* frames.section(sectionCodes.end, [total.finish()]);
+  const endBody = new ByteWriter(8);
+  endBody.u53(frames.bytesWritten);
+  yield* frames.section(sectionCodes.end, [endBody.finish()]);
 }
 
 function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {

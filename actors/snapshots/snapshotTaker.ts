@@ -37,10 +37,10 @@ export class SnapshotTaker {
   take(content: SnapshotContent): void {
     this.#isInProgress = true;
     this.#options.store.createSnapshot(content.base, (error, writer) => {
-      if (error !== undefined) return this.#end(() => this.#options.failed(error));
+      if (error !== undefined) return this.#finishAttempt(() => this.#options.failed(error));
       if (this.#isStopped) return writer.abandon();
       this.#writer = writer;
-      this.#write(writer, content, encodeSnapshot(content), 0);
+      this.#writeFrames(writer, content, encodeSnapshot(content), 0);
     });
   }
 
@@ -50,7 +50,7 @@ export class SnapshotTaker {
     this.#writer?.abandon();
   }
 
-  #write(
+  #writeFrames(
     writer: SnapshotWriter,
     { base, configuration }: SnapshotContent,
     frames: Iterator<Uint8Array>,
@@ -61,7 +61,7 @@ export class SnapshotTaker {
       // Close the iterator so that the state machine can release its point-in-time view of the
       // state.
       frames.return?.();
-      this.#end(() => this.#options.failed(error));
+      this.#finishAttempt(() => this.#options.failed(error));
     };
     const writeNext = (bytesWritten: number): void => {
       if (this.#isStopped) return;
@@ -74,7 +74,8 @@ export class SnapshotTaker {
       }
       if (frame.done === true) {
         return writer.commit((failure) => {
-          if (failure === undefined) this.#end(() => taken({ base, configuration }, bytesWritten));
+          if (failure === undefined)
+            this.#finishAttempt(() => taken({ base, configuration }, bytesWritten));
           else fail(failure);
         });
       }
@@ -87,7 +88,7 @@ export class SnapshotTaker {
     writeNext(initialBytes);
   }
 
-  #end(notify: () => void): void {
+  #finishAttempt(notify: () => void): void {
     this.#writer = undefined;
     this.#isInProgress = false;
     if (!this.#isStopped) notify();

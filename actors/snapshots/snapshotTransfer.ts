@@ -142,13 +142,13 @@ export class SnapshotSender {
     message: InstallSnapshotRequest,
   ): void {
     // A transfer that resumes in the middle first verifies the bytes before the requested chunk.
-    const gapBytes = Math.min(message.offset, reader.length) - transfer.verifiedBytes;
-    const hasGap = gapBytes > 0;
-    const offset = hasGap ? transfer.verifiedBytes : message.offset;
-    const length = hasGap
-      ? Math.min(gapBytes, turnLimits.restoredBytesPerTurnMax)
+    const unverifiedByteCount = Math.min(message.offset, reader.length) - transfer.verifiedBytes;
+    const hasUnverifiedPrefix = unverifiedByteCount > 0;
+    const offset = hasUnverifiedPrefix ? transfer.verifiedBytes : message.offset;
+    const length = hasUnverifiedPrefix
+      ? Math.min(unverifiedByteCount, turnLimits.restoredBytesPerTurnMax)
       : this.#options.chunkBytesMax;
-    if (!hasGap) transfer.message = undefined;
+    if (!hasUnverifiedPrefix) transfer.message = undefined;
     reader.read(offset, length, (error, bytes) => {
       transfer.isBusy = false;
       if (transfer.isEnded) return reader.close();

@@ -184,7 +184,7 @@ export class Snapshots {
     }
     if (this.#isDamaged) return;
     this.#isDamaged = true;
-    if (this.#cancelReplacement === undefined) this.#replaceAfter(0);
+    if (this.#cancelReplacement === undefined) this.#scheduleReplacement(0);
     const text = `${unreadableText(base, cause)}. A new snapshot will replace it`;
     const error = new RaftError('RAFT_STORE_DAMAGED', 'notDone', text, { cause });
     emit({ type: 'snapshotFailed', during: 'sending', error });
@@ -195,11 +195,11 @@ export class Snapshots {
    * is stored. This needs a timer, because the cluster may be unable to commit anything until the
    * follower has the snapshot.
    */
-  #replaceAfter(delayMs: number): void {
+  #scheduleReplacement(delayMs: number): void {
     this.#cancelReplacement = this.#options.clock.schedule(delayMs, () => {
       this.#cancelReplacement = undefined;
       if (!this.#isDamaged) return;
-      this.#replaceAfter(retryMs);
+      this.#scheduleReplacement(retryMs);
       try {
         if (!this.isBusy) this.take();
       } catch (error) {
@@ -268,7 +268,7 @@ export class Snapshots {
     base: LogBase,
     done: (error: Error | undefined, snapshot?: Snapshot) => void,
   ): void {
-    this.#load(base, (error, restored) => {
+    this.#loadSnapshot(base, (error, restored) => {
       if (error !== undefined) return done(error);
       const { head, bytes } = restored!;
       this.#snapshotBytes = bytes;
@@ -289,7 +289,7 @@ export class Snapshots {
 
   #restoreNewest(base: LogBase): void {
     const { failed, applier, emit } = this.#options;
-    this.#load(base, (error, restored) => {
+    this.#loadSnapshot(base, (error, restored) => {
       if (this.#isStopped) return;
       const newest = this.#restoreTarget!;
       const isSuperseded = newest.index > base.index;
@@ -307,7 +307,7 @@ export class Snapshots {
     });
   }
 
-  #load(base: LogBase, done: RestoreCallback): void {
+  #loadSnapshot(base: LogBase, done: RestoreCallback): void {
     const { store, stateMachine, clock, turnLimits } = this.#options;
     const options = {
       store,

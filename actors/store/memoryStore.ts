@@ -118,15 +118,15 @@ class MemoryStore implements LogStore {
   }
 
   compact(index: number): void {
-    const lastDroppable = Math.min(index, this.#snapshots.newest?.index ?? 0);
+    const lastDroppableIndex = Math.min(index, this.#snapshots.newest?.index ?? 0);
     const lastDropped = this.#entries
-      .splice(0, Math.max(0, lastDroppable - this.#base.index))
+      .splice(0, Math.max(0, lastDroppableIndex - this.#base.index))
       .at(-1);
     if (lastDropped !== undefined) {
       const { index, term, stampMs } = lastDropped;
       this.#base = { index, term, stampMs };
     }
-    this.#snapshots.dropOlder();
+    this.#snapshots.dropAllButNewest();
   }
 
   /** Always reports free space: a memory store is never full. */
@@ -183,7 +183,7 @@ const noReader = undefined as unknown as SnapshotReader;
 class MemoryStoreSnapshots {
   readonly #defer: (run: () => void) => void;
   /** Committed snapshots, newest first. */
-  #committed: Snapshot[] = [];
+  #committedSnapshots: Snapshot[] = [];
 
   /** All callbacks are scheduled through `defer`. */
   constructor(defer: (run: () => void) => void) {
@@ -191,12 +191,12 @@ class MemoryStoreSnapshots {
   }
 
   get newest(): LogBase | undefined {
-    return this.#committed[0]?.base;
+    return this.#committedSnapshots[0]?.base;
   }
 
   /** Deletes all snapshots but the newest. */
-  dropOlder(): void {
-    this.#committed.length = Math.min(1, this.#committed.length);
+  dropAllButNewest(): void {
+    this.#committedSnapshots.length = Math.min(1, this.#committedSnapshots.length);
   }
 
   create(base: LogBase, done: Done<SnapshotWriter>): void {
@@ -227,7 +227,7 @@ class MemoryStoreSnapshots {
   open({ index, term }: LogBase, done: Done<SnapshotReader>): void {
     this.#defer(() => {
       const isWanted = ({ base }: Snapshot): boolean => base.index === index && base.term === term;
-      const bytes = this.#committed.find(isWanted)?.bytes;
+      const bytes = this.#committedSnapshots.find(isWanted)?.bytes;
       if (bytes !== undefined) return done(undefined, this.#createReader(bytes));
       done(new Error(`there is no snapshot up to entry ${index} of term ${term}`), noReader);
     });
@@ -244,8 +244,10 @@ class MemoryStoreSnapshots {
 
   #add(snapshot: Snapshot): void {
     const { index, term } = snapshot.base;
-    const others = this.#committed.filter(({ base }) => base.index !== index || base.term !== term);
-    this.#committed = [...others, snapshot].sort((a, b) => b.base.index - a.base.index);
+    const others = this.#committedSnapshots.filter(
+      ({ base }) => base.index !== index || base.term !== term,
+    );
+    this.#committedSnapshots = [...others, snapshot].sort((a, b) => b.base.index - a.base.index);
   }
 }
 

@@ -91,7 +91,7 @@ export class DirectWrites {
       return fallback();
     }
     this.#moveWindow(start, end, blankFrom, (isLoaded) => {
-      if (!isLoaded) return this.#disable(fallback);
+      if (!isLoaded) return this.#disableThen(fallback);
       const window = this.#window;
       window.set(bytes, offset - this.#windowStart);
       const length = end - start;
@@ -103,9 +103,9 @@ export class DirectWrites {
         start,
         (error, bytesWritten) => {
           if (!error && bytesWritten === length) done(null);
-          else if (!error || error.code === 'EINVAL') this.#disable(fallback);
+          else if (!error || error.code === 'EINVAL') this.#disableThen(fallback);
           // A failed write counts as a failed sync, so it must not be retried through the fallback.
-          else this.#disable(() => done(error));
+          else this.#disableThen(() => done(error));
         },
       );
     });
@@ -145,7 +145,7 @@ export class DirectWrites {
     );
   }
 
-  #disable(next: () => void): void {
+  #disableThen(next: () => void): void {
     this.#isDisabled = true;
     next();
   }

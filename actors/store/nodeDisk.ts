@@ -111,7 +111,7 @@ class NodeDisk implements Disk {
   create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void {
     const write = (descriptor: number, callback: fs.NoParamCallback): void =>
       fillWithZeros(descriptor, size, hasTime, callback);
-    this.#writeNew(name, 'wx', write, (error) => {
+    this.#writeNewFile(name, 'wx', write, (error) => {
       if (error === undefined) return this.#open(name, true, done);
       // Do not remove a file that existed before this call.
       if (error.code === 'EEXIST') done(error, noFile);
@@ -132,7 +132,7 @@ class NodeDisk implements Disk {
     const tempName = `${name}.new`;
     const write = (descriptor: number, callback: fs.NoParamCallback): void =>
       writeAll(descriptor, 0, bytes, callback);
-    this.#writeNew(tempName, 'w', write, (error) => {
+    this.#writeNewFile(tempName, 'w', write, (error) => {
       if (error !== undefined) return done(error);
       fs.rename(this.#path(tempName), this.#path(name), (failure) => {
         if (!failure) this.#syncFolders([this.place], done);
@@ -162,7 +162,7 @@ class NodeDisk implements Disk {
   }
 
   /** Creates a file, lets `write` fill it, syncs the file and the folder, and closes the file. */
-  #writeNew(
+  #writeNewFile(
     name: string,
     flags: string,
     write: (descriptor: number, callback: fs.NoParamCallback) => void,
@@ -206,17 +206,17 @@ class NodeDisk implements Disk {
 
 /** Returns the ancestors of `path`, up to and including the parent of `firstCreated`. */
 function ancestorFolders(path: string, firstCreated: string): string[] {
-  const top = dirname(resolve(firstCreated));
+  const topmostAncestor = dirname(resolve(firstCreated));
   const folders: string[] = [];
   let folder = resolve(path);
-  while (folder !== top && folder !== dirname(folder)) {
+  while (folder !== topmostAncestor && folder !== dirname(folder)) {
     folder = dirname(folder);
     folders.push(folder);
   }
   return folders;
 }
 
-const ownerOnly = { mode: 0o700 } as const;
+const ownerOnlyFolder = { mode: 0o700 } as const;
 
 /**
  * Creates `folder` and its missing ancestors. Calls back with the topmost folder that it created,
@@ -227,14 +227,14 @@ export function makeFolder(
   folder: string,
   done: (error: NodeJS.ErrnoException | null, firstCreated?: string) => void,
 ): void {
-  fs.mkdir(folder, ownerOnly, (error) => {
+  fs.mkdir(folder, ownerOnlyFolder, (error) => {
     if (!error) return done(null, folder);
     if (error.code === 'EEXIST') return assertFolder(folder, error, done);
     const parent = path.dirname(folder);
     if (error.code !== 'ENOENT' || parent === folder) return done(error);
     makeFolder(parent, (parentError, firstCreated) => {
       if (parentError) return done(parentError);
-      fs.mkdir(folder, ownerOnly, (retryError) =>
+      fs.mkdir(folder, ownerOnlyFolder, (retryError) =>
         !retryError || retryError.code === 'EEXIST'
           ? done(null, firstCreated ?? folder)
           : done(retryError),

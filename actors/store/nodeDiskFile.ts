@@ -24,9 +24,10 @@ import { trackWrite } from './nodeThreadPool.js';
  * Whether to use O_DSYNC. It is used only on Linux: on other systems it does not flush the drive's
  * own cache, whereas Node's fdatasync does.
  */
-const writesThrough = process.platform === 'linux';
+const usesWriteThrough = process.platform === 'linux';
 /** Flags for opening the descriptor of a {@link NodeDiskFile}. */
-export const writeThroughFlags = fs.constants.O_RDWR | (writesThrough ? fs.constants.O_DSYNC : 0);
+export const writeThroughFlags =
+  fs.constants.O_RDWR | (usesWriteThrough ? fs.constants.O_DSYNC : 0);
 
 export class NodeDiskFile implements DiskFile {
   readonly name: string;
@@ -51,7 +52,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sync(done: Done): void {
-    if (writesThrough) return done(undefined);
+    if (usesWriteThrough) return done(undefined);
     const finish = trackWrite(done);
     fs.fdatasync(this.#descriptor, (error) => finish(this.#toDiskError(error, 'sync')));
   }
@@ -122,7 +123,7 @@ class NodeReadableFile implements ReadableFile {
   read(offset: number, length: number, done: Done<Uint8Array>): void {
     const readLength = Math.max(0, Math.min(length, this.length - offset));
     if (readLength === 0) return done(undefined, noBytes);
-    this.#fill(new Uint8Array(readLength), 0, offset, done);
+    this.#readUntilFull(new Uint8Array(readLength), 0, offset, done);
   }
 
   close(done: () => void): void {
@@ -133,14 +134,19 @@ class NodeReadableFile implements ReadableFile {
    * Reads into `bytes` until it is full, continuing after short reads. Stops early if a read
    * returns no data, which means that the file was truncated.
    */
-  #fill(bytes: Uint8Array, filledBytes: number, offset: number, done: Done<Uint8Array>): void {
+  #readUntilFull(
+    bytes: Uint8Array,
+    filledBytes: number,
+    offset: number,
+    done: Done<Uint8Array>,
+  ): void {
     const remainingBytes = bytes.length - filledBytes;
     const chunkBytes = Math.min(remainingBytes, readBytesMax);
     fs.read(this.#descriptor, bytes, filledBytes, chunkBytes, offset, (error, bytesRead) => {
       if (error) done(this.#toDiskError(error), noBytes);
       else if (bytesRead === remainingBytes) done(undefined, bytes);
       else if (bytesRead === 0) done(undefined, bytes.subarray(0, filledBytes));
-      else this.#fill(bytes, filledBytes + bytesRead, offset + bytesRead, done);
+      else this.#readUntilFull(bytes, filledBytes + bytesRead, offset + bytesRead, done);
     });
   }
 }

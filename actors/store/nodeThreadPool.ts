@@ -14,34 +14,34 @@ import { randomFill } from 'node:crypto';
  */
 const probeIntervalMs = 40;
 const threadCount = Number(process.env['UV_THREADPOOL_SIZE']) || 4;
-const probeBytes = new Uint8Array(1);
+const probeBuffer = new Uint8Array(1);
 
-let pendingWrites = 0;
-let probe: 'none' | 'submitted' | 'waiting' = 'none';
-let timer: NodeJS.Timeout | undefined;
+let pendingWriteCount = 0;
+let probeState: 'none' | 'submitted' | 'waiting' = 'none';
+let probeTimer: NodeJS.Timeout | undefined;
 
 /** Counts a write as pending until the returned callback, which wraps `done`, is called. */
 export function trackWrite<Result>(done: (result: Result) => void): (result: Result) => void {
-  pendingWrites++;
-  timer ??= setTimeout(probePool, probeIntervalMs).unref();
+  pendingWriteCount++;
+  probeTimer ??= setTimeout(probePool, probeIntervalMs).unref();
   return (result) => {
-    pendingWrites--;
+    pendingWriteCount--;
     done(result);
   };
 }
 
 /** Whether the thread pool is occupied by work other than log writes. */
 export function isThreadPoolBusy(): boolean {
-  return probe === 'waiting' && pendingWrites < threadCount;
+  return probeState === 'waiting' && pendingWriteCount < threadCount;
 }
 
 function probePool(): void {
-  timer = pendingWrites === 0 ? undefined : setTimeout(probePool, probeIntervalMs).unref();
-  if (probe !== 'none') probe = 'waiting';
-  else if (pendingWrites > 0) {
-    probe = 'submitted';
-    randomFill(probeBytes, () => {
-      probe = 'none';
+  probeTimer = pendingWriteCount === 0 ? undefined : setTimeout(probePool, probeIntervalMs).unref();
+  if (probeState !== 'none') probeState = 'waiting';
+  else if (pendingWriteCount > 0) {
+    probeState = 'submitted';
+    randomFill(probeBuffer, () => {
+      probeState = 'none';
     });
   }
 }

@@ -56,9 +56,9 @@ function findNonZero(bytes: Uint8Array, start: number, end: number): number {
   while (index < bytewiseEnd && bytes[index] === 0) index++;
   if (index < bytewiseEnd || index === end) return index;
   const words = new Int32Array(buffer, wordsStart, Math.floor((end - index) / wordBytes));
-  let zeroWords = 0;
-  while (zeroWords < words.length && words[zeroWords] === 0) zeroWords++;
-  index += zeroWords * wordBytes;
+  let zeroWordCount = 0;
+  while (zeroWordCount < words.length && words[zeroWordCount] === 0) zeroWordCount++;
+  index += zeroWordCount * wordBytes;
   while (index < end && bytes[index] === 0) index++;
   return index;
 }

@@ -31,7 +31,7 @@ const sampleIntervalMs = 200;
 /** Returns a function that reports runnable tasks per processor, or 0 if that is unknown. */
 export function createCpuLoadSampler(nowMs: () => number, source = systemSource()): () => number {
   let sampledAtMs = Number.NEGATIVE_INFINITY;
-  let previous = { runNs: 0, waitNs: 0 };
+  let previousSample = { runNs: 0, waitNs: 0 };
   let load = 0;
   return () => {
     if (nowMs() - sampledAtMs < sampleIntervalMs) return load;
@@ -44,9 +44,9 @@ export function createCpuLoadSampler(nowMs: () => number, source = systemSource(
       .read('/proc/thread-self/schedstat')
       .split(' ')
       .map(Number);
-    const ranNs = runNs - previous.runNs;
-    const ownLoad = ranNs > 0 ? 1 + (waitNs - previous.waitNs) / ranNs : 0;
-    previous = { runNs, waitNs };
+    const ranNs = runNs - previousSample.runNs;
+    const ownLoad = ranNs > 0 ? 1 + (waitNs - previousSample.waitNs) / ranNs : 0;
+    previousSample = { runNs, waitNs };
     load = Math.min(runnableTasks / source.processors, ownLoad);
     return load;
   };

@@ -76,8 +76,8 @@ export class DelayMeter {
       crowdMs: roundDelay(this.#contentionMs),
     };
     const lastReported = this.#lastReported;
-    const names = ['syncMs', 'pauseMs', 'crowdMs'] as const;
-    if (!names.some((name) => hasChanged(delays[name], lastReported[name]))) return;
+    const delayNames = ['syncMs', 'pauseMs', 'crowdMs'] as const;
+    if (!delayNames.some((name) => hasChanged(delays[name], lastReported[name]))) return;
     this.#lastReported = delays;
     this.#onChange(delays);
   }

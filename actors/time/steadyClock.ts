@@ -9,7 +9,7 @@ import type { Clock } from './clock.js';
  * If this clock differs from the wall clock by up to this many ms (as after an NTP adjustment), it
  * is corrected at once.
  */
-const stepMsMax = 20;
+const instantCorrectionMsMax = 20;
 /** A difference from the wall clock of more than this many ms is reported as a jump. */
 export const jumpMinMs = 1_000;
 /**
@@ -70,7 +70,7 @@ export function steadyClock(
         Math.min(nowMs - lastReadMs, slewIntervalMsMax) * slewRate,
       );
       lastReadMs = nowMs;
-      if (absoluteSkewMs <= stepMsMax) {
+      if (absoluteSkewMs <= instantCorrectionMsMax) {
         offsetMs += skewMs;
         isSkewed = false;
         return wallMs;

@@ -64,7 +64,7 @@ export class Timers {
     const jitterMs = spreadMs === 0 ? 0 : this.#random.integer(spreadMs + 1, `timer.${name}`);
     timer.periodMs = minMs + jitterMs;
     timer.deadlineMs = this.#clock.monotonicMs() + timer.periodMs;
-    if (timer.wakeMs > timer.deadlineMs) this.#sleep(name, timer, timer.periodMs);
+    if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, timer.periodMs);
   }
 
   clear(name: TimerName): void {
@@ -93,13 +93,13 @@ export class Timers {
     }
   }
 
-  #sleep(name: TimerName, timer: Timer, ms: number): void {
+  #scheduleWake(name: TimerName, timer: Timer, ms: number): void {
     timer.cancel();
     timer.wakeMs = this.#clock.monotonicMs() + ms;
-    timer.cancel = this.#clock.schedule(ms, () => this.#wake(name, timer));
+    timer.cancel = this.#clock.schedule(ms, () => this.#onWake(name, timer));
   }
 
-  #wake(name: TimerName, timer: Timer): void {
+  #onWake(name: TimerName, timer: Timer): void {
     const nowMs = this.#clock.monotonicMs();
     this.#listener.woke(nowMs - timer.wakeMs);
     timer.wakeMs = Number.POSITIVE_INFINITY;
@@ -115,7 +115,7 @@ export class Timers {
     if (timer.deadlineMs === Number.POSITIVE_INFINITY) return;
     const remainingMs = timer.deadlineMs - this.#clock.monotonicMs();
     if (remainingMs > 0) {
-      if (timer.wakeMs > timer.deadlineMs) this.#sleep(name, timer, remainingMs);
+      if (timer.wakeMs > timer.deadlineMs) this.#scheduleWake(name, timer, remainingMs);
       return;
     }
     timer.deadlineMs = Number.POSITIVE_INFINITY;

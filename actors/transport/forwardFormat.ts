@@ -91,8 +91,8 @@ export function decodeForwardRequest(body: Uint8Array): ForwardedRequest {
     const sequence = reader.u53();
     const acknowledgedOrLength = reader.u53();
     const bytes = reader.bytes(reader.remaining);
-    const isLength = sessionId === 0 && acknowledgedOrLength === bytes.length;
-    const firstUnacknowledged = isLength ? 0 : acknowledgedOrLength;
+    const isPayloadLength = sessionId === 0 && acknowledgedOrLength === bytes.length;
+    const firstUnacknowledged = isPayloadLength ? 0 : acknowledgedOrLength;
     const request = { id, term, kind, sessionId, sequence, firstUnacknowledged, bytes };
     if (kind !== 'query' || sequence === 0) return request;
     return { ...request, sequence: 0, answerBytesMax: sequence };

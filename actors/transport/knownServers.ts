@@ -91,11 +91,12 @@ export class KnownServers {
     if (this.#retired.has(id)) return [];
     const configuredAddress = this.#addresses.get(id);
     const info = this.#peerInfo.get(id);
-    const isNewer =
+    const prefersAnnouncedAddress =
       info !== undefined && (configuredAddress === undefined || this.#hasNewerConfiguration(info));
-    const latest = isNewer && info.address !== '' ? info.address : configuredAddress;
-    if (latest === undefined) return [];
-    return [...new Set([latest, this.#startupAddresses.get(id) ?? latest])];
+    const latestAddress =
+      prefersAnnouncedAddress && info.address !== '' ? info.address : configuredAddress;
+    if (latestAddress === undefined) return [];
+    return [...new Set([latestAddress, this.#startupAddresses.get(id) ?? latestAddress])];
   }
 
   /** Whether connections with the server `id` may be kept or opened. */
@@ -107,8 +108,8 @@ export class KnownServers {
 
   /** Checks whether a server of this cluster may connect. Returns a rejection reason, if any. */
   validatePeer(id: ServerId, info: PeerInfo): string | undefined {
-    const isExpected = this.#isJoining || this.#hasNewerConfiguration(info);
-    if (!this.#addresses.has(id) && (!isExpected || this.#exceedsUnknownLimit(id))) {
+    const mayAdmitUnknown = this.#isJoining || this.#hasNewerConfiguration(info);
+    if (!this.#addresses.has(id) && (!mayAdmitUnknown || this.#exceedsUnknownLimit(id))) {
       const remedy =
         this.#membership.index > 0
           ? 'add it to the cluster first'

@@ -56,24 +56,24 @@ export function memoryNetwork(options: { defer: Clock['defer'] }): MemoryNetwork
 class Network {
   readonly queue: DeliveryQueue;
   readonly transports = new Map<ServerId, MemoryTransport>();
-  readonly #cuts = new Set<string>();
+  readonly #cutLinks = new Set<string>();
 
   constructor(defer: Clock['defer']) {
     this.queue = new DeliveryQueue(defer);
   }
 
   cut(from: ServerId, to: ServerId): void {
-    this.#cuts.add(linkName(from, to));
+    this.#cutLinks.add(linkName(from, to));
     this.transports.get(from)?.endStreamsWith(to);
     this.transports.get(to)?.endStreamsWith(from);
   }
 
   heal(from: ServerId, to: ServerId): void {
-    this.#cuts.delete(linkName(from, to));
+    this.#cutLinks.delete(linkName(from, to));
   }
 
   isCut(from: ServerId, to: ServerId): boolean {
-    return this.#cuts.size > 0 && this.#cuts.has(linkName(from, to));
+    return this.#cutLinks.size > 0 && this.#cutLinks.has(linkName(from, to));
   }
 }
 
@@ -100,7 +100,7 @@ class MemoryTransport implements Transport {
   readonly #links = new Map<ServerId, Link>();
   readonly #streams = new Set<MemoryForwardStream>();
   /** The peers that were disconnected. Messages from them that are still in flight are dropped. */
-  readonly #disconnected = new Set<ServerId>();
+  readonly #disconnectedPeers = new Set<ServerId>();
   #handshake: Handshake | undefined;
 
   constructor(network: Network, serverId: ServerId) {
@@ -175,7 +175,8 @@ class MemoryTransport implements Transport {
 
   /** Emits an incoming message, unless this transport is closed or has disconnected the sender. */
   receive(message: Message): void {
-    const isDisconnected = this.#disconnected.size > 0 && this.#disconnected.has(message.from);
+    const isDisconnected =
+      this.#disconnectedPeers.size > 0 && this.#disconnectedPeers.has(message.from);
     if (this.isOpen && !isDisconnected) this.messages$.next(message);
   }
 
@@ -212,20 +213,20 @@ class MemoryTransport implements Transport {
     if (handshake.knownServers.addressesOf(to).length === 0) return undefined;
     const rejection = handshake.validateReply(peer.#replyTo(handshake.hello('raft', to)), to);
     if (rejection !== undefined) this.#reportRejection(to, rejection);
-    else this.#disconnected.delete(to);
+    else this.#disconnectedPeers.delete(to);
     return { to: peer, isAccepted: rejection === undefined };
   }
 
   #replyTo(hello: Hello): HandshakeReply {
     const reply = this.#handshake!.replyTo(hello);
     if (reply.type === 'refused') this.#reportRejection(hello.serverId, reply.reason);
-    else this.#disconnected.delete(hello.serverId);
+    else this.#disconnectedPeers.delete(hello.serverId);
     return reply;
   }
 
   /** Drops the links and streams with `peer`. Further traffic needs a new handshake. */
   #disconnect(peer: MemoryTransport): void {
-    this.#disconnected.add(peer.serverId);
+    this.#disconnectedPeers.add(peer.serverId);
     this.#links.delete(peer.serverId);
     peer.#links.delete(this.serverId);
     this.endStreamsWith(peer.serverId);

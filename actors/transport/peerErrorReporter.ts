@@ -12,7 +12,7 @@ const peersMax = 256;
 /** Reports each distinct error once per peer. */
 export class PeerErrorReporter {
   readonly #report: (peer: string, reason: string) => void;
-  readonly #reported = new Map<string, Set<string>>();
+  readonly #reportedReasons = new Map<string, Set<string>>();
 
   constructor(report: (peer: string, reason: string) => void) {
     this.#report = report;
@@ -24,23 +24,24 @@ export class PeerErrorReporter {
    * at most 8 reasons are reported per peer. Only the latest 256 peers are tracked.
    */
   add(peer: string, reason: string): void {
-    const reasons = this.#reported.get(peer) ?? new Set();
-    const unprefixed = reason.startsWith(peerRejectionPrefix)
+    const reasons = this.#reportedReasons.get(peer) ?? new Set();
+    const unprefixedReason = reason.startsWith(peerRejectionPrefix)
       ? reason.slice(peerRejectionPrefix.length)
       : reason;
-    if (reasons.has(unprefixed) || reasons.size >= reasonsPerPeerMax) return;
-    reasons.add(unprefixed);
+    if (reasons.has(unprefixedReason) || reasons.size >= reasonsPerPeerMax) return;
+    reasons.add(unprefixedReason);
     if (reasons.size === 1) this.#trackPeer(peer, reasons);
     this.#report(peer, reason);
   }
 
   /** Clears a peer's history once it is reachable again, so that its next error is reported. */
   forget(peer: string): void {
-    this.#reported.delete(peer);
+    this.#reportedReasons.delete(peer);
   }
 
   #trackPeer(peer: string, reasons: Set<string>): void {
-    if (this.#reported.size >= peersMax) this.#reported.delete(this.#reported.keys().next().value!);
-    this.#reported.set(peer, reasons);
+    if (this.#reportedReasons.size >= peersMax)
+      this.#reportedReasons.delete(this.#reportedReasons.keys().next().value!);
+    this.#reportedReasons.set(peer, reasons);
   }
 }

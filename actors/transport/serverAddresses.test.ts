@@ -8,7 +8,7 @@ const addressesOf = (names: string) => names.split('').map(addressOf);
 /** Dials `count` times without success, and returns the hosts in order. */
 function failDials(addresses: ServerAddresses, count: number): string {
   const dialed = Array.from({ length: count }, () => {
-    const address = addresses.next();
+    const address = addresses.nextAddress();
     addresses.markFailed(address);
     return formatAddress(address)[0];
   });
@@ -25,7 +25,7 @@ describe('a client', () => {
   it('moves to the next server after losing the current one', () => {
     const addresses = new ServerAddresses(addressesOf('abc'), 0);
     for (const next of 'abca') {
-      const address = addresses.next();
+      const address = addresses.nextAddress();
       expect(formatAddress(address)[0]).toBe(next);
       addresses.markResponsive(address);
     }
@@ -33,7 +33,7 @@ describe('a client', () => {
 
   it('prefers advertised addresses that include the one it dialed', () => {
     const addresses = new ServerAddresses(addressesOf('abc'), 0);
-    const first = addresses.next();
+    const first = addresses.nextAddress();
     addresses.markResponsive(first);
     addresses.setAdvertised(addressesOf('ade'), first);
     addresses.markFailed(first);
@@ -43,7 +43,7 @@ describe('a client', () => {
 
   it('keeps trusting the advertised addresses of a server that is leaving', () => {
     const addresses = new ServerAddresses(addressesOf('ab'), 0);
-    const first = addresses.next();
+    const first = addresses.nextAddress();
     addresses.markResponsive(first);
     addresses.setAdvertised(addressesOf('abcd'), first);
     addresses.setAdvertised(addressesOf('cd'), first);
@@ -54,7 +54,7 @@ describe('a client', () => {
 
   it('prefers its seeds if the cluster advertises other addresses', () => {
     const addresses = new ServerAddresses(addressesOf('ab'), 0);
-    const first = addresses.next();
+    const first = addresses.nextAddress();
     addresses.markResponsive(first);
     addresses.setAdvertised(addressesOf('xy'), first);
     addresses.markFailed(first);

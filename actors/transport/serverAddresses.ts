@@ -16,31 +16,31 @@ export class ServerAddresses {
    * start with different servers.
    */
   readonly #rotation: number;
-  #advertised: readonly Address[] = [];
+  #advertisedAddresses: readonly Address[] = [];
   #isAdvertisedVerified = false;
   /** Addresses dialed since the last response from a server. */
-  readonly #tried = new Set<string>();
+  readonly #triedAddresses = new Set<string>();
   readonly #lastDialNumbers = new Map<string, number>();
   #dialCount = 0;
 
   constructor(seeds: readonly Address[], rotation: number) {
-    this.#seeds = rotated(seeds, rotation);
+    this.#seeds = rotateAddresses(seeds, rotation);
     this.#rotation = rotation;
   }
 
   /** Whether exactly one server address is known, so that there is no other server to switch to. */
   get isSingle(): boolean {
-    return this.#byPriority().flat().length === 1;
+    return this.addressesByPriority().flat().length === 1;
   }
 
   /** Returns the next address to dial. Every address is tried before any is repeated. */
-  next(): Address {
+  nextAddress(): Address {
     let address = this.#nextUntried();
     if (address === undefined) {
-      this.#tried.clear();
+      this.#triedAddresses.clear();
       address = this.#nextUntried()!;
     }
-    this.#tried.add(formatAddress(address));
+    this.#triedAddresses.add(formatAddress(address));
     this.#lastDialNumbers.set(formatAddress(address), ++this.#dialCount);
     return address;
   }
@@ -55,28 +55,30 @@ export class ServerAddresses {
 
   /** Records that a server responded at `address`. */
   markResponsive(address: Address): void {
-    this.#tried.clear();
-    this.#tried.add(formatAddress(address));
+    this.#triedAddresses.clear();
+    this.#triedAddresses.add(formatAddress(address));
   }
 
   /** Records that the connection to `address` failed or ended. */
   markFailed(address: Address): void {
-    if (this.isUnverified(address)) this.#advertised = without(this.#advertised, [address]);
+    if (this.isUnverified(address))
+      this.#advertisedAddresses = excludeAddresses(this.#advertisedAddresses, [address]);
   }
 
   /** Stores the member addresses that the server at `from` advertised. */
   setAdvertised(addresses: readonly Address[], from: Address): void {
     // A server that is being removed no longer lists itself, so also look for its address in the
     // previous list.
-    const wasVerified = this.#isAdvertisedVerified && includesAddress(this.#advertised, from);
+    const wasVerified =
+      this.#isAdvertisedVerified && includesAddress(this.#advertisedAddresses, from);
     this.#isAdvertisedVerified = wasVerified || includesAddress(addresses, from);
-    this.#advertised = rotated(addresses, this.#rotation);
+    this.#advertisedAddresses = rotateAddresses(addresses, this.#rotation);
   }
 
   #nextUntried(): Address | undefined {
-    for (const addresses of this.#byPriority()) {
+    for (const addresses of this.addressesByPriority()) {
       const [first] = addresses
-        .filter((address) => !this.#tried.has(formatAddress(address)))
+        .filter((address) => !this.#triedAddresses.has(formatAddress(address)))
         .sort((a, b) => this.#lastDialNumber(a) - this.#lastDialNumber(b));
       if (first !== undefined) return first;
     }
@@ -87,11 +89,11 @@ export class ServerAddresses {
     return this.#lastDialNumbers.get(formatAddress(address)) ?? 0;
   }
 
-  #byPriority(): readonly (readonly Address[])[] {
-    const [seeds, advertised] = [this.#seeds, this.#advertised];
+  addressesByPriority(): readonly (readonly Address[])[] {
+    const [seeds, advertised] = [this.#seeds, this.#advertisedAddresses];
     return this.#isAdvertisedVerified
-      ? [advertised, without(seeds, advertised)]
-      : [seeds, without(advertised, seeds)];
+      ? [advertised, excludeAddresses(seeds, advertised)]
+      : [seeds, excludeAddresses(advertised, seeds)];
   }
 }
 
@@ -103,11 +105,14 @@ function includesAddress(addresses: readonly Address[], address: Address): boole
   return addresses.some((candidate) => formatAddress(candidate) === formatAddress(address));
 }
 
-function without(addresses: readonly Address[], excluded: readonly Address[]): readonly Address[] {
+function excludeAddresses(
+  addresses: readonly Address[],
+  excluded: readonly Address[],
+): readonly Address[] {
   return addresses.filter((address) => !includesAddress(excluded, address));
 }
 
-function rotated(addresses: readonly Address[], rotation: number): readonly Address[] {
+function rotateAddresses(addresses: readonly Address[], rotation: number): readonly Address[] {
   const start = Math.floor(rotation * addresses.length);
   return [...addresses.slice(start), ...addresses.slice(0, start)];
 }

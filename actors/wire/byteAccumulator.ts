@@ -25,7 +25,7 @@ export class ByteAccumulator {
   /** Collects copies of the small chunks that arrived after those in `#chunks`. */
   #smallChunks: ByteWriter | undefined;
   #length = 0;
-  #target: Uint8Array | undefined;
+  #finalBuffer: Uint8Array | undefined;
 
   get length(): number {
     return this.#length;
@@ -35,10 +35,10 @@ export class ByteAccumulator {
   add(chunk: Uint8Array, expectedBytes = 0): void {
     const offset = this.#length;
     this.#length += chunk.length;
-    if (this.#target !== undefined) {
-      if (this.#length <= this.#target.length) return this.#target.set(chunk, offset);
-      this.#chunks = [this.#target.subarray(0, offset)];
-      this.#target = undefined;
+    if (this.#finalBuffer !== undefined) {
+      if (this.#length <= this.#finalBuffer.length) return this.#finalBuffer.set(chunk, offset);
+      this.#chunks = [this.#finalBuffer.subarray(0, offset)];
+      this.#finalBuffer = undefined;
     }
     // Retaining a small view would keep its whole underlying buffer alive.
     const isSmallView = chunk.buffer.byteLength > 2 * chunk.length;
@@ -52,19 +52,19 @@ export class ByteAccumulator {
     const isWorthPreallocating =
       expectedBytes >= preallocateBytesMin && expectedBytes >= this.#length;
     if (isWorthPreallocating && expectedBytes <= this.#length * preallocateRatioMax)
-      this.#target = this.#joinChunks(expectedBytes);
+      this.#finalBuffer = this.#joinChunks(expectedBytes);
   }
 
   /** Returns all bytes in a buffer that the caller owns, and resets the accumulator. */
   take(): Uint8Array {
-    const joined = this.#target?.subarray(0, this.#length) ?? this.#joinChunks(this.#length);
+    const joined = this.#finalBuffer?.subarray(0, this.#length) ?? this.#joinChunks(this.#length);
     this.clear();
     return joined;
   }
 
   clear(): void {
     this.#chunks = [];
-    this.#smallChunks = this.#target = undefined;
+    this.#smallChunks = this.#finalBuffer = undefined;
     this.#length = 0;
   }
 

@@ -13,7 +13,7 @@ export class ByteFeed<T> {
   readonly #parser: ByteParser<T>;
   #parserStep: IteratorResult<number, T>;
   /** Accumulates the requested bytes when they span several chunks. */
-  #partial: Uint8Array | undefined;
+  #partialRead: Uint8Array | undefined;
   #partialLength = 0;
   #offset = 0;
 
@@ -50,18 +50,18 @@ export class ByteFeed<T> {
   }
 
   #completeRead(requestedBytes: number, lastPart: Uint8Array): Uint8Array {
-    if (this.#partial === undefined) return lastPart;
-    const completed = this.#partial;
+    if (this.#partialRead === undefined) return lastPart;
+    const completed = this.#partialRead;
     this.#accumulate(requestedBytes, lastPart);
-    this.#partial = undefined;
+    this.#partialRead = undefined;
     this.#partialLength = 0;
     return completed;
   }
 
   #accumulate(requestedBytes: number, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    this.#partial ??= new Uint8Array(requestedBytes);
-    this.#partial.set(bytes, this.#partialLength);
+    this.#partialRead ??= new Uint8Array(requestedBytes);
+    this.#partialRead.set(bytes, this.#partialLength);
     this.#partialLength += bytes.length;
   }
 

@@ -12,7 +12,7 @@ const bulkCopyBytesMin = 16;
  * more. A single large write thus does not hold memory forever, while repeated large writes still
  * reuse the buffer instead of slowly allocating a new one.
  */
-const keepBytesMax = 1024 * 1024;
+const retainedBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
 
 const encoder = new TextEncoder();
@@ -29,7 +29,7 @@ export class ByteWriter {
   #view: DataView;
   #length = 0;
   /** How many times in a row the writer held at most `keepBytesMax` bytes when it was reset. */
-  #smallUses = 0;
+  #smallUseCount = 0;
 
   constructor(capacity = 1024) {
     this.#bytes = new Uint8Array(capacity);
@@ -43,10 +43,10 @@ export class ByteWriter {
 
   /** Empties the buffer. Later writes overwrite the views that `finish` returned. */
   reset(): void {
-    this.#smallUses = this.#length > keepBytesMax ? 0 : this.#smallUses + 1;
+    this.#smallUseCount = this.#length > retainedBytesMax ? 0 : this.#smallUseCount + 1;
     this.#length = 0;
-    if (this.#bytes.length <= keepBytesMax || this.#smallUses < smallUsesMax) return;
-    this.#setBuffer(new Uint8Array(keepBytesMax));
+    if (this.#bytes.length <= retainedBytesMax || this.#smallUseCount < smallUsesMax) return;
+    this.#setBuffer(new Uint8Array(retainedBytesMax));
   }
 
   truncate(length: number): void {
@@ -128,9 +128,9 @@ export class ByteWriter {
    */
   #grow(lengthMin: number): void {
     const withHeadroom = lengthMin + (lengthMin >>> 3);
-    const larger = new Uint8Array(Math.max(withHeadroom, this.#bytes.length * 2));
-    larger.set(this.#bytes.subarray(0, this.#length));
-    this.#setBuffer(larger);
+    const largerBuffer = new Uint8Array(Math.max(withHeadroom, this.#bytes.length * 2));
+    largerBuffer.set(this.#bytes.subarray(0, this.#length));
+    this.#setBuffer(largerBuffer);
   }
 
   #setBuffer(bytes: Uint8Array): void {

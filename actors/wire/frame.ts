@@ -60,10 +60,10 @@ export class FrameReader {
   /** Maximum accepted body size, in bytes. A change applies from the next frame on. */
   bodyBytesMax: number;
   readonly #header = new Uint8Array(frameHeaderBytes);
-  #headerFilled = 0;
+  #headerBytesRead = 0;
   #part: FramePart = 'whole';
   #body: Uint8Array | undefined;
-  #bodyFilled = 0;
+  #bodyBytesRead = 0;
   /** Bytes of the current fragment that have not arrived yet. */
   #fragmentBytesLeft = 0;
 
@@ -81,7 +81,7 @@ export class FrameReader {
     while (offset < chunk.length) {
       if (this.#fragmentBytesLeft > 0) offset = this.#continueFragment(chunk, offset, onFrame);
       else if (this.#body !== undefined) offset = this.#continueBody(chunk, offset, onFrame);
-      else if (this.#headerFilled > 0 || chunk.length - offset < frameHeaderBytes)
+      else if (this.#headerBytesRead > 0 || chunk.length - offset < frameHeaderBytes)
         offset = this.#continueHeader(chunk, offset, onFrame);
       else offset = this.#readFrame(chunk, offset, onFrame);
     }
@@ -101,9 +101,9 @@ export class FrameReader {
   }
 
   #continueHeader(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
-    this.#header[this.#headerFilled++] = chunk[offset]!;
-    if (this.#headerFilled < frameHeaderBytes) return offset + 1;
-    this.#headerFilled = 0;
+    this.#header[this.#headerBytesRead++] = chunk[offset]!;
+    if (this.#headerBytesRead < frameHeaderBytes) return offset + 1;
+    this.#headerBytesRead = 0;
     const bodyBytes = this.#parseHeader(loadU32(this.#header, 0));
     if (bodyBytes === 0) onFrame(new Uint8Array(0), this.#part);
     else this.#beginBody(bodyBytes);
@@ -116,7 +116,7 @@ export class FrameReader {
       return;
     }
     this.#body = new Uint8Array(bodyBytes);
-    this.#bodyFilled = 0;
+    this.#bodyBytesRead = 0;
   }
 
   #continueFragment(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
@@ -128,10 +128,10 @@ export class FrameReader {
 
   #continueBody(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
     const body = this.#body!;
-    const end = Math.min(chunk.length, offset + body.length - this.#bodyFilled);
-    body.set(chunk.subarray(offset, end), this.#bodyFilled);
-    this.#bodyFilled += end - offset;
-    if (this.#bodyFilled === body.length) {
+    const end = Math.min(chunk.length, offset + body.length - this.#bodyBytesRead);
+    body.set(chunk.subarray(offset, end), this.#bodyBytesRead);
+    this.#bodyBytesRead += end - offset;
+    if (this.#bodyBytesRead === body.length) {
       this.#body = undefined;
       onFrame(body, this.#part);
     }
@@ -139,11 +139,11 @@ export class FrameReader {
   }
 
   /** Validates a header word, stores its frame kind and returns the body length. */
-  #parseHeader(word: number): number {
-    const code = word >>> lengthBits;
+  #parseHeader(headerWord: number): number {
+    const code = headerWord >>> lengthBits;
     const part = frameParts[code];
     if (part === undefined) throw new WireError(`unknown frame kind ${code}`);
-    const bodyBytes = word & (2 ** lengthBits - 1);
+    const bodyBytes = headerWord & (2 ** lengthBits - 1);
     if (bodyBytes > this.bodyBytesMax)
       throw new WireError(`a frame of ${bodyBytes} bytes, above the ${this.bodyBytesMax} allowed`);
     this.#part = part;

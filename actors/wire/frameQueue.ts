@@ -12,7 +12,7 @@ import {
 } from './frame.js';
 
 /** Small frames are coalesced into chunks of about this size. */
-const coalescedBytes = 64 * 1024;
+const coalescedChunkBytes = 64 * 1024;
 
 const noBytes: Uint8Array = new Uint8Array(0);
 
@@ -30,62 +30,62 @@ export class FrameQueue {
   readonly #items: QueueItem[] = [];
   /** If the first item is a long message, the number of its bytes already dequeued. */
   #dequeuedBytes = 0;
-  #bytes = 0;
+  #itemByteCount = 0;
   /** Collects the newest small frames, which are sent after all queued items. */
-  #tail = new ByteWriter();
+  #tailWriter = new ByteWriter();
   #tailTag = 0;
   #frameStart = 0;
   #frameTag = 0;
 
   get isEmpty(): boolean {
-    return this.#items.length === 0 && this.#tail.length === 0;
+    return this.#items.length === 0 && this.#tailWriter.length === 0;
   }
 
   get bytes(): number {
-    return this.#bytes + this.#tail.length;
+    return this.#itemByteCount + this.#tailWriter.length;
   }
 
   /** The tag of the oldest queued frame, or Infinity if the queue is empty. */
   get oldestTag(): number {
     if (this.#items.length > 0) return this.#items[0]!.tag;
-    return this.#tail.length > 0 ? this.#tailTag : Number.POSITIVE_INFINITY;
+    return this.#tailWriter.length > 0 ? this.#tailTag : Number.POSITIVE_INFINITY;
   }
 
   /** Starts a frame and returns the writer for its body. */
   beginFrame(tag: number): ByteWriter {
     this.#frameTag = tag;
-    if (this.#tail.length === 0) this.#tailTag = tag;
-    this.#frameStart = beginFrame(this.#tail);
-    return this.#tail;
+    if (this.#tailWriter.length === 0) this.#tailTag = tag;
+    this.#frameStart = beginFrame(this.#tailWriter);
+    return this.#tailWriter;
   }
 
   /**
    * Completes the frame and returns its body size. Drops the frame if its body exceeds `bytesMax`.
    */
   endFrame(bytesMax: number): number {
-    const bodyBytes = endFrame(this.#tail, this.#frameStart);
+    const bodyBytes = endFrame(this.#tailWriter, this.#frameStart);
     if (bodyBytes > frameBytesMax || bodyBytes > bytesMax) {
-      const buffered = this.#tail.finish();
-      this.#tail = new ByteWriter();
+      const buffered = this.#tailWriter.finish();
+      this.#tailWriter = new ByteWriter();
       this.#push(buffered.slice(0, this.#frameStart), false, this.#tailTag);
       if (bodyBytes <= bytesMax)
         this.pushMessage(buffered.subarray(this.#frameStart + frameHeaderBytes), this.#frameTag);
-    } else if (this.#tail.length >= coalescedBytes) this.#flushTail();
+    } else if (this.#tailWriter.length >= coalescedChunkBytes) this.#flushTail();
     return bodyBytes;
   }
 
   get frameBytes(): number {
-    return this.#tail.length - this.#frameStart - frameHeaderBytes;
+    return this.#tailWriter.length - this.#frameStart - frameHeaderBytes;
   }
 
   dropFrame(): void {
-    this.#tail.truncate(this.#frameStart);
+    this.#tailWriter.truncate(this.#frameStart);
   }
 
   /** Completes the frame as a long message that ends with `payload`, which must not change. */
   endLongFrame(payload: Uint8Array): void {
-    const body = this.#tail.finish().slice(this.#frameStart + frameHeaderBytes);
-    this.#tail.truncate(this.#frameStart);
+    const body = this.#tailWriter.finish().slice(this.#frameStart + frameHeaderBytes);
+    this.#tailWriter.truncate(this.#frameStart);
     this.pushMessage(body, this.#frameTag, payload);
   }
 
@@ -98,12 +98,12 @@ export class FrameQueue {
   /** Dequeues the next part of the stream, as up to three buffers. The queue must not be empty. */
   shift(): readonly Uint8Array[] {
     if (this.#items.length === 0) this.#flushTail();
-    const first = this.#items[0]!;
-    if (!first.isLong) {
-      this.#removeFirst(first.bytes.length);
-      return [first.bytes];
+    const firstItem = this.#items[0]!;
+    if (!firstItem.isLong) {
+      this.#removeFirst(firstItem.bytes.length);
+      return [firstItem.bytes];
     }
-    const { bytes, payload } = first;
+    const { bytes, payload } = firstItem;
     const length = bytes.length + payload.length;
     const start = this.#dequeuedBytes;
     const end = Math.min(start + frameBytesMax, length);
@@ -111,7 +111,7 @@ export class FrameQueue {
     const header = new Uint8Array(frameHeaderBytes);
     storeU32(header, 0, encodeFrameHeader(end - start, isLast ? 'lastFragment' : 'fragment'));
     this.#dequeuedBytes = end;
-    this.#bytes -= end - start;
+    this.#itemByteCount -= end - start;
     if (isLast) this.#removeFirst(0);
     const payloadOffset = (offset: number) => Math.max(0, offset - bytes.length);
     const buffers = [
@@ -125,18 +125,18 @@ export class FrameQueue {
   #removeFirst(bytes: number): void {
     this.#items.shift();
     this.#dequeuedBytes = 0;
-    this.#bytes -= bytes;
+    this.#itemByteCount -= bytes;
   }
 
   #flushTail(): void {
-    const bytes = this.#tail.finish();
-    if (bytes.length > 0) this.#tail = new ByteWriter();
+    const bytes = this.#tailWriter.finish();
+    if (bytes.length > 0) this.#tailWriter = new ByteWriter();
     this.#push(bytes, false, this.#tailTag);
   }
 
   #push(bytes: Uint8Array, isLong: boolean, tag: number, payload = noBytes): void {
     if (bytes.length === 0) return;
     this.#items.push({ bytes, payload, isLong, tag });
-    this.#bytes += bytes.length + payload.length;
+    this.#itemByteCount += bytes.length + payload.length;
   }
 }

@@ -102,7 +102,7 @@ interface ActiveRun {
   finish(error: Error | undefined): void;
 }
 
-const receiveBytes = 64 * 1024;
+const receiveBufferBytes = 64 * 1024;
 
 class ClosedLoop implements Load {
   readonly #connections: LoadConnection[] = [];
@@ -114,7 +114,7 @@ class ClosedLoop implements Load {
     return new Promise((resolve, reject) => {
       // Reuse one receive buffer. Otherwise, Node would allocate a new one for every read.
       const onread = {
-        buffer: new Uint8Array(receiveBytes),
+        buffer: new Uint8Array(receiveBufferBytes),
         callback: (length: number, buffer: Uint8Array) => {
           this.#receive(connection, buffer.subarray(0, length));
           return true;
@@ -140,13 +140,13 @@ class ClosedLoop implements Load {
     const latenciesMs = await this.#collectLatencies(stop, startMs);
     const { user, system } = process.cpuUsage(cpuBefore);
     const seconds = (performance.now() - startMs) / 1000;
-    const sorted = Float64Array.from(latenciesMs).sort();
+    const sortedLatenciesMs = Float64Array.from(latenciesMs).sort();
     return {
-      operations: sorted.length,
+      operations: sortedLatenciesMs.length,
       seconds,
       cpuSeconds: (user + system) / 1e6,
-      p50Ms: percentile(sorted, 50),
-      p99Ms: percentile(sorted, 99),
+      p50Ms: percentile(sortedLatenciesMs, 50),
+      p99Ms: percentile(sortedLatenciesMs, 99),
     };
   }
 
@@ -204,12 +204,12 @@ class ClosedLoop implements Load {
     const activeRun = this.#activeRun;
     const nowMs = performance.now();
     if (activeRun === undefined || nowMs >= activeRun.stopAtMs) return;
-    let remaining = Math.min(count, activeRun.operationsMax - activeRun.sentCount);
-    while (remaining > 0) {
-      const batch = connection.protocol.encodeRequests(remaining, nowMs);
+    let remainingCount = Math.min(count, activeRun.operationsMax - activeRun.sentCount);
+    while (remainingCount > 0) {
+      const batch = connection.protocol.encodeRequests(remainingCount, nowMs);
       connection.socket.write(batch.bytes);
       activeRun.sentCount += batch.count;
-      remaining -= batch.count;
+      remainingCount -= batch.count;
     }
   }
 

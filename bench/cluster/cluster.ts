@@ -78,21 +78,21 @@ async function compareContenders(
 ): Promise<string[]> {
   const contenders = [subject, baseline];
   try {
-    const megabytes = await prepareContender(subject, folder, print);
+    const idleMegabytes = await prepareContender(subject, folder, print);
     await prepareContender(baseline, folder, print);
-    const ratios: Comparison[] = [];
+    const comparisons: Comparison[] = [];
     let otherCores = 0;
     for (const target of targets) {
       const [subjectResult, baselineResult] = await measureAlternately(contenders, target, print);
-      ratios.push(compareWithTarget(target, subjectResult!, baselineResult!));
+      comparisons.push(compareWithTarget(target, subjectResult!, baselineResult!));
       otherCores = Math.max(otherCores, subjectResult!.otherCores, baselineResult!.otherCores);
     }
-    printRatios(subject, baseline, ratios, print);
+    printRatios(subject, baseline, comparisons, print);
     if (otherCores > otherCoresMax) {
       print(`Other processes used ${formatNumber(otherCores)} cores: repeat on a quiet machine.`);
     }
-    const missed = ratios.flatMap((ratio) => ratio.missed ?? []);
-    if (maxOf(megabytes) < idleMegabytesMax) return missed;
+    const missed = comparisons.flatMap((ratio) => ratio.missed ?? []);
+    if (maxOf(idleMegabytes) < idleMegabytesMax) return missed;
     return [`missed: an idle server takes ${idleMegabytesMax} MB or more`, ...missed];
   } finally {
     for (const contender of contenders) await contender.cluster.killAll();
@@ -109,25 +109,25 @@ async function prepareContender(contender: Contender, folder: string, print: Pri
   const cpuSecondsBefore = processCpuSeconds(pids);
   await sleep(idleMs);
   const cpuPercent = ((processCpuSeconds(pids) - cpuSecondsBefore) / (idleMs / 1000)) * 100;
-  const megabytes = pids.map((pid) => residentBytes(pid) / 1e6);
+  const idleMegabytes = pids.map((pid) => residentBytes(pid) / 1e6);
   print(
     `${contender.name}: idle servers use ${formatNumber(cpuPercent)} % of one processor ` +
-      `together, and ${megabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
+      `together, and ${idleMegabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
   );
   await checkSyncs(contender, folder, print);
   await checkCrashRecovery(contender, print);
   const load = await contender.generator(1).open(await contender.cluster.leaderPort(), 'set', 64);
   await runAndClose(load, { operations: benchKeyCount });
-  return megabytes;
+  return idleMegabytes;
 }
 
 function printRatios(
   subject: Contender,
   baseline: Contender,
-  ratios: readonly Comparison[],
+  comparisons: readonly Comparison[],
   print: Print,
 ): void {
-  const rows = ratios.map(({ target, throughputRatio, cpuEfficiencyRatio, missed }) => [
+  const rows = comparisons.map(({ target, throughputRatio, cpuEfficiencyRatio, missed }) => [
     workloadLabel(target),
     ...[throughputRatio, cpuEfficiencyRatio, target.ratioMin].map((ratio) => ratio.toFixed(2)),
     missed === undefined ? 'met' : 'missed',
@@ -155,23 +155,26 @@ async function checkSyncs(contender: Contender, folder: string, print: Print) {
   const trace = await traceSyncs(cluster.pids, folder);
   const flushesBefore = readFlushCounts();
   const writes = await writeSequentially(contender, tracedWriteCount);
-  const flushes = flushesBetween(flushesBefore, readFlushCounts());
+  const flushCount = flushesBetween(flushesBefore, readFlushCounts());
   if (trace !== undefined) {
     const syncs = await trace.stop();
-    const synced = countSyncedWrites(writes, syncs, majority);
-    const counts = syncs.map((serverSyncs) => serverSyncs.length).join(', ');
+    const syncedWriteCount = countSyncedWrites(writes, syncs, majority);
+    const syncCounts = syncs.map((serverSyncs) => serverSyncs.length).join(', ');
     print(
-      `${name}: ${synced} of ${writes.length} acknowledged writes were synced ` +
-        `on a majority before the response (strace; syncs per server: ${counts}; flushes of ` +
-        `the busiest disk: ${flushes})`,
+      `${name}: ${syncedWriteCount} of ${writes.length} acknowledged writes were synced ` +
+        `on a majority before the response (strace; syncs per server: ${syncCounts}; flushes of ` +
+        `the busiest disk: ${flushCount})`,
     );
-    assertThat(synced === writes.length, `${name} acknowledged a write before it was durable`);
+    assertThat(
+      syncedWriteCount === writes.length,
+      `${name} acknowledged a write before it was durable`,
+    );
   } else if (flushesBefore.size > 0) {
     print(
-      `${name}: ${flushes} flushes of the busiest disk for ${writes.length} ` +
+      `${name}: ${flushCount} flushes of the busiest disk for ${writes.length} ` +
         'acknowledged writes (/proc/diskstats; strace cannot trace here)',
     );
-    assertThat(flushes >= writes.length, `${name}: fewer flushes than acknowledged writes`);
+    assertThat(flushCount >= writes.length, `${name}: fewer flushes than acknowledged writes`);
   } else {
     print(`${name}: syncs not counted: neither strace nor /proc/diskstats is available`);
   }
@@ -181,35 +184,36 @@ async function checkSyncs(contender: Contender, folder: string, print: Print) {
 async function checkCrashRecovery(contender: Contender, print: Print): Promise<void> {
   const { name, cluster } = contender;
   const writer = contender.connect(await cluster.leaderPort());
-  const acknowledged: string[] = [];
-  let killed: Promise<void> | undefined;
+  const acknowledgedKeys: string[] = [];
+  let killPromise: Promise<void> | undefined;
   const timer = setTimeout(() => {
-    killed = cluster.killAll();
+    killPromise = cluster.killAll();
   }, killDelayMs);
   try {
-    while (acknowledged.length < writesBeforeKillMax) {
-      const key = `kill:${acknowledged.length}`;
+    while (acknowledgedKeys.length < writesBeforeKillMax) {
+      const key = `kill:${acknowledgedKeys.length}`;
       await writer.set(key, key);
-      acknowledged.push(key);
+      acknowledgedKeys.push(key);
     }
   } catch (error) {
-    if (killed === undefined) throw error;
+    if (killPromise === undefined) throw error;
   } finally {
     clearTimeout(timer);
     writer.close();
   }
-  await (killed ?? cluster.killAll());
+  await (killPromise ?? cluster.killAll());
   await cluster.startAll();
   const reader = contender.connect(await cluster.leaderPort());
   let survivorCount = 0;
-  for (const key of acknowledged) if ((await reader.get(key)) === key) survivorCount++;
+  for (const key of acknowledgedKeys) if ((await reader.get(key)) === key) survivorCount++;
   reader.close();
   print(
-    `${name}: ${survivorCount} of ${acknowledged.length} acknowledged writes were there after ` +
+    `${name}: ${survivorCount} of ${acknowledgedKeys.length} ` +
+      'acknowledged writes were there after ' +
       'a kill -9 of all three servers',
   );
-  assertThat(acknowledged.length > 0, `${name} acknowledged nothing within ${killDelayMs} ms`);
-  assertThat(survivorCount === acknowledged.length, `${name} lost acknowledged writes`);
+  assertThat(acknowledgedKeys.length > 0, `${name} acknowledged nothing within ${killDelayMs} ms`);
+  assertThat(survivorCount === acknowledgedKeys.length, `${name} lost acknowledged writes`);
 }
 
 async function writeSequentially(contender: Contender, count: number): Promise<Interval[]> {

@@ -72,9 +72,9 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,
     schemeHttp,
-    literalHeader(0x40 | staticPath, path),
-    literalHeader(0x40 | staticAuthority, authority),
-    literalHeader(0x40 | staticContentType, 'application/grpc'),
+    literalHeader(0x40 | pathIndex, path),
+    literalHeader(0x40 | authorityIndex, authority),
+    literalHeader(0x40 | contentTypeIndex, 'application/grpc'),
     Uint8Array.of(0x40),
     stringLiteral('te'),
     stringLiteral('trailers'),
@@ -117,7 +117,7 @@ export class FrameScanner {
       if (length > frameBytesMax) throw new RangeError(`an HTTP/2 frame of ${length} bytes`);
       const start = offset + http2HeaderBytes;
       if (bytes.length < start + length) break;
-      const streamId = streamIdAt(bytes, offset + 5);
+      const streamId = readUint31(bytes, offset + 5);
       onFrame(bytes[offset + 3]!, bytes[offset + 4]!, streamId, bytes, start, start + length);
       offset = start + length;
     }
@@ -126,7 +126,7 @@ export class FrameScanner {
 }
 
 /** Reads a 31-bit big-endian integer. */
-function streamIdAt(bytes: Uint8Array, offset: number): number {
+function readUint31(bytes: Uint8Array, offset: number): number {
   return (
     ((bytes[offset]! & 0x7f) << 24) |
     (bytes[offset + 1]! << 16) |
@@ -138,9 +138,9 @@ function streamIdAt(bytes: Uint8Array, offset: number): number {
 // Indexes in HPACK's static table (RFC 7541, appendix A).
 const methodPost = Uint8Array.of(0x80 | 3);
 const schemeHttp = Uint8Array.of(0x80 | 6);
-const staticAuthority = 1;
-const staticPath = 4;
-const staticContentType = 31;
+const authorityIndex = 1;
+const pathIndex = 4;
+const contentTypeIndex = 31;
 
 function literalHeader(name: number, value: string): Uint8Array {
   return concatenate([Uint8Array.of(name), stringLiteral(value)]);
@@ -201,7 +201,7 @@ const sendWindowBytes = 65_535;
  * Slots in the ring buffers that track calls. The oldest and the newest call in flight must be
  * fewer than this many calls apart.
  */
-const callsMax = 2 ** 16;
+const callSlotCount = 2 ** 16;
 const openingStreamId = 1;
 const headerBlockBytes = repeatedHeaderBlock().length;
 const dataFrameOffset = http2HeaderBytes + headerBlockBytes;
@@ -209,17 +209,17 @@ const dataFrameOffset = http2HeaderBytes + headerBlockBytes;
 class GrpcProtocol implements LoadProtocol {
   readonly preface: Uint8Array;
   readonly #operation: GrpcOperation;
-  readonly #block: RequestBlock;
+  readonly #requestBlock: RequestBlock;
   readonly #scanner = new FrameScanner();
-  readonly #startMs = new Float64Array(callsMax);
-  readonly #hasMessage = new Uint8Array(callsMax);
+  readonly #startTimesMs = new Float64Array(callSlotCount);
+  readonly #hasMessage = new Uint8Array(callSlotCount);
   #nextStreamId = openingStreamId + 2;
   #receivedBytes = 0;
   #sendWindow = sendWindowBytes;
 
   constructor(port: number, operation: GrpcOperation, block: RequestBlock) {
     this.#operation = operation;
-    this.#block = block;
+    this.#requestBlock = block;
     // The first call adds its headers to the HPACK dynamic table, which later calls refer to. Its
     // response is ignored.
     const path = `/etcdserverpb.KV/${operation.method}`;
@@ -234,14 +234,14 @@ class GrpcProtocol implements LoadProtocol {
   }
 
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
-    const { requestBytes } = this.#block;
-    const bytes = this.#block.take(count).slice();
+    const { requestBytes } = this.#requestBlock;
+    const bytes = this.#requestBlock.take(count).slice();
     for (let offset = 0; offset < bytes.length; offset += requestBytes) {
       const streamId = this.#nextStreamId;
       this.#nextStreamId += 2;
       storeStreamId(bytes, offset + 5, streamId);
       storeStreamId(bytes, offset + dataFrameOffset + 5, streamId);
-      this.#startMs[slotOf(streamId)] = nowMs;
+      this.#startTimesMs[slotOf(streamId)] = nowMs;
       this.#hasMessage[slotOf(streamId)] = 0;
       this.#sendWindow -= requestBytes - dataFrameOffset - http2HeaderBytes;
     }
@@ -277,7 +277,7 @@ class GrpcProtocol implements LoadProtocol {
     if (streamId === openingStreamId) return;
     const slot = slotOf(streamId);
     if (this.#hasMessage[slot] === 0) throw new Error(`etcd rejected a ${this.#operation.name}`);
-    onResponse(this.#startMs[slot]!);
+    onResponse(this.#startTimesMs[slot]!);
   }
 
   #onControlFrame(
@@ -291,7 +291,7 @@ class GrpcProtocol implements LoadProtocol {
       throw new Error(`etcd ended ${type === frameType.goAway ? 'the connection' : 'a call'}`);
     }
     if (type === frameType.windowUpdate && streamId === 0)
-      this.#sendWindow += streamIdAt(payload, 0);
+      this.#sendWindow += readUint31(payload, 0);
     if ((flags & ackFlag) !== 0) return;
     if (type === frameType.settings) {
       replies.push(encodeFrame(type, ackFlag, 0, new Uint8Array(0)));
@@ -301,7 +301,7 @@ class GrpcProtocol implements LoadProtocol {
 }
 
 function slotOf(streamId: number): number {
-  return (streamId >> 1) % callsMax;
+  return (streamId >> 1) % callSlotCount;
 }
 
 function storeStreamId(bytes: Uint8Array, offset: number, streamId: number): void {

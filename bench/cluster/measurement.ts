@@ -82,11 +82,11 @@ export interface Workload {
 }
 
 export function workloadLabel({ kind, connections, outstanding }: Workload): string {
-  const shape =
+  const concurrencyLabel =
     connections === 1
       ? `1 connection, ${outstanding} outstanding`
       : `${connections} connections, ${outstanding / connections} outstanding on each`;
-  return `${kind.toUpperCase()}, ${shape}`;
+  return `${kind.toUpperCase()}, ${concurrencyLabel}`;
 }
 
 export interface Measurement {
@@ -107,7 +107,7 @@ export interface Measurement {
  * Warms up, then measures one round of the workload against the leader. Rejects if an operation
  * fails.
  */
-async function measure(contender: Contender, workload: Workload): Promise<Measurement> {
+async function measureRound(contender: Contender, workload: Workload): Promise<Measurement> {
   const { kind, connections, outstanding } = workload;
   const port = await contender.cluster.leaderPort();
   const load = await contender.generator(connections).open(port, kind, outstanding);
@@ -185,7 +185,7 @@ export async function measureAlternately(
   const measurements = contenders.map((): Measurement[] => []);
   for (let round = 0; round < roundCount; round++) {
     for (const [i, contender] of contenders.entries()) {
-      measurements[i]!.push(await measure(contender, workload));
+      measurements[i]!.push(await measureRound(contender, workload));
     }
   }
   const rows = contenders.map((contender, i) => [contender.name, ...tableCells(measurements[i]!)]);
@@ -213,11 +213,11 @@ const tableHeader = [
 
 function tableCells(measurements: readonly Measurement[]): string[] {
   const medians = medianOf(measurements);
-  const speeds = measurements.map((round) => round.operationsPerSecond);
+  const throughputs = measurements.map((round) => round.operationsPerSecond);
   const figures = [
     medians.operationsPerSecond,
-    minOf(speeds),
-    maxOf(speeds),
+    minOf(throughputs),
+    maxOf(throughputs),
     medians.p50Ms,
     medians.p99Ms,
     medians.serverCores,

@@ -11,15 +11,15 @@ const replyTimeoutMs = 5000;
 export class RespClient {
   readonly #socket: Socket;
   readonly #scanner = new ReplyScanner();
-  #pending: { resolve(reply: RespReply): void; reject(error: Error): void } | undefined;
+  #pendingReply: { resolve(reply: RespReply): void; reject(error: Error): void } | undefined;
 
   /** Connects to a loopback port. A connection failure surfaces in the first command. */
   constructor(port: number) {
     this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
     this.#socket.on('data', (chunk) => this.#receive(chunk));
-    this.#socket.on('error', (error) => this.#pending?.reject(error));
+    this.#socket.on('error', (error) => this.#pendingReply?.reject(error));
     this.#socket.on('close', () =>
-      this.#pending?.reject(new Error(`port ${port} closed the connection`)),
+      this.#pendingReply?.reject(new Error(`port ${port} closed the connection`)),
     );
   }
 
@@ -30,14 +30,14 @@ export class RespClient {
     try {
       const reply = await new Promise<RespReply>((resolve, reject) => {
         if (this.#socket.destroyed) throw new Error('the connection is closed');
-        this.#pending = { resolve, reject };
+        this.#pendingReply = { resolve, reject };
         this.#socket.write(encodeRespCommand(...args));
       });
       if (reply.type === 'error') throw new Error(`${args[0]}: ${reply.text}`);
       return reply;
     } finally {
       clearTimeout(timer);
-      this.#pending = undefined;
+      this.#pendingReply = undefined;
     }
   }
 
@@ -48,7 +48,7 @@ export class RespClient {
   #receive(chunk: Uint8Array): void {
     try {
       this.#scanner.scan(chunk, (bytes, start, end) =>
-        this.#pending?.resolve(replyAt(bytes, start, end)),
+        this.#pendingReply?.resolve(replyAt(bytes, start, end)),
       );
     } catch (error) {
       this.#socket.destroy(error as Error);
@@ -125,20 +125,20 @@ export const respOperations: Readonly<Record<OperationKind, RespOperation>> = {
 /** Matches replies to requests by order, as Redis replies in request order. */
 class RespProtocol implements LoadProtocol {
   readonly #operation: RespOperation;
-  readonly #block: RequestBlock;
+  readonly #requestBlock: RequestBlock;
   readonly #scanner = new ReplyScanner();
-  readonly #startMs: number[] = [];
+  readonly #startTimesMs: number[] = [];
   #replyCount = 0;
 
   constructor(operation: RespOperation, block: RequestBlock) {
     this.#operation = operation;
-    this.#block = block;
+    this.#requestBlock = block;
   }
 
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
-    const bytes = this.#block.take(count);
-    const requestCount = bytes.length / this.#block.requestBytes;
-    for (let i = 0; i < requestCount; i++) this.#startMs.push(nowMs);
+    const bytes = this.#requestBlock.take(count);
+    const requestCount = bytes.length / this.#requestBlock.requestBytes;
+    for (let i = 0; i < requestCount; i++) this.#startTimesMs.push(nowMs);
     return { bytes, count: requestCount };
   }
 
@@ -150,7 +150,7 @@ class RespProtocol implements LoadProtocol {
         const reply = replyAt(bytes, start, end);
         throw new Error(`${name}: an unexpected reply: ${JSON.stringify(reply)}`);
       }
-      onResponse(this.#startMs.shift()!);
+      onResponse(this.#startTimesMs.shift()!);
     });
   }
 }

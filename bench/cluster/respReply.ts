@@ -9,7 +9,7 @@ export type RespReply =
   /** An array reply. Its elements are not decoded. */
   | { readonly type: 'array' };
 
-const minus = 45;
+const minusSign = 45;
 const carriageReturn = 13;
 const lineFeed = 10;
 /** The largest bulk string that is accepted, in bytes. No reply in a benchmark is larger. */
@@ -59,7 +59,8 @@ export function replyEnd(bytes: Uint8Array, start: number): number | undefined {
 
 function elementsEnd(bytes: Uint8Array, start: number, count: number): number | undefined {
   let end: number | undefined = start;
-  for (let part = 0; part < count && end !== undefined; part++) end = replyEnd(bytes, end);
+  for (let elementIndex = 0; elementIndex < count && end !== undefined; elementIndex++)
+    end = replyEnd(bytes, end);
   return end;
 }
 
@@ -82,7 +83,7 @@ const typeMarkers = new Set(Object.values(typeMarker));
 
 /** Parses the decimal digits in `bytes[from, to)`. Returns -1 for any negative number. */
 function parseLength(bytes: Uint8Array, from: number, to: number): number {
-  if (bytes[from] === minus) return -1;
+  if (bytes[from] === minusSign) return -1;
   let length = 0;
   for (let offset = from; offset < to; offset++) {
     const digit = bytes[offset]! - 48;

@@ -20,9 +20,9 @@ export function countSyncedWrites(
   syncs: readonly (readonly Interval[])[],
   serversMin: number,
 ): number {
-  const countServers = (write: Interval) =>
-    syncs.filter((ofServer) => ofServer.some((sync) => isWithin(sync, write))).length;
-  return writes.filter((write) => countServers(write) >= serversMin).length;
+  const countSyncedServers = (write: Interval) =>
+    syncs.filter((serverSyncs) => serverSyncs.some((sync) => isWithin(sync, write))).length;
+  return writes.filter((write) => countSyncedServers(write) >= serversMin).length;
 }
 
 /** Tolerance for clock differences between processes and for rounding to microseconds. */
@@ -73,8 +73,8 @@ export async function traceSyncs(
   const stop = () => Promise.all(tracers.map((tracer) => tracer.kill('SIGINT')));
   try {
     for (const pid of pids) {
-      const format = ['-f', '-ttt', '-T', '-s', '0', '-e', `trace=${tracedSyscalls}`];
-      const args = [...format, '-o', tracePath(pid), '-p', `${pid}`];
+      const straceOptions = ['-f', '-ttt', '-T', '-s', '0', '-e', `trace=${tracedSyscalls}`];
+      const args = [...straceOptions, '-o', tracePath(pid), '-p', `${pid}`];
       const tracer = spawnLogged(['strace', ...args], join(folder, `strace-${pid}.log`));
       tracers.push(tracer);
       await tracer.waitForOutput(/ attached/u, attachTimeoutMs);

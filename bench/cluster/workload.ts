@@ -23,16 +23,16 @@ export const benchKeys: readonly string[] = Array.from({ length: benchKeyCount }
 export class RequestBlock {
   readonly #bytes: Uint8Array;
   readonly requestBytes: number;
-  readonly #count: number;
+  readonly #requestCount: number;
   #nextPosition = 0;
 
   /** `encode` returns the request for one key. */
   constructor(encode: (key: string) => Uint8Array, keys = benchKeys) {
     this.requestBytes = encode(keys[0]!).length;
-    this.#count = keys.length;
+    this.#requestCount = keys.length;
     this.#bytes = new Uint8Array(this.requestBytes * keys.length);
     for (let position = 0; position < keys.length; position++) {
-      const key = keys[(position * stride) % keys.length]!;
+      const key = keys[(position * keyStride) % keys.length]!;
       this.#bytes.set(encode(key), position * this.requestBytes);
     }
   }
@@ -40,8 +40,8 @@ export class RequestBlock {
   /** Returns a view of the next `count` requests, or fewer at the end of the block. */
   take(count: number): Uint8Array {
     const from = this.#nextPosition;
-    const takenCount = Math.min(count, this.#count - from);
-    this.#nextPosition = (from + takenCount) % this.#count;
+    const takenCount = Math.min(count, this.#requestCount - from);
+    this.#nextPosition = (from + takenCount) % this.#requestCount;
     return this.#bytes.subarray(from * this.requestBytes, (from + takenCount) * this.requestBytes);
   }
 }
@@ -50,4 +50,4 @@ export class RequestBlock {
  * The step between consecutive key indexes. It is a prime, and so coprime to every key count used
  * here, which ensures that each key is visited.
  */
-const stride = 7919;
+const keyStride = 7919;

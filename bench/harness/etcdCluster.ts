@@ -58,7 +58,7 @@ export class EtcdCluster extends ProcessCluster {
     return spawnLogged([...wrapperCommand, 'etcd', ...args, ...extraArgs], `${dataPath}.log`);
   }
 
-  protected override async statuses(): Promise<ClusterStatus> {
+  protected override async fetchStatuses(): Promise<ClusterStatus> {
     const responses = await Promise.all(
       this.clientPorts.map((port) =>
         etcdCall<EtcdStatus>(port, 'maintenance/status', {}).catch(() => undefined),

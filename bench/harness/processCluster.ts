@@ -29,7 +29,7 @@ export abstract class ProcessCluster {
   readonly #processes = new Map<ServerIndex, ManagedProcess>();
   readonly #poller = new ClusterPoller(() => {
     for (const server of this.members) this.#processes.get(server)?.assertRunning();
-    return this.statuses();
+    return this.fetchStatuses();
   }, recoveryTimeoutMs);
 
   constructor(clientPorts: readonly number[]) {
@@ -42,7 +42,7 @@ export abstract class ProcessCluster {
    * Fetches the status of each member. This implementation queries raftchart servers; other systems
    * override it.
    */
-  protected statuses(): Promise<ClusterStatus> {
+  protected fetchStatuses(): Promise<ClusterStatus> {
     return Promise.all(this.memberPorts.map(fetchStatus));
   }
 
@@ -65,14 +65,14 @@ export abstract class ProcessCluster {
   }
 
   /** Returns all members except `server`. */
-  others(server: ServerIndex): ServerIndex[] {
+  otherMembers(server: ServerIndex): ServerIndex[] {
     return this.members.filter((other) => other !== server);
   }
 
   /** Starts all members, and resolves when they follow one leader. */
   async startAll({ bootstrap = false } = {}): Promise<void> {
     for (const server of this.members) this.start(server, bootstrap);
-    await this.caughtUp();
+    await this.waitUntilCaughtUp();
   }
 
   /** Starts a server that is not running. */
@@ -122,12 +122,12 @@ export abstract class ProcessCluster {
   }
 
   /** Waits until all members have caught up with one leader, and returns the leader's status. */
-  caughtUp(): Promise<ServerStatus> {
+  waitUntilCaughtUp(): Promise<ServerStatus> {
     return this.#poller.caughtUp(lagEntriesMax);
   }
 
   /** Waits until all logs are equally long and fully applied, and returns the leader's status. */
-  converged(): Promise<ServerStatus> {
+  waitUntilConverged(): Promise<ServerStatus> {
     return this.#poller.converged();
   }
 }

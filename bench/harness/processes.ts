@@ -9,7 +9,7 @@ import { compiledMainPath, ManagedProcess } from '../../cli/managedProcess.js';
 import { nodeOptions } from '../../services/kv/nodeOptions.js';
 
 const runningProcesses = new Set<ManagedProcess>();
-const folders = new Set<string>();
+const temporaryFolders = new Set<string>();
 let isCleanupRegistered = false;
 
 /** Spawns a process that appends its output to `logPath` and is killed when the benchmark exits. */
@@ -46,13 +46,13 @@ export function makeBenchFolder(prefix = 'bench-'): string {
   const parent = join(process.cwd(), 'data');
   mkdirSync(parent, { recursive: true });
   const folder = mkdtempSync(join(parent, prefix));
-  folders.add(folder);
+  temporaryFolders.add(folder);
   return folder;
 }
 
 /** Exempts a folder from removal, so that it can be inspected after a failure. */
 export function keepBenchFolder(folder: string): void {
-  folders.delete(folder);
+  temporaryFolders.delete(folder);
 }
 
 function registerCleanup(): void {
@@ -67,7 +67,7 @@ function registerCleanup(): void {
 /** Kills the processes and removes the folders. Synchronous, as an `exit` handler must be. */
 function cleanUp(): void {
   for (const child of runningProcesses) child.signal('SIGKILL');
-  for (const folder of folders) {
+  for (const folder of temporaryFolders) {
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
     removeIfEmpty(dirname(folder));
   }

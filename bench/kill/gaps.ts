@@ -18,14 +18,14 @@ export function gapsWithin(
   acknowledgedMs: readonly number[],
   fromMs: number,
   toMs: number,
-  msMin = 0,
+  gapMsMin = 0,
 ): Gap[] {
   const gaps: Gap[] = [];
-  const first = firstAfter(acknowledgedMs, fromMs);
-  let lastMs = acknowledgedMs[first - 1] ?? fromMs;
-  for (let i = first; lastMs < toMs; i++) {
+  const firstIndex = firstIndexAfter(acknowledgedMs, fromMs);
+  let lastMs = acknowledgedMs[firstIndex - 1] ?? fromMs;
+  for (let i = firstIndex; lastMs < toMs; i++) {
     const nextMs = Math.min(acknowledgedMs[i] ?? toMs, toMs);
-    if (nextMs - lastMs >= msMin) gaps.push({ fromMs: lastMs, toMs: nextMs });
+    if (nextMs - lastMs >= gapMsMin) gaps.push({ fromMs: lastMs, toMs: nextMs });
     lastMs = nextMs;
   }
   return gaps;
@@ -44,19 +44,19 @@ export function countsPerBin(
   acknowledgedMs: readonly number[],
   fromMs: number,
   binMs: number,
-  count: number,
+  binCount: number,
 ): number[] {
-  const counts = Array.from({ length: count }, () => 0);
-  for (let i = firstAfter(acknowledgedMs, fromMs); i < acknowledgedMs.length; i++) {
+  const counts = Array.from({ length: binCount }, () => 0);
+  for (let i = firstIndexAfter(acknowledgedMs, fromMs); i < acknowledgedMs.length; i++) {
     const bin = Math.floor((acknowledgedMs[i]! - fromMs) / binMs);
-    if (bin >= count) break;
+    if (bin >= binCount) break;
     counts[bin]!++;
   }
   return counts;
 }
 
 /** Returns the index of the first of the ascending `times` that is greater than `ms`. */
-function firstAfter(times: readonly number[], ms: number): number {
+function firstIndexAfter(times: readonly number[], ms: number): number {
   let [low, high] = [0, times.length];
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -17,7 +17,7 @@ export interface SentTag {
 
 type MutableSentTag = { -readonly [name in keyof SentTag]: SentTag[name] };
 
-const inFlight: AppendOutcome = { type: 'unknown', reason: 'in flight' };
+const inFlightOutcome: AppendOutcome = { type: 'unknown', reason: 'in flight' };
 
 export class AppendHistory {
   /** All appends, in the order in which they were sent. */
@@ -33,7 +33,7 @@ export class AppendHistory {
   }
 
   /** Creates a unique string (tag) for a worker's next append, and records it as sent now. */
-  send(worker: string, key: string): SentTag {
+  recordSend(worker: string, key: string): SentTag {
     const count = (this.#tagCounts.get(worker) ?? 0) + 1;
     this.#tagCounts.set(worker, count);
     const sent: SentTag = {
@@ -41,14 +41,14 @@ export class AppendHistory {
       key,
       sentMs: this.#nowMs(),
       settledMs: Number.POSITIVE_INFINITY,
-      outcome: inFlight,
+      outcome: inFlightOutcome,
     };
     this.sent.push(sent);
     return sent;
   }
 
   /** Records the outcome of an append. Call it once per tag. */
-  settle(sent: SentTag, outcome: AppendOutcome): void {
+  recordOutcome(sent: SentTag, outcome: AppendOutcome): void {
     const record: MutableSentTag = sent;
     record.outcome = outcome;
     record.settledMs = this.#nowMs();
@@ -66,7 +66,7 @@ export class AppendHistory {
    * Counts the outcomes for workers whose names start with `prefix`. Appends still in flight count
    * as `unknown`.
    */
-  counts(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
+  countOutcomes(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;
     return counts;

@@ -48,13 +48,13 @@ export const usage = [
   '  --pause MS    delay between a response and the next request (5)',
   '  --plot DIR    write the measurements and the light and dark plots to this folder',
   '  --case NAME   run only this case; may be repeated:',
-  caseLine('faults', 'every fault, on an otherwise healthy cluster'),
-  caseLine('members', 'members are replaced, added and removed; same as --members'),
-  caseLine('shards', 'slots move between three groups; same as --shards'),
-  ...Object.entries(killCases).map(([name, { description }]) => caseLine(name, description)),
+  caseHelpLine('faults', 'every fault, on an otherwise healthy cluster'),
+  caseHelpLine('members', 'members are replaced, added and removed; same as --members'),
+  caseHelpLine('shards', 'slots move between three groups; same as --shards'),
+  ...Object.entries(killCases).map(([name, { description }]) => caseHelpLine(name, description)),
 ].join('\n');
 
-function caseLine(name: string, description: string): string {
+function caseHelpLine(name: string, description: string): string {
   return `                ${name.padEnd(12)} ${description}`;
 }
 
@@ -76,11 +76,13 @@ const optionSpecs = {
 export function parseOptions(args: readonly string[]): KillOptions | string {
   try {
     const { values } = parseArgs({ args: [...args], options: optionSpecs });
-    const requested = [
+    const requestedScenarios = [
       ...values.case,
       ...(['members', 'shards'] as const).filter((name) => values[name]),
     ];
-    const runs = selectScenarios(requested.length === 0 ? scenarioNames : requested);
+    const runs = selectScenarios(
+      requestedScenarios.length === 0 ? scenarioNames : requestedScenarios,
+    );
     const rounds = parseInteger('rounds', values.rounds, 0, 1_000);
     if (values.plot !== undefined && (rounds === 0 || !runs.includes('faults'))) {
       throw new RangeError(

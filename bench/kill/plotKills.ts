@@ -30,8 +30,11 @@ export interface KillRow {
 export function killRows(acknowledgedMs: readonly number[], gaps: readonly RoundGaps[]): KillRow[] {
   const kills = gaps.filter(({ round }) => round.fault === 'kill leader');
   return kills.map(
-    ({ round: { number, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter }, longest }) => ({
-      number,
+    ({
+      round: { number: killNumber, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter },
+      longest,
+    }) => ({
+      number: killNumber,
       counts: countsPerBin(acknowledgedMs, beganMs - beforeMs, binMs, binCount(endedMs - beganMs)),
       gap: {
         fromMs: roundToSteps(longest.fromMs - beganMs),
@@ -114,24 +117,24 @@ function captionsOf(kills: readonly KillRow[]) {
   };
 }
 
-function altTextOf({ number, gap }: KillRow): string {
-  return `Kill ${number}: nothing acknowledged for ${gapMs(gap).toFixed(0)} ms.`;
+function altTextOf({ number: killNumber, gap }: KillRow): string {
+  return `Kill ${killNumber}: nothing acknowledged for ${gapMs(gap).toFixed(0)} ms.`;
 }
 
 function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
-  const { number, counts, gap, wholeMs, leaders } = kill;
-  const [from, to] = [xOf(gap.fromMs), xOf(gap.toMs)];
+  const { number: killNumber, counts, gap, wholeMs, leaders } = kill;
+  const [gapStartX, gapEndX] = [xOf(gap.fromMs), xOf(gap.toMs)];
   const scale =
     `scale(${roundToSteps(binMs * pixelsPerMs, 1_000)} ` +
     `${roundToSteps(-curveHeight / countMax, 10_000)})`;
   return [
-    `<rect class="gap" x="${roundToSteps(from)}" y="${baselineY - curveHeight}" ` +
-      `width="${roundToSteps(to - from)}" height="${curveHeight}"/>`,
+    `<rect class="gap" x="${roundToSteps(gapStartX)}" y="${baselineY - curveHeight}" ` +
+      `width="${roundToSteps(gapEndX - gapStartX)}" height="${curveHeight}"/>`,
     `<path class="ink" transform="translate(${marginLeft} ${baselineY}) ${scale}" ` +
       `d="${histogramPath(counts, countMax)}"/>`,
     `<path class="rule" d="M${marginLeft} ${baselineY}H${width - marginRight}"/>`,
-    `<text class="label end" x="${marginLeft - 14}" y="${baselineY - 6}">kill ${number}</text>`,
-    `<text class="gapText" x="${roundToSteps((from + to) / 2)}" y="${baselineY - 6}">` +
+    `<text class="label end" x="${marginLeft - 14}" y="${baselineY - 6}">kill ${killNumber}</text>`,
+    `<text class="gapText" x="${roundToSteps((gapStartX + gapEndX) / 2)}" y="${baselineY - 6}">` +
       `${gapMs(gap).toFixed(0)} ms</text>`,
     ...(wholeMs <= afterMs
       ? [`<circle class="whole" cx="${roundToSteps(xOf(wholeMs))}" cy="${baselineY}" r="3"/>`]
@@ -147,13 +150,13 @@ function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
  */
 function histogramPath(counts: readonly number[], countMax: number): string {
   let path = 'M0 0';
-  let [level, runLength] = [0, 0];
+  let [previousHeight, runLength] = [0, 0];
   for (const count of [...counts, 0]) {
     const height = Math.min(count, countMax);
-    if (height !== level) {
+    if (height !== previousHeight) {
       if (runLength > 0) path += `h${runLength}`;
-      path += `v${height - level}`;
-      [level, runLength] = [height, 0];
+      path += `v${height - previousHeight}`;
+      [previousHeight, runLength] = [height, 0];
     }
     runLength++;
   }

@@ -18,17 +18,17 @@ export async function takeReadings(
   keys: readonly string[],
 ): Promise<readonly Reading[]> {
   const readings: Reading[] = [];
-  const read = async (server: ServerIndex, leader: string): Promise<void> => {
+  const addReading = async (server: ServerIndex, leader: string): Promise<void> => {
     const source = `s${server + 1} while ${leader} led`;
     readings.push({ source, values: await readValues(cluster.clientPorts[server]!, keys) });
   };
-  let { id: leader } = await cluster.converged();
-  for (const server of cluster.members) await read(server, leader);
+  let { id: leader } = await cluster.waitUntilConverged();
+  for (const server of cluster.members) await addReading(server, leader);
   const pastLeaders = new Set([leader]);
   for (let i = 0; i < leaderKillsMax && pastLeaders.size < cluster.members.length; i++) {
     await cluster.restart(serverIndexOf(leader));
-    leader = (await cluster.caughtUp()).id;
-    if (!pastLeaders.has(leader)) await read(serverIndexOf(leader), leader);
+    leader = (await cluster.waitUntilCaughtUp()).id;
+    if (!pastLeaders.has(leader)) await addReading(serverIndexOf(leader), leader);
     pastLeaders.add(leader);
   }
   return readings;

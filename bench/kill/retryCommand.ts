@@ -7,7 +7,7 @@ import { sleep } from '../../cli/polling.js';
 import { spawnRaftchart } from '../harness/processes.js';
 
 /** A command that has not succeeded within this time is no longer retried. */
-const changeTimeoutMs = 60_000;
+const commandTimeoutMs = 60_000;
 const retryDelayMs = 200;
 
 /**
@@ -19,14 +19,17 @@ export async function retryCommand(
   args: readonly string[],
   ports: readonly number[],
   folder: string,
-  name: string,
+  logName: string,
   alreadyDone?: RegExp,
 ): Promise<readonly string[]> {
   const servers = ports.map((port) => `127.0.0.1:${port}`).join(',');
   const errors: string[] = [];
-  const deadlineMs = performance.now() + changeTimeoutMs;
+  const deadlineMs = performance.now() + commandTimeoutMs;
   while (performance.now() < deadlineMs) {
-    const command = spawnRaftchart([...args, `--connect=${servers}`], join(folder, `${name}.log`));
+    const command = spawnRaftchart(
+      [...args, `--connect=${servers}`],
+      join(folder, `${logName}.log`),
+    );
     const timeout = sleep(deadlineMs - performance.now()).then(() => undefined);
     const exitCode = await Promise.race([command.ended, timeout]);
     const lastLine = command.lastLines(1);
@@ -36,5 +39,5 @@ export async function retryCommand(
     else await sleep(retryDelayMs);
   }
   const reasons = [...new Set(errors)].join('; ');
-  throw new Error(`"${args.join(' ')}" did not succeed within ${changeTimeoutMs} ms: ${reasons}`);
+  throw new Error(`"${args.join(' ')}" did not succeed within ${commandTimeoutMs} ms: ${reasons}`);
 }

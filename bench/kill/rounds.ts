@@ -155,7 +155,7 @@ export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
 /** Checks the gaps in acknowledgements, and returns a message for each limit that they exceed. */
 export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   const medianMs = medianGapMs(gaps) ?? 0;
-  const tooLong = gaps.filter(
+  const roundsOverLimit = gaps.filter(
     ({ round, longest }) => boundedFaults.has(round.fault) && gapMs(longest) > longestMsMax,
   );
   const medianLine =
@@ -163,7 +163,7 @@ export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
     `${medianMsMax}`;
   return [
     ...(medianMs < medianMsMax ? [] : [medianLine]),
-    ...tooLong.map(
+    ...roundsOverLimit.map(
       ({ round, longest }) =>
         `${round.fault} ${round.number}: a gap of ${gapMs(longest).toFixed(0)} ms; ` +
         `${longestMsMax} are allowed (the load itself stalled for ${round.stallMs.toFixed(0)})`,

@@ -51,7 +51,7 @@ describe('the summary', () => {
 
   it('counts outcomes, and names those that never occurred', () => {
     const history = new AppendHistory(() => 0);
-    history.settle(history.send('r1', 'k'), { type: 'done' });
+    history.recordOutcome(history.recordSend('r1', 'k'), { type: 'done' });
     const [redis, clerk, untested] = summaryLines(history, []);
     expect(redis).toBe('ioredis: 1 acknowledged, 0 not done, 0 unknown');
     expect(clerk).toBe('Clerk: 0 acknowledged, 0 not done, 0 unknown');

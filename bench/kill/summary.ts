@@ -46,20 +46,26 @@ export function summaryLines(history: AppendHistory, gaps: readonly RoundGaps[])
 
 /** Formats the outcome counts. Warns of outcomes that never occurred, and so were not tested. */
 export function outcomeLines(history: AppendHistory): string[] {
-  const { notDone, unknown } = history.counts();
-  const missing = [
+  const { notDone, unknown } = history.countOutcomes();
+  const missingOutcomes = [
     ...(notDone > 0 ? [] : ['no append was rejected']),
     ...(unknown > 0 ? [] : ['no outcome was unknown']),
   ];
   return [
     ...Object.entries(clientNames).map(
-      ([prefix, name]) => `${name}: ${countsText(history.counts(prefix))}`,
+      ([prefix, name]) => `${name}: ${countsText(history.countOutcomes(prefix))}`,
     ),
-    ...(missing.length === 0 ? [] : [`Not covered by this run: ${missing.join(', ')}`]),
+    ...(missingOutcomes.length === 0
+      ? []
+      : [`Not covered by this run: ${missingOutcomes.join(', ')}`]),
   ];
 }
 
-function countsText({ done, notDone, unknown }: ReturnType<AppendHistory['counts']>): string {
+function countsText({
+  done,
+  notDone,
+  unknown,
+}: ReturnType<AppendHistory['countOutcomes']>): string {
   return (
     `${formatCount(done)} acknowledged, ` +
     `${formatCount(notDone)} not done, ${formatCount(unknown)} unknown`
@@ -74,12 +80,12 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
   const faults = [...new Set(gaps.map(({ round }) => round.fault))];
   return faults.map((fault) => {
     const faultRounds = gaps.filter(({ round }) => round.fault === fault);
-    const sorted = faultRounds.toSorted((a, b) => gapMs(a.longest) - gapMs(b.longest));
-    const longest = sorted.at(-1)!;
+    const sortedRounds = faultRounds.toSorted((a, b) => gapMs(a.longest) - gapMs(b.longest));
+    const longest = sortedRounds.at(-1)!;
     return [
       fault,
-      String(sorted.length),
-      gapMs(sorted[(sorted.length - 1) >> 1]!.longest).toFixed(0),
+      String(sortedRounds.length),
+      gapMs(sortedRounds[(sortedRounds.length - 1) >> 1]!.longest).toFixed(0),
       gapMs(longest.longest).toFixed(0),
       String(longest.round.number),
     ];

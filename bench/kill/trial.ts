@@ -88,10 +88,10 @@ const faultInjectors: Readonly<
   'stop leader': async (context) => suspendTemporarily(context, context.leader),
   'stop follower': async (context) => suspendTemporarily(context, context.follower),
   'kill followers': async (context) =>
-    killTemporarily(context, context.cluster.others(context.leader), context.durationMs),
+    killTemporarily(context, context.cluster.otherMembers(context.leader), context.durationMs),
   'overrule leader': async (context) => {
     const { cluster, leader, nowMs } = context;
-    const followers = cluster.others(leader);
+    const followers = cluster.otherMembers(leader);
     await Promise.all(followers.map((server) => cluster.kill(server)));
     const fromMs = nowMs();
     await sleep(context.durationMs);
@@ -107,7 +107,7 @@ const faultInjectors: Readonly<
     return killTemporarily(context, [context.leader, context.follower], downtimeMs);
   },
   'kill all': async ({ cluster, leader }) => {
-    const servers = [leader, ...cluster.others(leader)];
+    const servers = [leader, ...cluster.otherMembers(leader)];
     await Promise.all(servers.map((server) => cluster.kill(server)));
     for (const server of servers) cluster.start(server);
     return undefined;
@@ -161,9 +161,9 @@ async function runRounds(context: RoundContext, options: TrialOptions): Promise<
     context.onRound(round);
   };
   try {
-    for (const planned of plannedRounds(options)) {
-      await sleep(planned.quietMs);
-      openRound = await runRound(context, planned, options, finishRound);
+    for (const plannedRound of plannedRounds(options)) {
+      await sleep(plannedRound.quietMs);
+      openRound = await runRound(context, plannedRound, options, finishRound);
     }
     await sleep(cooldownMs);
     finishRound(context.nowMs());
@@ -176,24 +176,24 @@ async function runRounds(context: RoundContext, options: TrialOptions): Promise<
 
 async function runRound(
   { cluster, nowMs }: RoundContext,
-  planned: PlannedRound,
+  plannedRound: PlannedRound,
   { seconds }: TrialOptions,
   finishPreviousRound: (endedMs: number) => void,
 ): Promise<OpenRound> {
-  const before = await cluster.caughtUp();
-  const leader = serverIndexOf(before.id);
-  const follower = cluster.others(leader)[planned.follower]!;
+  const statusBefore = await cluster.waitUntilCaughtUp();
+  const leader = serverIndexOf(statusBefore.id);
+  const follower = cluster.otherMembers(leader)[plannedRound.follower]!;
   const beganMs = nowMs();
   finishPreviousRound(beganMs);
   const durationMs = seconds * 1_000;
   const context = { cluster, leader, follower, durationMs, nowMs };
-  const outage = await faultInjectors[planned.fault](context);
-  const after = await cluster.caughtUp();
+  const outage = await faultInjectors[plannedRound.fault](context);
+  const statusAfter = await cluster.waitUntilCaughtUp();
   return {
-    ...planned,
+    ...plannedRound,
     beganMs,
-    leaderBefore: leaderLabel(before),
-    leaderAfter: leaderLabel(after),
+    leaderBefore: leaderLabel(statusBefore),
+    leaderAfter: leaderLabel(statusAfter),
     recoveredMs: nowMs(),
     ...(outage && { outage }),
   };

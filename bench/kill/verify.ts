@@ -32,17 +32,17 @@ export function verifyTags(
   sent: readonly SentTag[],
   values: ReadonlyMap<string, string>,
 ): readonly Violation[] {
-  const byTag = new Map(sent.map((append) => [append.tag, append]));
-  const byKey = [...values].map(([key, value]) => occurrencesIn(key, value));
-  const occurrences = byKey.flat();
-  const seen = new Set(occurrences.map(({ tag }) => tag));
+  const appendsByTag = new Map(sent.map((append) => [append.tag, append]));
+  const occurrencesByKey = [...values].map(([key, value]) => occurrencesIn(key, value));
+  const occurrences = occurrencesByKey.flat();
+  const seenTags = new Set(occurrences.map(({ tag }) => tag));
   const appendOf = (occurrence: TagOccurrence): SentTag | undefined => {
-    const append = byTag.get(occurrence.tag);
+    const append = appendsByTag.get(occurrence.tag);
     return append?.key === occurrence.key ? append : undefined;
   };
   const examples: Record<Guarantee, readonly string[]> = {
     'acknowledged tags are present': sent
-      .filter(({ tag, outcome }) => outcome.type === 'done' && !seen.has(tag))
+      .filter(({ tag, outcome }) => outcome.type === 'done' && !seenTags.has(tag))
       .map(
         ({ tag, key, settledMs: ms }) => `${tag} in ${key}, acknowledged at ${formatSeconds(ms)}`,
       ),
@@ -56,7 +56,7 @@ export function verifyTags(
     'the returned length matches': occurrences.flatMap((occurrence) =>
       checkReturnedLength(occurrence, appendOf(occurrence)),
     ),
-    'real-time order': byKey.flatMap((keyOccurrences) =>
+    'real-time order': occurrencesByKey.flatMap((keyOccurrences) =>
       checkRealTimeOrder(keyOccurrences.flatMap((occurrence) => appendOf(occurrence) ?? [])),
     ),
   };
@@ -77,10 +77,10 @@ function occurrencesIn(key: string, value: string): TagOccurrence[] {
 
 /** Returns every occurrence of a tag except its first. */
 function duplicatesIn(occurrences: readonly TagOccurrence[]): TagOccurrence[] {
-  const seen = new Set<string>();
+  const seenTags = new Set<string>();
   return occurrences.filter(({ tag }) => {
-    const isDuplicate = seen.has(tag);
-    seen.add(tag);
+    const isDuplicate = seenTags.has(tag);
+    seenTags.add(tag);
     return isDuplicate;
   });
 }
@@ -98,21 +98,21 @@ function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined):
  * Checks real-time order: a tag that was acknowledged before another was sent must precede it.
  * `inValue` lists the tags of one value in order.
  */
-function checkRealTimeOrder(inValue: readonly SentTag[]): string[] {
-  let firstAcked: SentTag | undefined;
+function checkRealTimeOrder(appendsInValue: readonly SentTag[]): string[] {
+  let earliestAcknowledged: SentTag | undefined;
   const examples: string[] = [];
-  for (const append of inValue.toReversed()) {
-    if (firstAcked !== undefined && firstAcked.settledMs < append.sentMs) {
+  for (const append of appendsInValue.toReversed()) {
+    if (earliestAcknowledged !== undefined && earliestAcknowledged.settledMs < append.sentMs) {
       const sent = formatSeconds(append.sentMs);
-      const settled = formatSeconds(firstAcked.settledMs);
+      const settled = formatSeconds(earliestAcknowledged.settledMs);
       examples.push(
         `${append.tag} in ${append.key}, sent at ${sent}, ` +
-          `before ${firstAcked.tag}, settled at ${settled}`,
+          `before ${earliestAcknowledged.tag}, settled at ${settled}`,
       );
     }
     const isDone = append.outcome.type === 'done';
-    if (isDone && append.settledMs < (firstAcked?.settledMs ?? Infinity)) {
-      firstAcked = append;
+    if (isDone && append.settledMs < (earliestAcknowledged?.settledMs ?? Infinity)) {
+      earliestAcknowledged = append;
     }
   }
   return examples.toReversed();

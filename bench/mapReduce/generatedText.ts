@@ -10,7 +10,7 @@ export class GeneratedText {
   readonly #path: string;
   readonly #words: readonly string[];
   #randomState = 1;
-  #bytes = 0;
+  #byteCount = 0;
 
   constructor(path: string) {
     this.#path = path;
@@ -23,10 +23,10 @@ export class GeneratedText {
    * kB.
    */
   growTo(bytes: number): void {
-    while (this.#bytes < bytes) {
+    while (this.#byteCount < bytes) {
       const block = this.#randomBlock();
       appendFileSync(this.#path, block);
-      this.#bytes += block.length;
+      this.#byteCount += block.length;
     }
   }
 

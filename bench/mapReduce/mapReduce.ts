@@ -16,7 +16,7 @@ import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
-const rounds = 3;
+const roundCount = 3;
 /**
  * Returns the speedup that a second worker must achieve. It is lower for small inputs, where
  * startup time dominates.
@@ -32,7 +32,7 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   const inputPath = join(folder, 'text.txt');
   new GeneratedText(inputPath).growTo(megabytes * 1e6);
   print(
-    `Word count over ${formatNumber(megabytes)} MB of generated text, best of ${rounds} rounds`,
+    `Word count over ${formatNumber(megabytes)} MB of generated text, best of ${roundCount} rounds`,
   );
   // Flush the generated file to disk now, or its writeback would slow down the first measurements.
   execFileSync('sync');
@@ -40,9 +40,9 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   const jobs = ['wordCount', naiveApp].flatMap((app) =>
     [1, 2].map((workers) => () => countWithMapReduce(inputPath, folder, app, workers)),
   );
-  const shell = () => timeRun('tr | sort | uniq -c (LC_ALL=C)', () => countWithShell(inputPath));
-  const plain = () => timeRun('one plain Node process', () => countWithPlainNode(inputPath));
-  const bestRuns = bestOf([...jobs, shell, plain]);
+  const runShell = () => timeRun('tr | sort | uniq -c (LC_ALL=C)', () => countWithShell(inputPath));
+  const runPlainNode = () => timeRun('one plain Node process', () => countWithPlainNode(inputPath));
+  const bestRuns = fastestRuns([...jobs, runShell, runPlainNode]);
   const cells = bestRuns.map(({ title, seconds }) => [title, formatNumber(seconds)]);
   for (const line of tableLines(['contender', 'seconds'], cells)) print(`  ${line}`);
   const times = bestRuns.map(({ seconds }) => seconds);
@@ -66,8 +66,8 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
  * Runs each contender several times, and returns its fastest run. Throws if the runs produce
  * different word counts.
  */
-function bestOf(contenders: readonly (() => TimedRun)[]): TimedRun[] {
-  const results = Array.from({ length: rounds }, () => contenders.map((run) => run()));
+function fastestRuns(contenders: readonly (() => TimedRun)[]): TimedRun[] {
+  const results = Array.from({ length: roundCount }, () => contenders.map((run) => run()));
   const [{ counts }] = results[0] as [TimedRun];
   for (const row of results.flat()) {
     if (row.counts !== counts) throw new Error(`${row.title} produced different counts`);
@@ -94,17 +94,17 @@ function timeRun(title: string, run: () => string): TimedRun {
 
 function countWithMapReduce(inputPath: string, folder: string, app: string, workers: number) {
   const name = basename(app, '.js');
-  const out = join(folder, `${name}-${workers}`);
-  const args = ['--app', app, '--reduce', '10', '--workers', `${workers}`, '--out', out];
+  const outputFolder = join(folder, `${name}-${workers}`);
+  const args = ['--app', app, '--reduce', '10', '--workers', `${workers}`, '--out', outputFolder];
   const title = `${name}, ${workers === 1 ? '1 worker' : `${workers} workers`}`;
-  rmSync(out, { recursive: true, force: true });
+  rmSync(outputFolder, { recursive: true, force: true });
   const startMs = performance.now();
   execFileSync(process.execPath, [compiledMainPath, 'mapreduce', 'run', ...args, inputPath], {
     stdio: 'ignore',
   });
   const seconds = (performance.now() - startMs) / 1_000;
-  const lines = readdirSync(out).flatMap((name) =>
-    readFileSync(join(out, name), 'utf8').split('\n').slice(0, -1),
+  const lines = readdirSync(outputFolder).flatMap((name) =>
+    readFileSync(join(outputFolder, name), 'utf8').split('\n').slice(0, -1),
   );
   return { title, seconds, counts: sortedText(lines) };
 }

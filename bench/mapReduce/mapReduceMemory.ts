@@ -73,15 +73,26 @@ export async function run(print: Print, megabytesMax = Infinity) {
 
 /** Runs one job, measures its memory and removes its output. */
 async function measureJob(app: string, inputPath: string, megabytes: number, folder: string) {
-  const out = join(folder, 'out');
-  const args = ['mapreduce', 'run', '--app', app, '--workers', '2', '--reduce', '2', '--out', out];
+  const outputFolder = join(folder, 'out');
+  const args = [
+    'mapreduce',
+    'run',
+    '--app',
+    app,
+    '--workers',
+    '2',
+    '--reduce',
+    '2',
+    '--out',
+    outputFolder,
+  ];
   const commandLine = [process.execPath, compiledMainPath, ...args, inputPath];
   const child = spawnLogged(commandLine, join(folder, 'log'));
-  const peaks = new PeakMemoryMonitor(child.pid!);
+  const memoryMonitor = new PeakMemoryMonitor(child.pid!);
   const code = await child.ended;
-  const { processBytes, childBytes } = peaks.stop();
+  const { processBytes, childBytes } = memoryMonitor.stop();
   if (code !== 0) throw new Error(`the job exited with ${code}:\n${child.output()}`);
-  rmSync(out, { recursive: true });
+  rmSync(outputFolder, { recursive: true });
   return { megabytes, worker: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
 }
 

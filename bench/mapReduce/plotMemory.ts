@@ -15,18 +15,18 @@ export interface MemorySeries {
 }
 
 /** The dimensions of the picture and of its plot area, in pixels. */
-const size = { width: 960, height: 460 } as const;
-const area = { left: 84, right: 720, top: 96, bottom: 396 } as const;
+const pictureSize = { width: 960, height: 460 } as const;
+const plotArea = { left: 84, right: 720, top: 96, bottom: 396 } as const;
 /** The top of the memory axis, in MB. */
-const memoryMax = 300;
-const memoryMarks = [0, 100, 200, 300];
+const memoryAxisMaxMb = 300;
+const memoryTicksMb = [0, 100, 200, 300];
 const labelHeight = 20;
 
 /** Returns a self-contained SVG. The first series' input sizes become the ticks of the x axis. */
 export function plotMemory(series: readonly MemorySeries[], limitMb: number): string {
   const sizes = series[0]!.points.map(({ megabytes }) => megabytes);
   const x = logScale(sizes[0]!, sizes.at(-1)!);
-  const { width, height } = size;
+  const { width, height } = pictureSize;
   const title = 'Memory of a MapReduce worker, by the size of the input';
   const range = `${formatSize(sizes[0]!)} to ${formatSize(sizes.at(-1)!)} of text`;
   const hint = `the most that either of two workers has had, in MB; ${range}`;
@@ -52,19 +52,21 @@ export function plotMemory(series: readonly MemorySeries[], limitMb: number): st
 type Scale = (value: number) => number;
 
 function logScale(from: number, to: number): Scale {
-  const { left, right } = area;
+  const { left, right } = plotArea;
   return (value) =>
     roundToTenths(left + ((right - left) * Math.log(value / from)) / Math.log(to / from));
 }
 
 function yOf(megabytes: number): number {
-  return roundToTenths(area.bottom - ((area.bottom - area.top) * megabytes) / memoryMax);
+  return roundToTenths(
+    plotArea.bottom - ((plotArea.bottom - plotArea.top) * megabytes) / memoryAxisMaxMb,
+  );
 }
 
 function drawGrid(sizes: readonly number[], x: Scale): string[] {
-  const { left, right, bottom } = area;
+  const { left, right, bottom } = plotArea;
   return [
-    ...memoryMarks.flatMap((mark) => [
+    ...memoryTicksMb.flatMap((mark) => [
       `<path class="rule" d="M${left} ${yOf(mark)}H${right}"/>`,
       `<text class="label end" x="${left - 12}" y="${yOf(mark) + 4}">${mark} MB</text>`,
     ]),
@@ -80,7 +82,7 @@ function drawGrid(sizes: readonly number[], x: Scale): string[] {
 function drawInputCurve(sizes: readonly number[], x: Scale): string {
   const [from, steps] = [sizes[0]!, 40];
   const path = Array.from({ length: steps + 1 }, (_, step) => {
-    const megabytes = from * (memoryMax / from) ** (step / steps);
+    const megabytes = from * (memoryAxisMaxMb / from) ** (step / steps);
     return `${step === 0 ? 'M' : 'L'}${x(megabytes)} ${yOf(megabytes)}`;
   }).join('');
   const labelMb = 45;
@@ -91,7 +93,7 @@ function drawInputCurve(sizes: readonly number[], x: Scale): string {
 }
 
 function drawLimit(limitMb: number): string[] {
-  const { left, right } = area;
+  const { left, right } = plotArea;
   return [
     `<path class="bound" d="M${left} ${yOf(limitMb)}H${right}"/>`,
     `<text class="boundText" x="${left + 8}" y="${yOf(limitMb) - 8}">` +
@@ -109,14 +111,14 @@ function drawCurve(points: readonly MemoryPoint[], index: number, x: Scale): str
 
 /** Places a label at the end of each curve, without overlaps. */
 function drawLabels(series: readonly MemorySeries[]): string[] {
-  const ends = series
+  const curveEnds = series
     .map(({ title, points }, index) => ({ title, index, worker: points.at(-1)!.worker }))
     .sort((a, b) => b.worker - a.worker);
   let labelY = -Infinity;
-  return ends.map(({ title, index, worker }) => {
+  return curveEnds.map(({ title, index, worker }) => {
     labelY = Math.max(yOf(worker) + 4, labelY + labelHeight);
     const label = `${title}: ${Math.round(worker)} MB`;
-    return `<text class="name s${index}" x="${area.right + 16}" y="${labelY}">${label}</text>`;
+    return `<text class="name s${index}" x="${plotArea.right + 16}" y="${labelY}">${label}</text>`;
   });
 }
 

@@ -72,12 +72,16 @@ export async function applyPlanChange(
   waitUntilNearlyDone?: () => Promise<void>,
 ): Promise<readonly ShardGroupReport[]> {
   const port = cluster.clientPorts[0]!;
-  const { number } = await adminCommand<ShardConfiguration>(port, 'PLAN', JSON.stringify(event));
+  const { number: planNumber } = await adminCommand<ShardConfiguration>(
+    port,
+    'PLAN',
+    JSON.stringify(event),
+  );
   await waitUntilNearlyDone?.();
   return waitFor('the slots to settle', settleTimeoutMs, async () => {
     const { plan, groups } = await fetchShardsReport(port);
     // Also compare the plan number, since the process may not have received the new plan yet.
-    return plan >= number && groups.every(isSettled) ? groups : undefined;
+    return plan >= planNumber && groups.every(isSettled) ? groups : undefined;
   });
 }
 

@@ -29,7 +29,7 @@ export async function run(print: Print): Promise<boolean> {
     RaftchartCluster.create(makeBenchFolder()),
     RaftchartCluster.create(makeBenchFolder(), [], 3),
   ]);
-  const missed = await withCluster(threeGroups, async () => {
+  const missedTargets = await withCluster(threeGroups, async () => {
     const missedThroughput = await withCluster(oneGroup, () =>
       compareThroughput(oneGroup, threeGroups, print),
     );
@@ -38,8 +38,8 @@ export async function run(print: Print): Promise<boolean> {
     print('');
     return [...missedThroughput, ...missedMoves, ...(await measureJoin(threeGroups, print))];
   });
-  for (const line of missed) print(line);
-  return missed.length === 0;
+  for (const line of missedTargets) print(line);
+  return missedTargets.length === 0;
 }
 
 const movedSlotsMax = Math.ceil(slotCount / 3);
@@ -67,7 +67,7 @@ const workloads = [
   { outstanding: 256, ratioMin: 0.8 },
 ];
 /** The comparison uses many short rounds, so that noise affects both clusters equally. */
-const rounds = 40;
+const roundCount = 40;
 const roundMs = 400;
 /**
  * The warm-up time. It is long enough for the JIT to compile the leader's and the followers' code
@@ -81,7 +81,7 @@ async function compareThroughput(
   threeGroups: RaftchartCluster,
   print: Print,
 ): Promise<readonly string[]> {
-  const missed: string[] = [];
+  const missedTargets: string[] = [];
   const rows: string[][] = [];
   for (const { outstanding, ratioMin } of workloads) {
     const [baselineRate, rate] = await measureRates([oneGroup, threeGroups], outstanding);
@@ -90,7 +90,7 @@ async function compareThroughput(
     rows.push([`${outstanding}`, ...rates, ratio.toFixed(2), `${ratioMin}`]);
     if (ratio < ratioMin) {
       const label = `SET, ${outstanding} outstanding`;
-      missed.push(
+      missedTargets.push(
         `missed: ${label}: three groups reach ${ratio.toFixed(2)} of the throughput of one`,
       );
     }
@@ -98,7 +98,7 @@ async function compareThroughput(
   print('SETs per second over all alternating rounds; both clusters have three processes');
   const header = ['outstanding', 'one group', 'three groups', 'ratio', 'at least'];
   for (const line of tableLines(header, rows)) print(line);
-  return missed;
+  return missedTargets;
 }
 
 /** Returns the SETs per second of each cluster. */
@@ -110,7 +110,7 @@ async function measureRates(clusters: readonly RaftchartCluster[], outstanding: 
       totals.push({ load, operations: 0, seconds: 0 });
       await load.run({ ms: warmUpMs });
     }
-    for (let round = 0; round < rounds; round++) {
+    for (let round = 0; round < roundCount; round++) {
       for (const total of totals) {
         const { operations, seconds } = await total.load.run({ ms: roundMs });
         total.operations += operations;
@@ -183,7 +183,7 @@ const [speedupMin, downtimePercentMax] = [1.8, 5];
  * Number of timed moves after the warm-up move. Just as many further moves are used to measure how
  * long keys are unavailable.
  */
-const repeats = 4;
+const moveCount = 4;
 
 /** Performs a move, and resolves with its duration in ms. */
 type Move = () => Promise<number>;
@@ -216,11 +216,11 @@ async function measureMove(cluster: RaftchartCluster, print: Print): Promise<str
   };
   try {
     const moves: MoveResult[] = [];
-    while (moves.length <= repeats)
+    while (moves.length <= moveCount)
       moves.push(await timeMove(load, bytes, writeMs, await nextMove()));
     // The availability probes add load, so they run only during moves that are not timed.
     const unavailableMs = await measureUnavailability(port, keys.slice(0, 32), load, nextMove);
-    return report(moves, unavailableMs, writeMs, print);
+    return reportMoves(moves, unavailableMs, writeMs, print);
   } finally {
     load.close();
   }
@@ -230,11 +230,11 @@ async function timeMove(load: Load, bytes: number, writeMs: number, move: Move) 
   await load.run({ ms: baselineMs });
   const before = await load.run({ ms: baselineMs });
   const moved = move();
-  const [durationMs, during] = await Promise.all([moved, load.run({ ended: moved })]);
+  const [durationMs, resultDuringMove] = await Promise.all([moved, load.run({ ended: moved })]);
   return {
     megabytesPerSecond: bytes / 1e6 / (durationMs / 1_000),
     speedup: writeMs / durationMs,
-    p99Ratio: during.p99Ms / before.p99Ms,
+    p99Ratio: resultDuringMove.p99Ms / before.p99Ms,
   };
 }
 
@@ -251,7 +251,7 @@ async function measureUnavailability(
   const probe = new AvailabilityProbe(port, keys);
   let longestMs = 0;
   try {
-    for (let remaining = repeats; remaining > 0; remaining--) {
+    for (let remaining = moveCount; remaining > 0; remaining--) {
       const move = await nextMove();
       probe.takeLongestMs();
       await load.run({ ms: baselineMs });
@@ -268,7 +268,7 @@ async function measureUnavailability(
   }
 }
 
-function report(
+function reportMoves(
   [first, ...later]: readonly MoveResult[],
   unavailableMs: number,
   writeMs: number,
@@ -280,7 +280,7 @@ function report(
     formatNumber(medianOf(field)),
   ];
   const speedup = medianOf('speedup');
-  const percent = (100 * unavailableMs) / writeMs;
+  const downtimePercent = (100 * unavailableMs) / writeMs;
   print(
     `${movingKeyCount} keys of ${valueBytes} bytes move while ${outstanding} SETs are in flight`,
   );
@@ -293,16 +293,16 @@ function report(
     [
       'the same in % of the time to write the keys',
       '',
-      formatNumber(percent),
+      formatNumber(downtimePercent),
       `≤ ${downtimePercentMax}`,
     ],
   ];
   for (const line of tableLines(['', 'first move', 'later', 'target'], rows)) print(line);
-  const slow = `missed: a move is ${formatNumber(speedup)} times as fast as writing`;
-  const unavailable = `missed: a slot was unavailable for ${formatNumber(unavailableMs)} ms`;
+  const slowMoveMessage = `missed: a move is ${formatNumber(speedup)} times as fast as writing`;
+  const downtimeMessage = `missed: a slot was unavailable for ${formatNumber(unavailableMs)} ms`;
   return [
-    ...(speedup >= speedupMin ? [] : [slow]),
-    ...(percent <= downtimePercentMax ? [] : [unavailable]),
+    ...(speedup >= speedupMin ? [] : [slowMoveMessage]),
+    ...(downtimePercent <= downtimePercentMax ? [] : [downtimeMessage]),
   ];
 }
 

@@ -89,15 +89,17 @@ async function measureInstances(count: number) {
     const send = (index: number, type: string) =>
       cluster.execute({ machine: 'turnstile', key: `gate${index}`, event: { type } });
     const smallCount = Math.max(1, Math.floor(count / 100));
-    const first = await timeOperations(smallCount, (index) => send(index, 'coin'));
+    const firstCreations = await timeOperations(smallCount, (index) => send(index, 'coin'));
     const smallEvents = await timeOperations(smallCount, (i) => send(i, 'push'));
-    const rest = await timeOperations(count - smallCount, (i) => send(smallCount + i, 'coin'));
+    const remainingCreations = await timeOperations(count - smallCount, (i) =>
+      send(smallCount + i, 'coin'),
+    );
     const fullEvents = await timeOperations(smallCount, (i) => send((i * 97) % count, 'push'));
     await waitFor('all servers to have the same state', 30_000, () =>
       new Set(stateMachines.map((machine) => machine.digest())).size === 1 ? true : undefined,
     );
     const bytes = (liveBytes() - before) / count / serverCount;
-    const createdPerSecond = (count * 1_000) / (first.ms + rest.ms);
+    const createdPerSecond = (count * 1_000) / (firstCreations.ms + remainingCreations.ms);
     const view = measureViewShare(stateMachines[0]!, count);
     const snapshot = await readSnapshot(stateMachines[0]!);
     const [smallEventMs, fullEventMs] = [smallEvents.averageMs, fullEvents.averageMs];
@@ -113,9 +115,9 @@ async function measureInstances(count: number) {
  */
 async function timeOperations(count: number, operation: (index: number) => Promise<unknown>) {
   const startMs = performance.now();
-  let next = 0;
+  let nextIndex = 0;
   const worker = async () => {
-    while (next < count) await operation(next++);
+    while (nextIndex < count) await operation(nextIndex++);
   };
   await Promise.all(Array.from({ length: outstanding }, worker));
   const ms = performance.now() - startMs;
@@ -138,7 +140,7 @@ function measureViewShare(instances: Instances, count: number): number {
     restored.apply(command, { index: index + 1, term: 1, at: 1, random: () => 0 });
   }
   const growthBytes = liveBytes() - before;
-  let slices = 0;
-  for (const _ of view) slices++;
-  return slices > 0 ? growthBytes / allInstancesBytes : Number.NaN;
+  let sliceCount = 0;
+  for (const _ of view) sliceCount++;
+  return sliceCount > 0 ? growthBytes / allInstancesBytes : Number.NaN;
 }

@@ -8,7 +8,7 @@ import { keyName, valueBytes } from '../cluster/workload.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { LoopPauses, liveBytes, readSnapshot } from './loopPauses.js';
 
-const defaultKeys = 1_000_000;
+const defaultKeyCount = 1_000_000;
 /** Commands applied per event-loop tick. */
 const commandsPerTick = 64;
 /** The longest event-loop pause allowed: half of the minimum election timeout. */
@@ -20,13 +20,13 @@ const chunkBytes = 64 * 1024;
  * Runs the benchmark, prints its results, and returns whether all event-loop pauses were within the
  * limit.
  */
-export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
+export async function run(print: Print, keys = defaultKeyCount): Promise<boolean> {
   print(
     `Key-value store: ${formatNumber(keys)} keys of 16 bytes, values of ${valueBytes}, one core`,
   );
   const before = liveBytes();
   const store = new LoadedStore();
-  const loadPauses = await store.load(keys);
+  const loadPauses = await store.insertNewKeys(keys);
   const bytesPerKey = (liveBytes() - before) / keys;
   const writePauses = await store.write(keys, false);
   const snapshotWritePauses = await store.write(keys, true);
@@ -68,10 +68,10 @@ class LoadedStore {
   readonly machine: KvStateMachine = kvStateMachine();
   keys = 0;
   readonly #value = new Uint8Array(valueBytes).fill(0x78);
-  #index = 0;
+  #logIndex = 0;
 
   /** Sets `count` new keys. */
-  load(count: number): Promise<LoopPauses> {
+  insertNewKeys(count: number): Promise<LoopPauses> {
     return this.#applyInTicks(count, () => this.keys++);
   }
 
@@ -83,7 +83,7 @@ class LoadedStore {
     let slices: Iterator<Uint8Array> | undefined;
     return this.#applyInTicks(
       count,
-      () => (this.#index % 4 === 0 ? this.keys++ : hashIndex(this.#index) % this.keys),
+      () => (this.#logIndex % 4 === 0 ? this.keys++ : hashIndex(this.#logIndex) % this.keys),
       () => {
         if (!withSnapshots) return;
         slices ??= this.machine.snapshot()[Symbol.iterator]();
@@ -98,8 +98,9 @@ class LoadedStore {
     onTick = () => {},
   ): Promise<LoopPauses> {
     const pauses = new LoopPauses();
-    for (let done = 0; done < count; done += commandsPerTick) {
-      for (let n = Math.min(commandsPerTick, count - done); n > 0; n--) this.#set(nextKey());
+    for (let appliedCount = 0; appliedCount < count; appliedCount += commandsPerTick) {
+      for (let n = Math.min(commandsPerTick, count - appliedCount); n > 0; n--)
+        this.#set(nextKey());
       onTick();
       await pauses.endStep();
     }
@@ -108,8 +109,8 @@ class LoadedStore {
 
   #set(key: number): void {
     const command = encodeCommand(operation.set, 0, keyBytes(key), this.#value);
-    this.#index++;
-    const entry = { index: this.#index, term: 1, at: this.#index, random: () => 0 };
+    this.#logIndex++;
+    const entry = { index: this.#logIndex, term: 1, at: this.#logIndex, random: () => 0 };
     this.machine.apply(command, entry);
   }
 }

@@ -51,10 +51,10 @@ export async function readSnapshot(
 /** Returns the bytes on the heap and in array buffers after two full garbage collections. Slow. */
 export function liveBytes(): number {
   setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
-  collect();
+  const collectGarbage = runInNewContext('gc') as () => void;
+  collectGarbage();
   // A second collection frees the off-heap memory of objects that the first one found dead.
-  collect();
+  collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external; // `external` includes the array buffers.
 }

@@ -142,7 +142,7 @@ export async function createMonitoredServers(
   const ids = Array.from({ length: count }, (_, i) => `s${i + 1}`);
   const servers = Object.fromEntries(ids.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   return ids.map((id, i) => {
-    const own = { id, folder: join(folder, id), redisPort: ports[count + i]! };
-    return new MonitoredServer({ ...own, cluster: 'size', servers, settings });
+    const serverOptions = { id, folder: join(folder, id), redisPort: ports[count + i]! };
+    return new MonitoredServer({ ...serverOptions, cluster: 'size', servers, settings });
   });
 }

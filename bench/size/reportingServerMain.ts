@@ -13,30 +13,31 @@ const reportPeriodMs = 50;
 function startReporting(getStatus: () => Status): void {
   let samples: LoopSample[] = [];
   let lastMs = performance.now();
-  let cpu = process.cpuUsage();
+  let previousCpuUsage = process.cpuUsage();
   let reportedMs = 0;
-  let previous: Status | undefined;
+  let previousStatus: Status | undefined;
   setInterval(() => {
     const nowMs = performance.now();
     const atMs = performance.timeOrigin + nowMs;
-    const cpuUsed = process.cpuUsage(cpu);
+    const cpuUsed = process.cpuUsage(previousCpuUsage);
     samples.push({
       atMs: Math.round(atMs),
       delayMs: Math.max(0, nowMs - lastMs - samplePeriodMs),
       cpuMs: (cpuUsed.user + cpuUsed.system) / 1000,
     });
-    cpu = process.cpuUsage();
+    previousCpuUsage = process.cpuUsage();
     lastMs = nowMs;
-    const current = getStatus();
+    const status = getStatus();
     const hasChanged =
-      current.role !== previous?.role || current.snapshotIndex !== previous.snapshotIndex;
-    const hasApplied =
-      current.lastApplied === current.lastIndex && previous?.lastApplied !== previous?.lastIndex;
-    previous = current;
-    if (!hasChanged && !hasApplied && nowMs - reportedMs < reportPeriodMs) return;
+      status.role !== previousStatus?.role || status.snapshotIndex !== previousStatus.snapshotIndex;
+    const hasFinishedApplying =
+      status.lastApplied === status.lastIndex &&
+      previousStatus?.lastApplied !== previousStatus?.lastIndex;
+    previousStatus = status;
+    if (!hasChanged && !hasFinishedApplying && nowMs - reportedMs < reportPeriodMs) return;
     reportedMs = nowMs;
     const rssBytes = process.memoryUsage.rss();
-    process.stdout.write(reportLine({ atMs, status: current, rssBytes, samples }));
+    process.stdout.write(reportLine({ atMs, status, rssBytes, samples }));
     samples = [];
   }, samplePeriodMs);
 }

@@ -14,7 +14,7 @@ import { createMonitoredServers, type MonitoredServer } from './monitoredServer.
 import { firstTimeWhen, loopDelaysWithin, peakMemoryWithin } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
 
-const defaultEntries = 1_000_000;
+const defaultEntryCount = 1_000_000;
 const appliedMsMax = 5_000;
 const outstanding = 512;
 const unlimited = Number.MAX_SAFE_INTEGER;
@@ -29,7 +29,7 @@ interface RestartTimes {
 }
 
 /** Prints the table, and returns whether the whole log was applied within the target. */
-export async function run(print: Print, entries = defaultEntries): Promise<boolean> {
+export async function run(print: Print, entries = defaultEntryCount): Promise<boolean> {
   print(`Restart of a single server after ${formatNumber(entries)} SETs of 100-byte values`);
   const withoutSnapshot = await restartWithoutSnapshot(entries);
   const withDefaults = await restartWithDefaults(entries);
@@ -116,9 +116,9 @@ async function fillLog(folder: string, count: number): Promise<void> {
     const writeMore = (durableCount: number): void => {
       if (durableCount === writeCount) return resolve();
       while (issuedCount < Math.min(writeCount, durableCount + writesInFlight)) {
-        const first = issuedCount * entriesPerWrite;
-        const length = Math.min(entriesPerWrite, count - first);
-        const entries = Array.from({ length }, (_, i) => setEntry(term, first + i));
+        const firstKey = issuedCount * entriesPerWrite;
+        const length = Math.min(entriesPerWrite, count - firstKey);
+        const entries = Array.from({ length }, (_, i) => setEntry(term, firstKey + i));
         const vote = { currentTerm: term, votedFor: undefined, isVote: false };
         store.append({ number: ++issuedCount, ...vote, base: undefined, entries });
       }

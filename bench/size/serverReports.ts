@@ -84,10 +84,11 @@ export function peakMemoryWithin(reports: Reports, fromMs: number, toMs: number)
  * undefined if it never did.
  */
 export function caughtUpMs(follower: Reports, leader: Reports): number | undefined {
-  let next = 0;
+  let nextLeaderIndex = 0;
   const caughtUpReport = follower.find(({ atMs, status }) => {
-    while (next < leader.length && leader[next]!.atMs < atMs) next++;
-    const leaderReport = leader[next - 1];
+    while (nextLeaderIndex < leader.length && leader[nextLeaderIndex]!.atMs < atMs)
+      nextLeaderIndex++;
+    const leaderReport = leader[nextLeaderIndex - 1];
     return leaderReport !== undefined && status.lastApplied >= leaderReport.status.commitIndex;
   });
   return caughtUpReport?.atMs;

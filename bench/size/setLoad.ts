@@ -14,10 +14,10 @@ const keyOffset = new TextDecoder().decode(requestTemplate).indexOf(keyName(0));
 export function openSetLoad(port: number, outstanding: number, nextKey: () => number) {
   return openClosedLoop(port, 1, outstanding, () => {
     const scanner = new ReplyScanner();
-    const startMs: number[] = [];
+    const startTimesMs: number[] = [];
     return {
       encodeRequests: (count, nowMs) => {
-        for (let i = 0; i < count; i++) startMs.push(nowMs);
+        for (let i = 0; i < count; i++) startTimesMs.push(nowMs);
         return { bytes: encodeSets(count, nextKey), count };
       },
       receive: (chunk, onResponse) => {
@@ -25,7 +25,7 @@ export function openSetLoad(port: number, outstanding: number, nextKey: () => nu
           if (end - start !== okReplyBytes || bytes[start] !== statusMarker) {
             throw new Error(`SET: ${JSON.stringify(replyAt(bytes, start, end))}`);
           }
-          onResponse(startMs.shift()!);
+          onResponse(startTimesMs.shift()!);
         });
         return undefined;
       },
@@ -38,10 +38,10 @@ export function encodeSets(count: number, nextKey: () => number): Uint8Array {
   const bytes = new Uint8Array(count * requestTemplate.length);
   for (let offset = 0; offset < bytes.length; offset += requestTemplate.length) {
     bytes.set(requestTemplate, offset);
-    let remaining = nextKey();
-    for (let digitOffset = offset + keyOffset + keyBytes - 1; remaining > 0; digitOffset--) {
-      bytes[digitOffset] = asciiZero + (remaining % 10);
-      remaining = Math.floor(remaining / 10);
+    let remainingDigits = nextKey();
+    for (let digitOffset = offset + keyOffset + keyBytes - 1; remainingDigits > 0; digitOffset--) {
+      bytes[digitOffset] = asciiZero + (remainingDigits % 10);
+      remainingDigits = Math.floor(remainingDigits / 10);
     }
   }
   return bytes;

@@ -22,7 +22,7 @@ import {
 } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
 
-const defaultKeys = 1_000_000;
+const defaultKeyCount = 1_000_000;
 const fillOutstanding = 512;
 const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
 
@@ -30,10 +30,10 @@ const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
  * Runs the benchmark, prints its results, and returns true if no server's event loop paused for too
  * long and no election took place.
  */
-export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
+export async function run(print: Print, keys = defaultKeyCount): Promise<boolean> {
   print(`Three servers, ${formatNumber(keys)} keys of 16 bytes, values of 100`);
   const servers = await createMonitoredServers(join(makeBenchFolder(), 'filled'), 3);
-  await fill(servers, keys, print);
+  await fillServers(servers, keys, print);
   const missedTargets: string[] = [];
   for (const fault of faults) {
     const trial = await JoinTrial.start(servers, fault, keys);
@@ -50,22 +50,22 @@ export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
 }
 
 /** Writes all keys to two of the servers, and compacts their logs. The third is not started. */
-async function fill(servers: readonly MonitoredServer[], keys: number, print: Print) {
+async function fillServers(servers: readonly MonitoredServer[], keys: number, print: Print) {
   for (const server of servers) await server.bootstrap();
-  const running = servers.slice(0, 2);
-  for (const server of running) server.start();
-  const leader = await findLeader(running);
+  const runningServers = servers.slice(0, 2);
+  for (const server of runningServers) server.start();
+  const leader = await findLeader(runningServers);
   let key = 0;
   const load = await openSetLoad(leader.redisPort, fillOutstanding, () => key++);
   const { operations, seconds } = await runAndClose(load, { operations: keys });
   const rate = formatNumber(operations / seconds);
   print(`  filled, ${fillOutstanding} outstanding: ${rate} SETs per second`);
-  for (const server of running) await server.compact(keys);
-  for (const server of running) await server.kill();
+  for (const server of runningServers) await server.compact(keys);
+  for (const server of runningServers) await server.kill();
 }
 
 /** The load runs for this long at a time, and then checks whether it should stop. */
-const sliceMs = 200;
+const loadStepMs = 200;
 
 /** Throughput and latency of the writes in an interval. */
 export interface WriteStats {
@@ -87,7 +87,7 @@ async function writeDuring(load: Load, activity: Promise<unknown>): Promise<Writ
   const fromMs = epochMs();
   let [operations, seconds, p99Ms] = [0, 0, 0];
   do {
-    const result = await load.run({ ms: sliceMs });
+    const result = await load.run({ ms: loadStepMs });
     operations += result.operations;
     seconds += result.seconds;
     p99Ms = Math.max(p99Ms, result.p99Ms);
@@ -124,7 +124,7 @@ export class JoinTrial {
   readonly #follower: MonitoredServer;
   readonly #joiner: MonitoredServer;
   readonly #load: Load;
-  readonly #keys: number;
+  readonly #keyCount: number;
 
   /** Starts the first two of `filledServers` on copies of their folders. */
   static async start(
@@ -133,10 +133,10 @@ export class JoinTrial {
     keys: number,
   ): Promise<JoinTrial> {
     const servers = filledServers.map((server) => withCopiedFolder(server, fault));
-    const running = servers.slice(0, 2);
-    for (const server of running) server.start();
-    const leader = await findLeader(running);
-    const follower = running.find((server) => server !== leader)!;
+    const runningServers = servers.slice(0, 2);
+    for (const server of runningServers) server.start();
+    const leader = await findLeader(runningServers);
+    const follower = runningServers.find((server) => server !== leader)!;
     let sequence = 0;
     // The multiplier is coprime to powers of ten, so every key is visited.
     const nextKey = () => (++sequence * 7_919) % keys;
@@ -155,7 +155,7 @@ export class JoinTrial {
     this.#follower = follower;
     this.#joiner = joiner;
     this.#load = load;
-    this.#keys = keys;
+    this.#keyCount = keys;
   }
 
   async end(): Promise<void> {
@@ -168,15 +168,15 @@ export class JoinTrial {
     const baseline = await writeDuring(this.#load, sleep(baselineMs));
     const startMs = epochMs();
     const joining = this.#startJoiner();
-    const during = await writeDuring(this.#load, joining);
+    const statsDuring = await writeDuring(this.#load, joining);
     const caughtUpAtMs = await joining;
     const reports = this.#joiner.reports();
     const installedMs = firstTimeWhen(reports, ({ snapshotIndex }) => snapshotIndex > 0)!;
     print(`  A server joins, ${faultTexts[this.#fault]}:`);
     print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
     print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
-    this.#printWrites(print, baseline, during);
-    return this.#printPauses(print, [this.#leader, this.#follower], during);
+    this.#printWrites(print, baseline, statsDuring);
+    return this.#printPauses(print, [this.#leader, this.#follower], statsDuring);
   }
 
   /** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
@@ -184,23 +184,23 @@ export class JoinTrial {
     const baseline = await writeDuring(this.#load, sleep(baselineMs));
     const startMs = epochMs();
     const snapshots = Promise.all(this.#servers.map((server) => server.snapshot()));
-    const during = await writeDuring(this.#load, snapshots);
+    const statsDuring = await writeDuring(this.#load, snapshots);
     const completedAtMs = await snapshots;
     print('  All take a snapshot:');
     const rows = this.#servers.map((server, i) => {
-      const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, during.toMs);
+      const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, statsDuring.toMs);
       return [
         this.#roleOf(server),
         formatNumber(completedAtMs[i]! - startMs),
         formatNumber(server.snapshotBytes() / 1e6),
         formatNumber(rssBytes / 1e6),
-        formatNumber(rssBytes / this.#keys),
+        formatNumber(rssBytes / this.#keyCount),
       ];
     });
     const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes per key'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
-    this.#printWrites(print, baseline, during);
-    return this.#printPauses(print, this.#servers, during);
+    this.#printWrites(print, baseline, statsDuring);
+    return this.#printPauses(print, this.#servers, statsDuring);
   }
 
   /**
@@ -235,17 +235,21 @@ export class JoinTrial {
     });
   }
 
-  #printWrites(print: Print, baseline: WriteStats, during: WriteStats): void {
+  #printWrites(print: Print, baseline: WriteStats, statsDuring: WriteStats): void {
     const rows = [
       ['before', formatNumber(baseline.perSecond), formatNumber(baseline.p99Ms)],
-      ['during', formatNumber(during.perSecond), formatNumber(during.p99Ms)],
+      ['during', formatNumber(statsDuring.perSecond), formatNumber(statsDuring.p99Ms)],
     ];
     const header = [`SETs, ${outstanding} outstanding`, 'per second', 'p99 ms, at worst'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
   }
 
-  #printPauses(print: Print, servers: readonly MonitoredServer[], during: WriteStats): string[] {
-    const { fromMs, toMs } = during;
+  #printPauses(
+    print: Print,
+    servers: readonly MonitoredServer[],
+    statsDuring: WriteStats,
+  ): string[] {
+    const { fromMs, toMs } = statsDuring;
     const missedTargets: string[] = [];
     const rows = servers.map((server) => {
       const { p99, longest, longestOnCpu } = loopDelaysWithin(server.reports(), fromMs, toMs);

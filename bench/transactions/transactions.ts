@@ -29,7 +29,7 @@ import { median } from '../percentile.js';
 import { leaderPort, settledGroups } from '../shards/shardedCluster.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 
-const rounds = 5;
+const roundCount = 5;
 const [warmUpMs, measureMs] = [500, 2_000];
 
 /** Prints each missed target, and returns whether all were met. */
@@ -48,22 +48,22 @@ export async function run(print: Print): Promise<boolean> {
       const everyKey = { operations: benchKeyCount };
       await runAndClose(await respGenerator(1).open(ports.raftchart, 'set', 64), everyKey);
       await runAndClose(await grpcGenerator(1).open(ports.etcd, 'set', 64), everyKey);
-      const missed: string[] = [];
+      const missedTargets: string[] = [];
       const rows: string[][] = [];
       const keys = new CrossGroupKeys(groups);
       for (const comparison of [twoGroupWrites(keys), threeGroupReads(keys), singleGroupExec]) {
-        const ratio = await compare(comparison, ports, rows);
+        const ratio = await compareRates(comparison, ports, rows);
         if (ratio >= comparison.ratioMin) continue;
-        missed.push(
+        missedTargets.push(
           `missed: ${comparison.name}: ${ratio.toFixed(2)} times ${comparison.baselineName}`,
         );
       }
       const header = ['', 'per second', 'against', 'per second', 'ratio', 'at least'];
       for (const line of tableLines(header, rows)) print(line);
       print('');
-      pushAll(missed, await measureContention(cluster.clientPorts, print));
-      for (const line of missed) print(line);
-      return missed.length === 0;
+      pushAll(missedTargets, await measureContention(cluster.clientPorts, print));
+      for (const line of missedTargets) print(line);
+      return missedTargets.length === 0;
     } finally {
       await etcd.killAll();
     }
@@ -71,13 +71,13 @@ export async function run(print: Print): Promise<boolean> {
 }
 
 /** Alternates the two loads, adds a table row, and returns the ratio of their median rates. */
-async function compare(
+async function compareRates(
   comparison: WorkloadComparison,
   ports: { readonly raftchart: number; readonly etcd: number },
   rows: string[][],
 ): Promise<number> {
   const [subjectRates, baselineRates]: [number[], number[]] = [[], []];
-  for (let round = 0; round < rounds; round++) {
+  for (let round = 0; round < roundCount; round++) {
     subjectRates.push(await measureRate(await comparison.open(ports.raftchart)));
     baselineRates.push(await measureRate(await comparison.openBaseline(ports)));
   }
@@ -166,7 +166,7 @@ function twoGroupWrites(keys: CrossGroupKeys): WorkloadComparison {
     openBaseline: etcdLoadOf({
       name: 'transaction',
       method: 'Txn',
-      encode: (key) => putAllRequest([key, nextKey(key, 1)], benchValue),
+      encode: (key) => putAllRequest([key, keyAfter(key, 1)], benchValue),
       responseBytesMin: 0,
     }),
   };
@@ -185,7 +185,7 @@ function threeGroupReads(keys: CrossGroupKeys): WorkloadComparison {
     openBaseline: etcdLoadOf({
       name: 'range',
       method: 'Range',
-      encode: (key) => rangeToRequest(key, nextKey(key, 3)),
+      encode: (key) => rangeToRequest(key, keyAfter(key, 3)),
       // A range that starts near the last key returns fewer than three values, so require only one.
       responseBytesMin: valueBytes,
     }),
@@ -211,11 +211,11 @@ const singleGroupExec: WorkloadComparison = {
 };
 
 /** Returns the key `distance` positions later, or a string above all keys if there is none. */
-function nextKey(key: string, distance: number): string {
+function keyAfter(key: string, distance: number): string {
   return benchKeys[benchKeys.indexOf(key) + distance] ?? key.replace('key:0', 'key:1');
 }
 
-const contendingClients = 16;
+const contendingClientCount = 16;
 const hotKeyCount = 4;
 const contentionMs = 5_000;
 
@@ -223,17 +223,17 @@ const contentionMs = 5_000;
 async function measureContention(ports: readonly number[], print: Print): Promise<string[]> {
   const endMs = performance.now() + contentionMs;
   const results = await Promise.all(
-    Array.from({ length: contendingClients }, (_, client) =>
+    Array.from({ length: contendingClientCount }, (_, client) =>
       writeHotKeys(ports[client % ports.length]!, benchKeys.slice(0, hotKeyCount), client, endMs),
     ),
   );
   const counts = results.map(({ count }) => count);
   const total = counts.reduce((sum, count) => sum + count, 0);
-  const longest = maxOf(results.map(({ longestMs }) => longestMs));
+  const longestWaitMs = maxOf(results.map(({ longestMs }) => longestMs));
   print(
-    `${contendingClients} clients write two of ${hotKeyCount} keys at a time: ` +
+    `${contendingClientCount} clients write two of ${hotKeyCount} keys at a time: ` +
       `${formatNumber(total / (contentionMs / 1_000))} per second; ${minOf(counts)} to ` +
-      `${maxOf(counts)} per client; the longest wait was ${formatNumber(longest)} ms`,
+      `${maxOf(counts)} per client; the longest wait was ${formatNumber(longestWaitMs)} ms`,
   );
   return counts.includes(0) ? ['missed: a client completed no transaction'] : [];
 }

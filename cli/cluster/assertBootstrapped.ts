@@ -1,7 +1,7 @@
 /** Prevents a server from starting in a folder that was not bootstrapped for it. */
 
 import { CliError } from '../cliError.js';
-import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
+import { readFolderContent, validateFolderOwner } from './bootstrapCluster.js';
 import type { InitOptions } from './init.js';
 
 /** Rejects with a {@link CliError} if the folder is empty or belongs to another server. */
@@ -10,7 +10,7 @@ export async function assertBootstrapped({
   cluster,
   data,
 }: Omit<InitOptions, 'servers'>): Promise<void> {
-  const content = await folderContent(data);
+  const content = await readFolderContent(data);
   if (content.type === 'empty') {
     const newClusterAdvice = 'for a new cluster, run "init" or pass --bootstrap once';
     const lostDataAdvice =

@@ -17,7 +17,7 @@ import { CliError, throwAsCliError } from '../cliError.js';
 import { type ClusterPlan, type PlannedServer, raftAddresses } from './clusterPlan.js';
 
 /** Inspects a server's folder without modifying it. Rejects with a {@link CliError} on failure. */
-export async function folderContent(folder: string): Promise<FolderContent> {
+export async function readFolderContent(folder: string): Promise<FolderContent> {
   return promisify(inspectFolder)(folder).catch(throwAsCliError);
 }
 
@@ -44,28 +44,29 @@ export function validateFolderOwner(
 export async function bootstrapCluster(
   plan: ClusterPlan,
 ): Promise<{ readonly isNew: boolean; readonly lost: readonly PlannedServer[] }> {
-  const empty = await emptyServers(plan);
+  const serversWithoutData = await findEmptyServers(plan);
   await assertNoExtraServers(plan);
-  if (empty.length === plan.servers.length) {
+  if (serversWithoutData.length === plan.servers.length) {
     await bootstrapServers(plan);
     return { isNew: true, lost: [] };
   }
-  if (2 * empty.length >= plan.servers.length) throw new CliError(majorityLostMessage(plan, empty));
-  return { isNew: false, lost: empty };
+  if (2 * serversWithoutData.length >= plan.servers.length)
+    throw new CliError(majorityLostMessage(plan, serversWithoutData));
+  return { isNew: false, lost: serversWithoutData };
 }
 
 /**
  * Returns the servers without data. Rejects with a {@link CliError} if a folder belongs to another
  * server.
  */
-export async function emptyServers(plan: ClusterPlan): Promise<readonly PlannedServer[]> {
-  const empty: PlannedServer[] = [];
+export async function findEmptyServers(plan: ClusterPlan): Promise<readonly PlannedServer[]> {
+  const serversWithoutData: PlannedServer[] = [];
   for (const server of plan.servers) {
-    const content = await folderContent(server.folder);
-    if (content.type === 'empty') empty.push(server);
+    const content = await readFolderContent(server.folder);
+    if (content.type === 'empty') serversWithoutData.push(server);
     else assertFolderOwner(plan, server, content);
   }
-  return empty;
+  return serversWithoutData;
 }
 
 function assertFolderOwner(
@@ -83,7 +84,7 @@ function assertFolderOwner(
  */
 async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<void> {
   const nextId = `s${servers.length + 1}`;
-  const content = await folderContent(join(folder, nextId));
+  const content = await readFolderContent(join(folder, nextId));
   if (content.type === 'empty') return;
   const remedy = 'start as many servers as the cluster has, with --servers';
   throw new CliError(`${folder} also has a server ${nextId}; ${remedy}`);
@@ -91,11 +92,11 @@ async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<v
 
 function majorityLostMessage(
   { folder, servers }: ClusterPlan,
-  empty: readonly PlannedServer[],
+  serversWithoutData: readonly PlannedServer[],
 ): string {
-  const folders = empty.map((server) => server.folder).join(' and ');
-  const verb = empty.length === 1 ? 'is' : 'are';
-  const survivor = servers.find((server) => !empty.includes(server))!;
+  const folders = serversWithoutData.map((server) => server.folder).join(' and ');
+  const verb = serversWithoutData.length === 1 ? 'is' : 'are';
+  const survivor = servers.find((server) => !serversWithoutData.includes(server))!;
   return (
     `${folders} ${verb} empty, and the other servers are not a majority: restore a backup ` +
     'made since they last stopped; or inspect the remaining data with "raftchart recover ' +

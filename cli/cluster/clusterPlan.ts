@@ -46,13 +46,18 @@ export interface PlanOptions {
 export const loopback = '127.0.0.1';
 
 /** Plans servers s1, s2... on consecutive ports. */
-export function clusterPlan({ cluster, data: dataArgs, port, servers }: PlanOptions): ClusterPlan {
+export function clusterPlan({
+  cluster,
+  data: dataFolder,
+  port,
+  servers,
+}: PlanOptions): ClusterPlan {
   const planned = Array.from({ length: servers }, (_, i): PlannedServer => {
     const id = `s${i + 1}`;
     const redisPort = port + i;
-    return { id, redisPort, raftPort: redisPort + raftPortOffset, folder: join(dataArgs, id) };
+    return { id, redisPort, raftPort: redisPort + raftPortOffset, folder: join(dataFolder, id) };
   });
-  return { cluster, folder: dataArgs, servers: planned };
+  return { cluster, folder: dataFolder, servers: planned };
 }
 
 /** Returns the Raft address of every member, by server id. */
@@ -60,8 +65,8 @@ export function raftAddresses({
   servers,
   absent,
 }: ClusterPlan): Readonly<Record<ServerId, string>> {
-  const present = servers.map(({ id, raftPort }) => [id, `${loopback}:${raftPort}`]);
-  return { ...absent, ...Object.fromEntries(present) };
+  const presentEntries = servers.map(({ id, raftPort }) => [id, `${loopback}:${raftPort}`]);
+  return { ...absent, ...Object.fromEntries(presentEntries) };
 }
 
 /** Returns the plan with the `lost` servers marked as absent. */
@@ -74,8 +79,8 @@ export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): 
  * Returns a new server id, such as `s4`, whose number is higher than that of every id in `usedIds`.
  */
 export function nextServerId(usedIds: readonly ServerId[]): ServerId {
-  const numbers = usedIds.map((id) => Number(/^s(\d{1,15})$/u.exec(id)?.[1] ?? 0));
-  return `s${numbers.reduce((a, b) => Math.max(a, b), 0) + 1}`;
+  const idNumbers = usedIds.map((id) => Number(/^s(\d{1,15})$/u.exec(id)?.[1] ?? 0));
+  return `s${idNumbers.reduce((a, b) => Math.max(a, b), 0) + 1}`;
 }
 
 /**
@@ -91,14 +96,14 @@ export function replacementLines(
   const usedIds = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];
   const ports = Object.values(raftAddresses(plan)).map((text) => parseAddress(text)!.port);
   let lastPort = ports.reduce((a, b) => Math.max(a, b), 0);
-  const [contact] = servers;
+  const [contactServer] = servers;
   const commands = Object.entries(absent).flatMap(([id, oldAddress]) => {
     const newId = nextServerId(usedIds);
     usedIds.push(newId);
-    const old = parseAddress(oldAddress)!;
-    const raftPort = old.host === loopback ? old.port : ++lastPort;
+    const parsedOldAddress = parseAddress(oldAddress)!;
+    const raftPort = parsedOldAddress.host === loopback ? parsedOldAddress.port : ++lastPort;
     const serveArgs = [
-      `--join ${loopback}:${contact!.raftPort} --id ${newId}`,
+      `--join ${loopback}:${contactServer!.raftPort} --id ${newId}`,
       `--data ${shellWord(join(folder, newId))}`,
       cluster === 'main' ? [] : `--cluster ${cluster}`,
       `--listen ${loopback}:${raftPort} --redis ${loopback}:${raftPort - raftPortOffset}`,
@@ -108,7 +113,7 @@ export function replacementLines(
       `${id} has no data in ${folder}, and is not started. If it is lost, replace it:`,
       `  raftchart serve ${serveArgs.flat().join(' ')}`,
       `  raftchart member replace ${id} ${newId}=${loopback}:${raftPort} ` +
-        `--connect ${loopback}:${contact!.redisPort}`,
+        `--connect ${loopback}:${contactServer!.redisPort}`,
     ];
   });
   const needsPassword = commands.length > 0 && password !== undefined;

@@ -65,8 +65,8 @@ export class ClusterPoller {
     isReady: (leader: ServerStatus, statuses: ClusterStatus) => boolean | Promise<boolean>,
   ): Promise<ServerStatus> {
     let statuses: ClusterStatus = [];
-    const describe = () => `${description}: ${JSON.stringify(statuses)}`;
-    return waitFor(describe, this.#timeoutMs, async () => {
+    const describeWait = () => `${description}: ${JSON.stringify(statuses)}`;
+    return waitFor(describeWait, this.#timeoutMs, async () => {
       statuses = await this.#fetchStatuses();
       const leader = majorityLeader(statuses);
       return leader !== undefined && (await isReady(leader, statuses)) ? leader : undefined;
@@ -78,20 +78,20 @@ function majorityLeader(statuses: ClusterStatus): ServerStatus | undefined {
   return statuses.find(
     (leader) =>
       leader?.role === 'leader' &&
-      statuses.filter((status) => follows(status, leader)).length * 2 > statuses.length,
+      statuses.filter((status) => isFollowing(status, leader)).length * 2 > statuses.length,
   );
 }
 
 function areCaughtUp(statuses: ClusterStatus, leader: ServerStatus, lagMax: number): boolean {
   return statuses.every(
-    (status) => follows(status, leader) && status.lastApplied >= leader.commitIndex - lagMax,
+    (status) => isFollowing(status, leader) && status.lastApplied >= leader.commitIndex - lagMax,
   );
 }
 
 function areConverged(statuses: ClusterStatus, leader: ServerStatus): boolean {
   return statuses.every(
     (status) =>
-      follows(status, leader) &&
+      isFollowing(status, leader) &&
       status.lastIndex === leader.lastIndex &&
       status.commitIndex === leader.lastIndex &&
       status.lastApplied === leader.lastIndex,
@@ -99,6 +99,9 @@ function areConverged(statuses: ClusterStatus, leader: ServerStatus): boolean {
 }
 
 /** Whether the server with this status follows `leader`. A leader counts as its own follower. */
-function follows(status: ServerStatus | undefined, leader: ServerStatus): status is ServerStatus {
+function isFollowing(
+  status: ServerStatus | undefined,
+  leader: ServerStatus,
+): status is ServerStatus {
   return status?.leaderId === leader.id && status.term === leader.term;
 }

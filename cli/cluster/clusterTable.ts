@@ -23,7 +23,7 @@ const [identityColumns, folderColumn] = [
   [leftColumn('SERVER'), rightColumn('PROCESS'), leftColumn('REDIS CLIENTS')],
   leftColumn('FOLDER'),
 ];
-const columns = [
+const singleGroupColumns = [
   ...identityColumns,
   leftColumn('ROLE'),
   rightColumn('TERM'),
@@ -32,7 +32,7 @@ const columns = [
   folderColumn,
 ];
 /** The table columns that are used when each process hosts several groups. */
-const groupColumns = [
+const multiGroupColumns = [
   ...identityColumns,
   leftColumn('STATE'),
   leftColumn('LEADS'),
@@ -51,11 +51,13 @@ export function clusterTable(
 ): string[] {
   const isSharded = rows.some(({ groups = {} }) => Object.keys(groups).length > 1);
   const lines = textTable(
-    isSharded ? groupColumns : columns,
+    isSharded ? multiGroupColumns : singleGroupColumns,
     rows.map(isSharded ? groupCellsOf : cellsOf),
   ).map((line) => line.slice(0, width));
   if (!hasColor) return lines;
-  return lines.map((line, i) => (i === 0 ? styled('2', line) : colorByRole(line, rows[i - 1]!)));
+  return lines.map((line, i) =>
+    i === 0 ? withAnsiStyle('2', line) : colorByRole(line, rows[i - 1]!),
+  );
 }
 
 /** Returns the Raft role of a running server, or else the state of its process. */
@@ -67,8 +69,10 @@ export function roleText({ state, status }: ServerRow): string {
 function cellsOf(row: ServerRow): string[] {
   const { id, address, folder, state, status } = row;
   const hasExited = ['down', 'stopped', 'removed'].includes(state);
-  const figures = [status?.term, status?.commitIndex, status?.lastApplied];
-  const cells = [row.pid, ...figures].map((figure) => (hasExited ? '-' : String(figure ?? '-')));
+  const statusNumbers = [status?.term, status?.commitIndex, status?.lastApplied];
+  const cells = [row.pid, ...statusNumbers].map((figure) =>
+    hasExited ? '-' : String(figure ?? '-'),
+  );
   return [id, cells[0]!, address, roleText(row), ...cells.slice(1), folder];
 }
 
@@ -89,19 +93,19 @@ function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRo
 function colorByRole(line: string, row: ServerRow): string {
   switch (roleText(row)) {
     case 'leader':
-      return styled('1;32', line);
+      return withAnsiStyle('1;32', line);
     case 'down':
-      return styled('31', line);
+      return withAnsiStyle('31', line);
     case 'follower':
     case 'stopped':
     case 'removed':
       return line;
     default:
-      return styled('33', line);
+      return withAnsiStyle('33', line);
   }
 }
 
 /** Applies an ANSI style: 1 bold, 2 faint, 31 red, 32 green, 33 yellow. */
-function styled(style: string, line: string): string {
+function withAnsiStyle(style: string, line: string): string {
   return `\u001B[${style}m${line}\u001B[0m`;
 }

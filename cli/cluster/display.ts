@@ -18,7 +18,7 @@ export interface Display {
 
 /** Returns the display that suits the output stream. */
 export function createDisplay(output: TerminalOutput): Display {
-  return output.isTTY === true ? new LiveTable(output) : new ChangeLines(output);
+  return output.isTTY === true ? new LiveTable(output) : new LeaderChangePrinter(output);
 }
 
 class LiveTable implements Display {
@@ -46,11 +46,11 @@ class LiveTable implements Display {
   }
 }
 
-class ChangeLines implements Display {
+class LeaderChangePrinter implements Display {
   readonly #output: TerminalOutput;
   #hasAnnouncedStart = false;
   /** The last line printed about each group's leader. */
-  readonly #leaders = new Map<string, string>();
+  readonly #leaderLineByGroup = new Map<string, string>();
 
   constructor(output: TerminalOutput) {
     this.#output = output;
@@ -64,7 +64,7 @@ class ChangeLines implements Display {
     )
       return;
     const changes = [...(leaders ?? [])].filter(
-      ([group, text]) => this.#leaders.get(group) !== text,
+      ([group, text]) => this.#leaderLineByGroup.get(group) !== text,
     );
     if (changes.length === 0) return;
     const leaderText = changes.map(([, text]) => text).join(', ');
@@ -73,7 +73,7 @@ class ChangeLines implements Display {
       this.#hasAnnouncedStart ? leaderText : `all servers are up: ${processes}; ${leaderText}`,
     );
     this.#hasAnnouncedStart = true;
-    for (const [group, text] of changes) this.#leaders.set(group, text);
+    for (const [group, text] of changes) this.#leaderLineByGroup.set(group, text);
   }
 
   printLine(line: string): void {
@@ -94,9 +94,9 @@ export function leaderRow(rows: readonly ServerRow[]): ServerRow | undefined {
 
 /** Describes the leader of each Raft group. Returns undefined while any group has no leader. */
 function describeLeaders(rows: readonly ServerRow[]): ReadonlyMap<string, string> | undefined {
-  const names = [...new Set(rows.flatMap(({ groups = {} }) => Object.keys(groups)))];
+  const groupNames = [...new Set(rows.flatMap(({ groups = {} }) => Object.keys(groups)))];
   const leaders = new Map<string, string>();
-  for (const group of names.length > 1 ? names : ['']) {
+  for (const group of groupNames.length > 1 ? groupNames : ['']) {
     const groupRows = rows.map((row) => ({ ...row, status: row.groups?.[group] ?? row.status }));
     const leader = leaderRow(group === '' ? rows : groupRows);
     if (leader === undefined) return undefined;

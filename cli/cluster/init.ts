@@ -4,7 +4,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
 import { foundKvServer, groupFolder } from '../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../cliError.js';
-import { folderContent } from './bootstrapCluster.js';
+import { readFolderContent } from './bootstrapCluster.js';
 import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
 
 export interface InitOptions {
@@ -38,15 +38,20 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
   }
   assertNoPortCollisions(servers, groups);
   const newGroups: string[] = [];
-  for (let number = 1; number <= groups; number++) {
-    const folder = groupFolder(data, number);
-    const content = await folderContent(folder);
-    const name = groupName(cluster, number);
+  for (let groupOrdinal = 1; groupOrdinal <= groups; groupOrdinal++) {
+    const folder = groupFolder(data, groupOrdinal);
+    const content = await readFolderContent(folder);
+    const name = groupName(cluster, groupOrdinal);
     if (content.type === 'founded' && (content.id !== id || content.cluster !== name)) {
       throw new CliError(`${alreadyHoldsText(folder, content)}; choose another with --data`);
     }
     if (content.type === 'founded') continue;
-    const serverOptions = { id, cluster: name, servers: groupAddresses(servers, number), folder };
+    const serverOptions = {
+      id,
+      cluster: name,
+      servers: groupAddresses(servers, groupOrdinal),
+      folder,
+    };
     await promisify(foundKvServer)(serverOptions).catch(throwAsCliError);
     newGroups.push(name);
   }

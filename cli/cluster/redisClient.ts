@@ -24,9 +24,9 @@ export async function sendRedisCommands(
   password?: string,
   timeoutMs = defaultReplyTimeoutMs,
 ): Promise<readonly RedisReply[]> {
-  if (password === undefined) return exchange(address, commands, timeoutMs);
+  if (password === undefined) return sendPipeline(address, commands, timeoutMs);
   const pipeline = [['AUTH', password], ...commands];
-  const [authReply, ...replies] = await exchange(address, pipeline, timeoutMs);
+  const [authReply, ...replies] = await sendPipeline(address, pipeline, timeoutMs);
   assertNoError(address, authReply!);
   return replies;
 }
@@ -36,7 +36,7 @@ export function assertNoError(address: Address, reply: RedisReply): void {
   if (reply.type === 'error') throw new CliError(`${addressText(address)} replied: ${reply.text}`);
 }
 
-function exchange(
+function sendPipeline(
   address: Address,
   commands: readonly (readonly string[])[],
   timeoutMs: number,
@@ -91,8 +91,8 @@ function noReplyMessage(
 }
 
 function encodeCommand(args: readonly string[]): string {
-  const bulks = args.map((arg) => `$${new TextEncoder().encode(arg).length}\r\n${arg}\r\n`);
-  return `*${args.length}\r\n${bulks.join('')}`;
+  const bulkStrings = args.map((arg) => `$${new TextEncoder().encode(arg).length}\r\n${arg}\r\n`);
+  return `*${args.length}\r\n${bulkStrings.join('')}`;
 }
 
 export type RedisReply =

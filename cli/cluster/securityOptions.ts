@@ -59,8 +59,9 @@ export function addClientProtection(command: Command): Command {
 }
 
 function addPlainTextOption(command: Command): Command {
-  const text = 'allow other machines without TLS: any host that reaches the port has full control';
-  return command.option('--plain-text-beyond-loopback', text);
+  const helpText =
+    'allow other machines without TLS: any host that reaches the port has full control';
+  return command.option('--plain-text-beyond-loopback', helpText);
 }
 
 /** Fails with a usage error if a server has some but not all of the required TLS options. */

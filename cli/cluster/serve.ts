@@ -13,7 +13,7 @@ import type { KvGroupOptions } from '../../services/kv/server/kvServerOptions.js
 import { CliError, throwAsCliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 import { assertBootstrapped } from './assertBootstrapped.js';
-import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
+import { readFolderContent, validateFolderOwner } from './bootstrapCluster.js';
 import { groupAddress, groupAddresses } from './groups/groupPorts.js';
 import { bootstrapFolder, type InitOptions } from './init.js';
 import { fetchMembership, prepareJoin } from './members/join.js';
@@ -61,8 +61,9 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
  */
 export async function serve(options: ServeOptions): Promise<void> {
   const { id, cluster, redis } = options;
-  const name = `server ${id} of cluster ${cluster} (Redis clients on ${addressText(redis)})`;
-  const supervisor = options.supervised === true ? ipcSupervisor() : terminalSupervisor(name, id);
+  const serverLabel = `server ${id} of cluster ${cluster} (Redis clients on ${addressText(redis)})`;
+  const supervisor =
+    options.supervised === true ? ipcSupervisor() : terminalSupervisor(serverLabel, id);
   try {
     const createServer = serverFactory(options);
     const { password, redisWithoutPassword: noPasswordBeyondLoopback } = options;
@@ -85,14 +86,17 @@ async function prepareFolder(options: ServeOptions): Promise<readonly string[]> 
   if (options.bootstrap === true) await bootstrapFolder({ ...options, servers });
   else if (join === undefined) await assertBootstrapped(options);
   if (join === undefined) return [];
-  const joining = { ...options, join, address: addressText(address!) };
-  const content = await folderContent(options.data);
-  if (content.type === 'empty') return joinInstructions(await prepareJoin(joining), joining);
+  const joinOptions = { ...options, join, address: addressText(address!) };
+  const content = await readFolderContent(options.data);
+  if (content.type === 'empty')
+    return joinInstructions(await prepareJoin(joinOptions), joinOptions);
   await assertBootstrapped(options);
   // A server that is already a member restarts without contacting the others, which may be down.
-  const isWaiting = content.membersChanged !== true;
-  const info = isWaiting ? await fetchMembership(joining).catch(() => undefined) : undefined;
-  return joinInstructions(info?.report, joining);
+  const isWaitingToJoin = content.membersChanged !== true;
+  const membership = isWaitingToJoin
+    ? await fetchMembership(joinOptions).catch(() => undefined)
+    : undefined;
+  return joinInstructions(membership?.report, joinOptions);
 }
 
 /**
@@ -129,13 +133,13 @@ function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[
  */
 function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | undefined {
   if (electionTimeoutMs === undefined) return undefined;
-  const scaled = (factor: number) => Math.round(electionTimeoutMs * factor);
+  const scaledTimeoutMs = (factor: number) => Math.round(electionTimeoutMs * factor);
   return {
     electionTimeoutMinMs: electionTimeoutMs,
     electionTimeoutMaxMs: 2 * electionTimeoutMs,
-    heartbeatMs: scaled(1 / 4),
-    retryMinMs: scaled(1 / 10),
-    retryMaxMs: scaled(6 / 10),
+    heartbeatMs: scaledTimeoutMs(1 / 4),
+    retryMinMs: scaledTimeoutMs(1 / 10),
+    retryMaxMs: scaledTimeoutMs(6 / 10),
   };
 }
 

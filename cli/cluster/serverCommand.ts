@@ -4,7 +4,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { folderValue, groupValue, serverIdValue, serversValue } from '../optionValues.js';
 
 /** Adds a subcommand with `--id`, `--data` and `--cluster`. */
-export function serverCommand(parent: Command, name: string, description: string): Command {
+export function addServerCommand(parent: Command, name: string, description: string): Command {
   return parent
     .command(name)
     .description(description)
@@ -20,8 +20,8 @@ export function serverCommand(parent: Command, name: string, description: string
 
 /** Adds the required option `--servers`. */
 export function requireServersOption(command: Command): Command {
-  const text = 'all servers and their addresses: s1=host:port,s2=...';
-  return command.requiredOption('--servers <list>', text, serversValue);
+  const helpText = 'all servers and their addresses: s1=host:port,s2=...';
+  return command.requiredOption('--servers <list>', helpText, serversValue);
 }
 
 /** Adds `--bootstrap` and its alias `--found`. Either sets the option `bootstrap`. */

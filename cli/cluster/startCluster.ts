@@ -18,7 +18,7 @@ import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { probePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
-import { bootstrapCluster, folderContent } from './bootstrapCluster.js';
+import { bootstrapCluster, readFolderContent } from './bootstrapCluster.js';
 import {
   type ClusterPlan,
   clusterPlan,
@@ -99,9 +99,9 @@ export async function startCluster(options: StartOptions): Promise<void> {
  * Throws if Raft groups are to be added while a member has no local data. The new groups would
  * permanently lack that member.
  */
-function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroups: number): void {
+function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroupCount: number): void {
   const [absentId] = Object.keys(absent);
-  if (newGroups === 0 || absentId === undefined) return;
+  if (newGroupCount === 0 || absentId === undefined) return;
   throw new CliError(`${absentId} has no data here: replace it before adding groups`);
 }
 
@@ -136,16 +136,16 @@ class LocalCluster {
   readonly #plan: ClusterPlan;
   readonly #display: Display;
   readonly #servers: readonly ServerProcess[];
-  #wasUp = false;
+  #wereAllUp = false;
   #stopping: Promise<void> | undefined;
   #failure: CliError | undefined;
-  #settle: () => void = () => {};
+  #settleEnded: () => void = () => {};
 
   constructor(plan: ClusterPlan, settings: ServerSettings, display: Display) {
     this.#plan = plan;
     this.#display = display;
     this.ended = new Promise((resolve, reject) => {
-      this.#settle = () => (this.#failure === undefined ? resolve() : reject(this.#failure));
+      this.#settleEnded = () => (this.#failure === undefined ? resolve() : reject(this.#failure));
     });
     const listener = {
       onChange: (server: ServerProcess) => this.#onChange(server),
@@ -167,15 +167,15 @@ class LocalCluster {
     const leaderId = leaderRow(this.#rows())?.id;
     const isLeader = ({ planned }: ServerProcess): boolean => planned.id === leaderId;
     const followers = this.#servers.filter((server) => !isLeader(server));
-    await Promise.all(followers.map((server) => this.#stopOne(server, '')));
+    await Promise.all(followers.map((server) => this.#stopServer(server, '')));
     await Promise.all(
-      this.#servers.filter(isLeader).map((server) => this.#stopOne(server, ', the leader')),
+      this.#servers.filter(isLeader).map((server) => this.#stopServer(server, ', the leader')),
     );
     this.#display.close();
-    this.#settle();
+    this.#settleEnded();
   }
 
-  async #stopOne(server: ServerProcess, suffix: string): Promise<void> {
+  async #stopServer(server: ServerProcess, suffix: string): Promise<void> {
     if (server.isFinished) return;
     const outcome = await server.stop();
     this.#display.printLine(`${outcome} ${server.planned.id}${suffix}`);
@@ -185,8 +185,8 @@ class LocalCluster {
 
   #onChange(server: ServerProcess): void {
     if (server.state === 'down' && this.#stopping === undefined) this.#onServerDown(server);
-    if (!this.#wasUp && this.#servers.every(({ state }) => state === 'up')) {
-      this.#wasUp = true;
+    if (!this.#wereAllUp && this.#servers.every(({ state }) => state === 'up')) {
+      this.#wereAllUp = true;
       for (const line of gettingStartedLines(this.#plan)) this.#display.printLine(line);
     }
     this.#updateDisplay();
@@ -194,7 +194,7 @@ class LocalCluster {
 
   #onServerDown({ planned: { id }, exitReason, stderrLines }: ServerProcess): void {
     for (const line of stderrLines) this.#display.printLine(`${id}: ${line}`);
-    if (!this.#wasUp) {
+    if (!this.#wereAllUp) {
       this.#failure = new CliError(`server ${id} did not start: ${exitReason}`);
       void this.stop();
     } else if (this.#servers.every(({ isFinished }) => isFinished)) {
@@ -274,16 +274,20 @@ function portErrorMessage(
 async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefined> {
   const { data, cluster } = options;
   const folders = await findServerFolders(data, cluster);
-  let latest: Configuration | undefined;
+  let latestConfiguration: Configuration | undefined;
   for (const { folder, membersChanged } of folders.values()) {
     if (membersChanged !== true) continue;
     const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(throwAsCliError);
     const { configuration } = survey!;
-    if (configuration.index > (latest?.index ?? 0)) latest = configuration;
+    if (configuration.index > (latestConfiguration?.index ?? 0))
+      latestConfiguration = configuration;
   }
-  if (latest === undefined) return undefined;
+  if (latestConfiguration === undefined) return undefined;
   const members = new Map(
-    [...latest.outgoing, ...latest.members].map((member) => [member.id, member]),
+    [...latestConfiguration.outgoing, ...latestConfiguration.members].map((member) => [
+      member.id,
+      member,
+    ]),
   );
   const planned = [...members.values()].flatMap((member) => {
     const { folder } = folders.get(member.id) ?? {};
@@ -295,7 +299,7 @@ async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefin
     folder: data,
     servers: planned,
     absent: Object.fromEntries(absent.map(({ id, address }) => [id, address])),
-    retired: latest.retired,
+    retired: latestConfiguration.retired,
   };
 }
 
@@ -305,7 +309,7 @@ async function findServerFolders(data: string, cluster: string) {
   const folders = new Map<string, { folder: string; membersChanged?: boolean }>();
   for (const entry of entries.filter((entry) => entry.isDirectory())) {
     const folder = join(data, entry.name);
-    const content = await folderContent(folder);
+    const content = await readFolderContent(folder);
     if (content.type === 'empty' || content.cluster !== cluster) continue;
     folders.set(content.id, { ...content, folder });
   }

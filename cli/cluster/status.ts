@@ -31,14 +31,14 @@ const watchIntervalMs = 1_000;
  * `--watch`.
  */
 export async function showStatus(options: StatusOptions): Promise<void> {
-  if (options.watch === true) return watch(options);
+  if (options.watch === true) return watchStatus(options);
   const results = await fetchReports(options);
   for (const line of formatStatus(options, results)) console.log(line);
   const error = firstError(results);
   if (error !== undefined) throw error;
 }
 
-async function watch(options: StatusOptions): Promise<void> {
+async function watchStatus(options: StatusOptions): Promise<void> {
   const { stdout } = process;
   const liveLines = stdout.isTTY && options.json !== true ? new LinesInPlace(stdout) : undefined;
   const stopSignals = new StopSignals();
@@ -94,8 +94,8 @@ const statusColumns: readonly StatusColumn[] = [
  */
 export function statusTable(results: readonly ReportResult[]): string[] {
   const groupNames = new Set(results.flatMap(({ report }) => Object.keys(report?.groups ?? {})));
-  const address: Column = { title: 'REDIS CLIENTS', align: 'left' };
-  if (groupNames.size === 0) return textTable([address, ...statusColumns], rowsOf(results));
+  const addressColumn: Column = { title: 'REDIS CLIENTS', align: 'left' };
+  if (groupNames.size === 0) return textTable([addressColumn, ...statusColumns], rowsOf(results));
   const rows = [...groupNames].flatMap((name) => {
     const groupResults = results.map((result) => ({
       ...result,
@@ -103,7 +103,7 @@ export function statusTable(results: readonly ReportResult[]): string[] {
     }));
     return rowsOf(groupResults).map((cells) => [name, ...cells]);
   });
-  return textTable([{ title: 'GROUP', align: 'left' }, address, ...statusColumns], rows);
+  return textTable([{ title: 'GROUP', align: 'left' }, addressColumn, ...statusColumns], rows);
 }
 
 /** Returns the table rows of one Raft group, with one row per server. */

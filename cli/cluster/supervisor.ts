@@ -31,7 +31,7 @@ const duplicateSignalWindowMs = 300;
  * gracefully, and a second one exits immediately.
  */
 export function terminalSupervisor(name: string, id: ServerId): Supervisor {
-  const lastLines = new Map<string, string>();
+  const lastLineByGroup = new Map<string, string>();
   const printStatus = (
     group: string,
     { role, term, leaderId }: Status,
@@ -40,8 +40,8 @@ export function terminalSupervisor(name: string, id: ServerId): Supervisor {
     const leader = leaderId === undefined ? 'no leader known' : `${leaderId} leads`;
     const prefix = isOnlyGroup ? name : `${name}: ${group}`;
     const line = `${prefix}: ${role} in term ${term}, ${leader}`;
-    if (line !== lastLines.get(group) && role !== 'stopped') console.log(line);
-    lastLines.set(group, line);
+    if (line !== lastLineByGroup.get(group) && role !== 'stopped') console.log(line);
+    lastLineByGroup.set(group, line);
   };
   const printStatuses = (statuses: GroupStatuses): void => {
     const groups = Object.entries(statuses);

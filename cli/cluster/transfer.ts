@@ -64,10 +64,12 @@ async function fetchGroupReports(options: TransferOptions): Promise<readonly Rep
 async function waitForNewLeader(leader: KvReport, options: TransferOptions): Promise<KvReport> {
   const newLeader = await poll(transferTimeoutMs, pollIntervalMs, async () => {
     const results = await fetchGroupReports(options);
-    const current = leaderReport(results);
-    if (current !== undefined && current.term > leader.term) return current;
+    const currentLeader = leaderReport(results);
+    if (currentLeader !== undefined && currentLeader.term > leader.term) return currentLeader;
     const isAborted =
-      current !== undefined && current.id === leader.id && current.transferTo === null;
+      currentLeader !== undefined &&
+      currentLeader.id === leader.id &&
+      currentLeader.transferTo === null;
     if (!isAborted) return undefined;
     const remedy = 'check the lag of the followers with "raftchart status", then try again';
     throw new CliError(

@@ -78,7 +78,7 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
   const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(
     throwAsCliError,
   );
-  if (out !== undefined) return writeOut(out, text);
+  if (out !== undefined) return writeOutputFile(out, text);
   // Ignore write errors: the program that reads the output may have closed the pipe.
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
 }
@@ -87,10 +87,15 @@ function transformedChart(
   source: DiagramSource,
   { role, active, coverage }: DiagramOptions,
 ): Chart {
-  const counted = coverage === undefined ? source.chart : withCoverageFile(source, coverage);
-  const part =
-    role === undefined ? counted : withOptionErrors('--role', () => partOf(counted, role));
-  return active === undefined ? part : withOptionErrors('--active', () => withActive(part, active));
+  const chartWithCoverage =
+    coverage === undefined ? source.chart : withCoverageFile(source, coverage);
+  const selectedPart =
+    role === undefined
+      ? chartWithCoverage
+      : withOptionErrors('--role', () => partOf(chartWithCoverage, role));
+  return active === undefined
+    ? selectedPart
+    : withOptionErrors('--active', () => withActive(selectedPart, active));
 }
 
 /**
@@ -112,7 +117,7 @@ function formatOf(out: string | undefined): DiagramFormat {
   throw badInput(`${out}: cannot infer the format from the extension; add --format`);
 }
 
-function writeOut(out: string, text: string): void {
+function writeOutputFile(out: string, text: string): void {
   try {
     writeFileSync(out, text);
   } catch (error) {
@@ -133,22 +138,22 @@ const countsSchema: Schema = {
  */
 function withCoverageFile({ chart, isSimulated }: DiagramSource, file: string): Chart {
   const text = inputText(file);
-  const name = inputName(file);
+  const fileName = inputName(file);
   if (!isSimulationResult(text)) {
-    const counts = parseCounts(text, name);
-    assertCountsMatch(chart, counts, name);
+    const counts = parseCounts(text, fileName);
+    assertCountsMatch(chart, counts, fileName);
     return withCoverage(chart, counts);
   }
-  const result = parseInput(() => parseJson(text, resultSchema, name)) as CampaignResult;
+  const result = parseInput(() => parseJson(text, resultSchema, fileName)) as CampaignResult;
   if (isSimulated) return withUntaken(chart, result.transitions.untaken);
   throw badInput(
-    `${name}: the simulator does not cover ${chart.id}; give counts by transition instead`,
+    `${fileName}: the simulator does not cover ${chart.id}; give counts by transition instead`,
   );
 }
 
-function parseCounts(text: string, name: string): Coverage {
+function parseCounts(text: string, fileName: string): Coverage {
   try {
-    return parseJson(text, countsSchema, name) as Coverage;
+    return parseJson(text, countsSchema, fileName) as Coverage;
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
     throw badInput(`${error.message}; expected the output of "simulate --json"`, error);
@@ -159,14 +164,14 @@ function parseCounts(text: string, name: string): Coverage {
  * Throws if `counts` has entries but none for a transition of this chart. It may also have entries
  * for other charts.
  */
-function assertCountsMatch(chart: Chart, counts: Coverage, name: string): void {
+function assertCountsMatch(chart: Chart, counts: Coverage, fileName: string): void {
   const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
     transitions.map(({ line }) => line),
   );
   const isEmpty = transitionNames.length === 0 || Object.keys(counts).length === 0;
   if (isEmpty || transitionNames.some((line) => Object.hasOwn(counts, line))) return;
   throw badInput(
-    `${name}: no transition of ${chart.id} is listed; names look like "${transitionNames[0]}"`,
+    `${fileName}: no transition of ${chart.id} is listed; names look like "${transitionNames[0]}"`,
   );
 }
 

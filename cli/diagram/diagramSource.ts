@@ -29,7 +29,7 @@ const modulePattern = /\.([cm]?[jt]s)$/iu;
 export async function diagramSource(source: string): Promise<DiagramSource> {
   if (Object.hasOwn(ownCharts, source)) return ownCharts[source as OwnChartName];
   const [, file = source, name] = /^(.+?)#([^#]*)$/u.exec(source) ?? [];
-  if (!existsSync(file) && !modulePattern.test(file)) throw unknownName(source);
+  if (!existsSync(file) && !modulePattern.test(file)) throw unknownNameError(source);
   const machine = selectMachine(await loadExports(file), file, name);
   return { chart: chartOf(machine), isSimulated: false };
 }
@@ -39,7 +39,7 @@ export function badInput(message: string, cause?: unknown): CliError {
   return new CliError(message, { exitCode: verdictCodes.badInput, cause });
 }
 
-function unknownName(source: string): CliError {
+function unknownNameError(source: string): CliError {
   const nearest = nearestName(source, ownChartNames);
   const hint =
     nearest === undefined ? `name one of ${ownChartNames.join(', ')}` : `did you mean ${nearest}?`;
@@ -56,9 +56,9 @@ async function loadExports(file: string): Promise<Readonly<Record<string, unknow
       `${file}: not a module; name a .js, .mjs, .cjs or .ts file that exports a machine`,
     );
   }
-  const hasTypes = /ts$/iu.test(file);
+  const isTypeScript = /ts$/iu.test(file);
   const { typescript } = process.features as { readonly typescript?: string | false };
-  if (hasTypes && (typescript ?? false) === false) {
+  if (isTypeScript && (typescript ?? false) === false) {
     const { version } = process;
     throw badInput(
       `${file}: Node ${version} cannot load TypeScript; compile it, or use Node 22.18 or later`,
@@ -85,7 +85,7 @@ function selectMachine(
 ): AnyStateMachine {
   const machines = new Map(Object.entries(exported).filter(isMachineEntry));
   const names = [...machines.keys()];
-  const available =
+  const availableMachinesText =
     names.length === 0 ? 'it exports no XState 5 machine' : `it has ${names.join(', ')}`;
   if (name !== undefined) {
     const machine = machines.get(name);
@@ -93,18 +93,18 @@ function selectMachine(
     const isExported = Object.hasOwn(exported, name);
     throw badInput(
       `${file}: ${name} ${isExported ? 'is not an XState 5 machine' : 'is not exported'}; ` +
-        available,
+        availableMachinesText,
     );
   }
   const machine = machines.get('default') ?? [...machines.values()][0];
   if (machine === undefined) {
     throw badInput(
-      `${file}: ${available}; export what createMachine or setup().createMachine made`,
+      `${file}: ${availableMachinesText}; export what createMachine or setup().createMachine made`,
     );
   }
   if (machines.has('default') || new Set(machines.values()).size === 1) return machine;
-  const choice = names.map((exportName) => `${file}#${exportName}`).join(', ');
-  throw badInput(`${file}: it exports several machines; choose one of ${choice}`);
+  const choicesText = names.map((exportName) => `${file}#${exportName}`).join(', ');
+  throw badInput(`${file}: it exports several machines; choose one of ${choicesText}`);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { MapReduceInvocation } from './mapReduceOptions.js';
 export async function mapReduce(invocation: MapReduceInvocation): Promise<void> {
   switch (invocation.type) {
     case 'run':
-      return run(invocation);
+      return runJob(invocation);
     case 'worker':
       return (await import('./mapReduceWorker.js')).mapReduceWorker(invocation.options);
     case 'serve':
@@ -26,7 +26,7 @@ export async function mapReduce(invocation: MapReduceInvocation): Promise<void> 
  * Runs a job. The worker processes start first, so that they boot while the coordinator's modules
  * load.
  */
-async function run({
+async function runJob({
   files,
   options,
 }: Extract<MapReduceInvocation, { type: 'run' }>): Promise<void> {

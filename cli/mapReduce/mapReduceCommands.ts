@@ -10,9 +10,9 @@ import {
 } from '../cluster/securityOptions.js';
 import {
   addBootstrapOption,
+  addServerCommand,
   assertListedInServers,
   requireServersOption,
-  serverCommand,
 } from '../cluster/serverCommand.js';
 import {
   addressesValue,
@@ -56,14 +56,15 @@ export function addMapReduce(raftchart: Command, actions: Actions): void {
     });
   for (const type of ['map', 'reduce'] as const) {
     const summary = type === 'map' ? 'lines in, pairs out' : 'sorted pairs in, lines out';
-    const filter = addAppOptions(
+    const filterCommand = addAppOptions(
       mapReduce
         .command(type)
         .description(`run an app as a filter for Hadoop Streaming: ${summary}`),
     );
-    (type === 'reduce' ? addSeparatorOption(filter) : addEncodingOption(filter)).action(
-      (options: StreamOptions) => actions.mapreduce({ type, options }),
-    );
+    (type === 'reduce'
+      ? addSeparatorOption(filterCommand)
+      : addEncodingOption(filterCommand)
+    ).action((options: StreamOptions) => actions.mapreduce({ type, options }));
   }
 }
 
@@ -112,7 +113,7 @@ function addWorker(mapReduce: Command, actions: Actions): void {
 
 function addServe(mapReduce: Command, actions: Actions): void {
   const description = 'run one server of a cluster that coordinates jobs';
-  const serve = requireServersOption(serverCommand(mapReduce, 'serve', description)).option(
+  const serve = requireServersOption(addServerCommand(mapReduce, 'serve', description)).option(
     '--listen <address>',
     'address to listen on, if different from the one in --servers',
     addressValue,
@@ -133,23 +134,25 @@ function addClusterOptions(command: Command): Command {
 }
 
 function addConnectionOptions(command: Command): Command {
-  const name = 'name of the cluster';
-  return addClientProtection(command.option('--cluster-name <name>', name, serverIdValue, 'main'));
+  const helpText = 'name of the cluster';
+  return addClientProtection(
+    command.option('--cluster-name <name>', helpText, serverIdValue, 'main'),
+  );
 }
 
 function addMemoryOption(command: Command): Command {
-  const text = 'buffer size for pairs in each worker; the excess is spilled to disk';
-  return command.option('--memory-bytes <number>', text, countValue, defaultMemoryBytes);
+  const helpText = 'buffer size for pairs in each worker; the excess is spilled to disk';
+  return command.option('--memory-bytes <number>', helpText, countValue, defaultMemoryBytes);
 }
 
 function addSeparatorOption(command: Command): Command {
-  const text = String.raw`text between a key and its value, such as \t; default: a space`;
-  return command.option('--separator <text>', text, separatorValue);
+  const helpText = String.raw`text between a key and its value, such as \t; default: a space`;
+  return command.option('--separator <text>', helpText, separatorValue);
 }
 
 function addEncodingOption(command: Command): Command {
-  const text = 'encoding of input without a byte-order mark, such as latin1; default: utf-8';
-  return command.option('--encoding <name>', text, encodingValue);
+  const helpText = 'encoding of input without a byte-order mark, such as latin1; default: utf-8';
+  return command.option('--encoding <name>', helpText, encodingValue);
 }
 
 function addAppOptions(command: Command): Command {

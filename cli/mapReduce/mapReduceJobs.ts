@@ -14,8 +14,8 @@ type JobsInvocation = Extract<MapReduceInvocation, { type: 'status' | 'cancel' }
 export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
   const connection = mapReduceClient(invocation.options);
   try {
-    if (invocation.type === 'cancel') await cancel(connection, invocation.job);
-    else await show(connection, invocation.job);
+    if (invocation.type === 'cancel') await cancelAndReport(connection, invocation.job);
+    else await printJobs(connection, invocation.job);
   } catch (error) {
     throwAsCliError(error);
   } finally {
@@ -23,7 +23,7 @@ export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
   }
 }
 
-async function show(connection: ActorConnection, job: string | undefined): Promise<void> {
+async function printJobs(connection: ActorConnection, job: string | undefined): Promise<void> {
   const jobs = job === undefined ? (await boardAt(connection).read()).context.jobs : [job];
   if (jobs.length === 0) console.log('no job is waiting or running');
   for (const name of jobs) {
@@ -37,7 +37,7 @@ async function show(connection: ActorConnection, job: string | undefined): Promi
   }
 }
 
-async function cancel(connection: ActorConnection, name: string): Promise<void> {
+async function cancelAndReport(connection: ActorConnection, name: string): Promise<void> {
   await cancelJob(connection, name);
   console.log(`job ${name} is cancelled`);
 }

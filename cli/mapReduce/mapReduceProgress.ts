@@ -59,8 +59,8 @@ export function jobProgressLines(progress: JobProgress): string[] {
 
 function stageLine({ stage, waiting, running, done }: StageProgress): string {
   const total = waiting + running + done;
-  const length = total === 0 ? 0 : Math.floor((barLength * done) / total);
-  const bar = `${'#'.repeat(length)}${'.'.repeat(barLength - length)}`;
+  const filledLength = total === 0 ? 0 : Math.floor((barLength * done) / total);
+  const bar = `${'#'.repeat(filledLength)}${'.'.repeat(barLength - filledLength)}`;
   const counts = `${done} done, ${running} running, ${waiting} waiting`;
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
 }
@@ -113,51 +113,51 @@ export interface ProgressDisplay {
 
 /** Creates the display that suits the output stream. */
 export function progressDisplay(output: TerminalOutput): ProgressDisplay {
-  return output.isTTY === true ? new LiveProgress(output) : new StageLines(output);
+  return output.isTTY === true ? new LiveProgress(output) : new StageChangePrinter(output);
 }
 
 class LiveProgress implements ProgressDisplay {
   readonly #output: TerminalOutput;
-  readonly #redrawn: ThrottledLines;
-  #latest: JobProgress | undefined;
+  readonly #liveLines: ThrottledLines;
+  #latestProgress: JobProgress | undefined;
   #isClosed = false;
 
   constructor(output: TerminalOutput) {
     this.#output = output;
-    this.#redrawn = new ThrottledLines(output, (width) =>
-      this.#latest === undefined
+    this.#liveLines = new ThrottledLines(output, (width) =>
+      this.#latestProgress === undefined
         ? []
-        : jobProgressLines(this.#latest).map((line) => line.slice(0, width)),
+        : jobProgressLines(this.#latestProgress).map((line) => line.slice(0, width)),
     );
   }
 
   show(progress: JobProgress): void {
-    this.#latest = progress;
-    this.#redrawn.scheduleRedraw();
+    this.#latestProgress = progress;
+    this.#liveLines.scheduleRedraw();
   }
 
   print(line: string): void {
     if (this.#isClosed) this.#output.write(`${line}\n`);
-    else this.#redrawn.printLine(line);
+    else this.#liveLines.printLine(line);
   }
 
   close(): void {
-    if (!this.#isClosed) this.#redrawn.close();
+    if (!this.#isClosed) this.#liveLines.close();
     this.#isClosed = true;
   }
 }
 
-class StageLines implements ProgressDisplay {
+class StageChangePrinter implements ProgressDisplay {
   readonly #output: TerminalOutput;
-  #state: unknown;
+  #lastJobState: unknown;
 
   constructor(output: TerminalOutput) {
     this.#output = output;
   }
 
   show({ state, stages }: JobProgress): void {
-    if (state === this.#state) return;
-    this.#state = state;
+    if (state === this.#lastJobState) return;
+    this.#lastJobState = state;
     const counts = stages.map(({ stage, waiting, running, done }) => {
       return `${stage} ${done} of ${waiting + running + done}`;
     });

@@ -35,18 +35,18 @@ export async function mapReduceRun(
   options: MapReduceRunOptions,
 ): Promise<void> {
   const display = progressDisplay(process.stdout);
-  const stop = new StopSignals();
+  const stopSignals = new StopSignals();
   try {
-    const { signal } = stop;
+    const { signal } = stopSignals;
     const run = await startMapReduce({ ...jobOptionsOf(files, options, display), signal });
     await waitForJob(run, options, display, signal);
   } catch (error) {
-    if (error === stop.signal.reason) throwAsCliError(new JobCancelled());
+    if (error === stopSignals.signal.reason) throwAsCliError(new JobCancelled());
     display.close();
-    reportError(error);
+    rethrowJobError(error);
   } finally {
     display.close();
-    stop.dispose();
+    stopSignals.dispose();
   }
 }
 
@@ -56,13 +56,13 @@ function jobOptionsOf(
   display: ProgressDisplay,
 ): MapReduceOptions {
   const { cluster } = options;
-  let isHintDone = cluster === undefined;
+  let isHintSuppressed = cluster === undefined;
   const onProgress = (progress: JobProgress): void => {
     display.show(progress);
-    if (isHintDone) return;
+    if (isHintSuppressed) return;
     const line = noWorkerLine(progress, cluster!.map(addressText).join());
     if (line !== undefined) display.print(line);
-    isHintDone = line !== undefined;
+    isHintSuppressed = line !== undefined;
   };
   return {
     app: options.app,
@@ -97,13 +97,13 @@ async function waitForJob(
 ): Promise<void> {
   if (cluster !== undefined) display.print(`job ${run.job}; it continues if this process exits`);
   let isDetached = false;
-  const stop = (): void => {
+  const cancelOrDetach = (): void => {
     isDetached = cluster !== undefined;
     if (isDetached) void run.leave();
     else run.cancel();
   };
-  signal.addEventListener('abort', stop);
-  if (signal.aborted) stop();
+  signal.addEventListener('abort', cancelOrDetach);
+  if (signal.aborted) cancelOrDetach();
   try {
     printResult(await run.ended, run, display);
   } catch (error) {
@@ -126,7 +126,7 @@ function printResult(
 const expectedErrors = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
 
 /** Turns expected errors into a one-line `CliError`. Any other error is a bug and is rethrown. */
-function reportError(error: unknown): never {
+function rethrowJobError(error: unknown): never {
   if (expectedErrors.some((kind) => error instanceof kind)) throwAsCliError(error);
   throw error;
 }

@@ -33,11 +33,11 @@ export async function mapReduceStream(
     if (error instanceof AppRefused) throwAsCliError(error);
     throw error;
   });
-  const done =
+  const streamFinished =
     type === 'map'
       ? streamMap(app, process.stdin, stdout, encoding)
       : streamReduce(app, readPairs(pipeSource), stdout, separator);
-  await done.catch((error: unknown) => {
+  await streamFinished.catch((error: unknown) => {
     // EPIPE means that the next program in the pipeline has closed the pipe. Node ignores SIGPIPE,
     // so exit with the code that this signal would have caused.
     if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(brokenPipeExitCode);

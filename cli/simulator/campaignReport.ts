@@ -10,12 +10,14 @@ import type { CampaignScope } from './campaignScope.js';
 export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
 /** The invariant name under which an undecided linearizability check is reported. */
-const undecidedLaw = 'Linearizability (undecided)';
+const undecidedLawName = 'Linearizability (undecided)';
 
 /** Returns the command's exit code, given the names of the violated invariants. */
-export function verdictCode(broken: readonly string[]): number {
-  if (broken.length === 0) return verdictCodes.held;
-  return broken.every((law) => law === undecidedLaw) ? verdictCodes.undecided : verdictCodes.broken;
+export function verdictCode(violatedLaws: readonly string[]): number {
+  if (violatedLaws.length === 0) return verdictCodes.held;
+  return violatedLaws.every((law) => law === undecidedLawName)
+    ? verdictCodes.undecided
+    : verdictCodes.broken;
 }
 
 /** The JSON result of a campaign (a batch of simulated runs). `docs/formats.md` describes it. */
@@ -80,22 +82,22 @@ export function progressLine(campaign: Campaign, runs: number | undefined, wallM
     `${formatNumber(virtualMs / 60_000, 1)} virtual min`,
     `${formatNumber(fired)} faults`,
   ];
-  const broken = Object.values(campaign.broken).reduce((sum, count) => sum + count, 0);
-  if (broken > 0) parts.push(`${formatNumber(broken)} BROKEN`);
+  const violationCount = Object.values(campaign.broken).reduce((sum, count) => sum + count, 0);
+  if (violationCount > 0) parts.push(`${formatNumber(violationCount)} BROKEN`);
   return parts.join(', ');
 }
 
 export function campaignLines(campaign: Campaign, wallMs: number): string[] {
   const { faults, missed, broken } = campaign;
-  const ineffective = Object.keys(faults).filter((kind) => faults[kind]!.mattered === 0);
+  const ineffectiveFaults = Object.keys(faults).filter((kind) => faults[kind]!.mattered === 0);
   return [
     `${progressLine(campaign, undefined, wallMs)}; seed ${campaign.seed}, ` +
       `digest ${campaign.digest}`,
     '',
     ...faultTable(faults),
-    ...(ineffective.length === 0
+    ...(ineffectiveFaults.length === 0
       ? []
-      : [`Faults that never had an effect: ${ineffective.join(', ')}`]),
+      : [`Faults that never had an effect: ${ineffectiveFaults.join(', ')}`]),
     '',
     ...coverageTable(campaign),
     ...(missed.length === 0 ? [] : ['Never seen:', ...missed.map((name) => `  ${name}`)]),
@@ -155,8 +157,8 @@ function formatNumber(value: number, digits = 0): string {
  */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
-  const unexplained = untaken.filter((line) => unreachable[line] === undefined);
-  const reasons = new Set(untaken.flatMap((line) => unreachable[line] ?? []));
+  const unexplained = untaken.filter((transitionName) => unreachable[transitionName] === undefined);
+  const reasons = new Set(untaken.flatMap((transitionName) => unreachable[transitionName] ?? []));
   return [
     `${taken} of ${total} transitions of the statecharts were taken`,
     ...(unexplained.length === 0
@@ -164,7 +166,7 @@ export function transitionLines({ taken, total, untaken }: Campaign['transitions
       : ['Never taken, by event and position:', ...groupByChart(unexplained)]),
     ...[...reasons].flatMap((reason) => [
       `No run can take these: ${reason}`,
-      ...groupByChart(untaken.filter((line) => unreachable[line] === reason)),
+      ...groupByChart(untaken.filter((transitionName) => unreachable[transitionName] === reason)),
     ]),
     '',
   ];
@@ -174,15 +176,15 @@ export function transitionLines({ taken, total, untaken }: Campaign['transitions
  * Formats transition names as one line per chart. For example, `leader: Ask line 1` and `leader:
  * Ask line 3` become `  leader: Ask 1 3`.
  */
-function groupByChart(lines: readonly string[]): string[] {
+function groupByChart(transitionNames: readonly string[]): string[] {
   const charts = new Map<string, Map<string, string[]>>();
-  for (const line of lines) {
-    const [, chart, event, number] = /^(.+?): (.+) line (\d+)$/u.exec(line)!;
+  for (const transitionName of transitionNames) {
+    const [, chart, event, position] = /^(.+?): (.+) line (\d+)$/u.exec(transitionName)!;
     const events = charts.get(chart!) ?? new Map<string, string[]>();
-    charts.set(chart!, events.set(event!, [...(events.get(event!) ?? []), number!]));
+    charts.set(chart!, events.set(event!, [...(events.get(event!) ?? []), position!]));
   }
   return [...charts].map(([chart, events]) => {
-    const numbered = [...events].map(([event, numbers]) => `${event} ${numbers.join(' ')}`);
-    return `  ${chart}: ${numbered.join(', ')}`;
+    const eventTexts = [...events].map(([event, positions]) => `${event} ${positions.join(' ')}`);
+    return `  ${chart}: ${eventTexts.join(', ')}`;
   });
 }

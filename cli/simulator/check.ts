@@ -100,8 +100,10 @@ export async function check(file: string, options: CheckOptions): Promise<void> 
   if (model === 'transactions')
     return checkTransactionHistory(operations as Transaction[], options);
   const verdict = checkLinearizable(operations, models[model], { states });
-  const unit = isJsonList(text) ? 'operation' : 'line';
-  const lines = options.json ? [JSON.stringify(verdict)] : verdictLines(verdict, operations, unit);
+  const positionLabel = isJsonList(text) ? 'operation' : 'line';
+  const lines = options.json
+    ? [JSON.stringify(verdict)]
+    : verdictLines(verdict, operations, positionLabel);
   for (const line of lines) console.log(line);
   process.exitCode = exitCodes[verdict.verdict];
 }
@@ -114,13 +116,17 @@ function checkTransactionHistory(history: readonly Transaction[], { json }: Chec
   for (const line of lines) console.log(line);
 }
 
-function verdictLines(verdict: Verdict, operations: readonly Operation[], unit: string): string[] {
+function verdictLines(
+  verdict: Verdict,
+  operations: readonly Operation[],
+  positionLabel: string,
+): string[] {
   if (verdict.verdict === 'linearizable') {
     const unknownCount = operations.filter(
       (operation) => operation.outcome !== 'notDone' && !isDone(operation),
     ).length;
-    const unknown = unknownCount === 0 ? '' : `, ${unknownCount} of them unknown`;
-    return [`linearizable: ${countText(operations.length, 'operation')}${unknown}`];
+    const unknownText = unknownCount === 0 ? '' : `, ${unknownCount} of them unknown`;
+    return [`linearizable: ${countText(operations.length, 'operation')}${unknownText}`];
   }
   if (verdict.verdict === 'undecided') {
     const { states } = verdict;
@@ -129,7 +135,7 @@ function verdictLines(verdict: Verdict, operations: readonly Operation[], unit: 
   }
   const { explanation, longest, stuckAt } = verdict;
   const operationLine = (index: number): string =>
-    `  ${unit} ${index + 1}: ${oneLine(JSON.stringify(operations[index]), lineLengthMax)}`;
+    `  ${positionLabel} ${index + 1}: ${oneLine(JSON.stringify(operations[index]), lineLengthMax)}`;
   return [
     `violated: ${explanation}`,
     longest.length > operationsShownMax ? 'The longest order ends with' : 'The longest order is',

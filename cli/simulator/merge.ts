@@ -54,29 +54,29 @@ function combinedScope(files: readonly string[], shards: readonly CampaignResult
   const fileByShard = new Map<number, string>();
   for (const [position, result] of shards.entries()) {
     const file = files[position]!;
-    const difference = differenceOf(result, first!);
+    const difference = differingOption(result, first!);
     if (difference !== undefined) {
       throw badInput(
         `${file} and ${files[0]} differ in ${difference}: give shards of one campaign`,
       );
     }
     const { index } = result.scope.shard;
-    const duplicate = fileByShard.get(index);
-    if (duplicate !== undefined) {
+    const earlierFile = fileByShard.get(index);
+    if (earlierFile !== undefined) {
       throw badInput(
-        `${duplicate} and ${file} are both shard ${index}/${of}: give each shard once`,
+        `${earlierFile} and ${file} are both shard ${index}/${of}: give each shard once`,
       );
     }
     fileByShard.set(index, file);
   }
-  const missing = Array.from({ length: of }, (_, index) => index).find(
+  const missingShard = Array.from({ length: of }, (_, index) => index).find(
     (index) => !fileByShard.has(index),
   );
-  if (missing === undefined) return { ...first!.scope, shard: unsharded };
-  throw badInput(`shard ${missing}/${of} is missing: give the results of all ${of}`);
+  if (missingShard === undefined) return { ...first!.scope, shard: unsharded };
+  throw badInput(`shard ${missingShard}/${of} is missing: give the results of all ${of}`);
 }
 
-function differenceOf(first: CampaignResult, second: CampaignResult): string | undefined {
+function differingOption(first: CampaignResult, second: CampaignResult): string | undefined {
   const [firstOptions, secondOptions] = [first, second].map(
     ({ seed, scope: { shard, ...rest } }) => ({ seed, ...rest, shards: shard.of }),
   );

@@ -76,11 +76,11 @@ export async function writePageFiles(
   if (html === undefined && svg === undefined) return;
   const film = filmCase(testCase, { until, guards: true });
   const futures = count === undefined ? undefined : await runFutures(film, count);
-  if (html !== undefined) writeOrRefuse(html, toHtml(film, { command, futures }));
-  if (svg !== undefined) writeOrRefuse(svg, toSvg(film));
+  if (html !== undefined) writeOutputFile(html, toHtml(film, { command, futures }));
+  if (svg !== undefined) writeOutputFile(svg, toSvg(film));
 }
 
-function writeOrRefuse(file: string, text: string): void {
+function writeOutputFile(file: string, text: string): void {
   try {
     writeFileSync(file, text);
   } catch (error) {

@@ -9,7 +9,7 @@ import type { Film } from '../../sim/page/film.js';
 import { type Futures, futuresOf } from '../../sim/page/futures.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 
-const forkPoints = 60;
+const forkPointCount = 60;
 /** Interval between progress lines if stderr is not a terminal, in ms. */
 const progressIntervalMs = 10_000;
 
@@ -24,18 +24,22 @@ export async function runFutures(
 ): Promise<Futures | undefined> {
   const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
   const options = { schedule, seed, stateMachine: runningSum, laws: allLaws };
-  const steps = futuresOf(options, { of: forkCount, moments: forkPoints, until: run.virtualMs });
-  let printedMs = performance.now();
+  const steps = futuresOf(options, {
+    of: forkCount,
+    moments: forkPointCount,
+    until: run.virtualMs,
+  });
+  let lastPrintMs = performance.now();
   while (!shouldStop()) {
     const { value, done } = steps.next();
     if (done === true) {
       statusLine?.draw([]);
       return value;
     }
-    const line = `forked at ${value.moments.length} of ${forkPoints} points`;
+    const line = `forked at ${value.moments.length} of ${forkPointCount} points`;
     statusLine?.draw([line]);
-    if (statusLine === undefined && performance.now() - printedMs >= progressIntervalMs) {
-      printedMs = performance.now();
+    if (statusLine === undefined && performance.now() - lastPrintMs >= progressIntervalMs) {
+      lastPrintMs = performance.now();
       console.error(line);
     }
     // Yield, so that the SIGINT handler can run.

@@ -81,7 +81,7 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   const futures =
     film && options.futures > 0 ? await runFutures(film, options.futures, shouldStop) : undefined;
   process.off('SIGINT', interrupt);
-  const folder = failure && writeFailure(failure, film!, futures, options.out);
+  const folder = failure && writeFailureReport(failure, film!, futures, options.out);
   if (options.json === true) console.log(JSON.stringify(campaignResult(result, wallMs, scope)));
   else {
     for (const line of campaignLines(result, wallMs)) console.log(line);
@@ -126,7 +126,7 @@ async function runWithProgress(
 ): Promise<Campaign> {
   const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
   const shardRuns = Math.ceil((runs - shard.index) / shard.of);
-  let [yieldedMs, shownMs] = [startedMs, startedMs];
+  let [lastYieldMs, lastProgressMs] = [startedMs, startedMs];
   for (;;) {
     const { value, done } = steps.next();
     const nowMs = performance.now();
@@ -135,12 +135,12 @@ async function runWithProgress(
       statusLine?.draw([]);
       return value;
     }
-    if (nowMs - yieldedMs < yieldIntervalMs) continue;
-    yieldedMs = nowMs;
+    if (nowMs - lastYieldMs < yieldIntervalMs) continue;
+    lastYieldMs = nowMs;
     // Yield, so that the SIGINT handler can run.
     await new Promise(setImmediate);
-    if (statusLine === undefined && nowMs - shownMs < progressIntervalMs) continue;
-    shownMs = nowMs;
+    if (statusLine === undefined && nowMs - lastProgressMs < progressIntervalMs) continue;
+    lastProgressMs = nowMs;
     const line = progressLine(value, shardRuns, nowMs - startedMs);
     if (statusLine === undefined) console.error(line);
     else statusLine.draw([line.slice(0, statusLine.width)]);
@@ -148,7 +148,7 @@ async function runWithProgress(
 }
 
 /** Writes a failure's report. Returns its folder, or the error that prevented writing it. */
-function writeFailure(
+function writeFailureReport(
   { run, violation, case: testCase }: Failure,
   film: Film,
   futures: Futures | undefined,

@@ -13,7 +13,7 @@ export function textTable(
 ): string[] {
   const lines = [columns.map(({ title }) => title), ...rows];
   const widths = columns.map((_, i) => maxOf(lines.map((cells) => cells[i]!.length)));
-  const padded = (cell: string, i: number): string =>
+  const padCell = (cell: string, i: number): string =>
     columns[i]!.align === 'left' ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!);
-  return lines.map((cells) => cells.map(padded).join('  ').trimEnd());
+  return lines.map((cells) => cells.map(padCell).join('  ').trimEnd());
 }

@@ -30,19 +30,20 @@ export function besideSource({ title, source, chart, svg }: BesideSourceOptions)
   const sourceHeight = lines.length * lineHeight;
   const scale = Math.min(1, sourceHeight / height);
   const sourceWidth = Math.ceil(maxOf(lines.map(({ length }) => length)) * letterWidth);
-  const left = margin + sourceWidth + margin;
-  const totalWidth = Math.ceil(left + width * scale + margin);
+  const pictureLeft = margin + sourceWidth + margin;
+  const totalWidth = Math.ceil(pictureLeft + width * scale + margin);
   const totalHeight = Math.ceil(Math.max(sourceHeight, height * scale) + 2 * margin);
   const classes = classesOf(chart);
-  const text = lines.map((line, index) => highlightLine(line, index, classes));
-  const position = `x="${left}" y="${margin}" width="${width * scale}" height="${height * scale}"`;
+  const textElements = lines.map((line, index) => highlightLine(line, index, classes));
+  const position =
+    `x="${pictureLeft}" y="${margin}" ` + `width="${width * scale}" height="${height * scale}"`;
   const dimensions = `width="${totalWidth}" height="${totalHeight}"`;
   const size = `viewBox="0 0 ${totalWidth} ${totalHeight}" ${dimensions}`;
   return `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">
 <title>${escapeXml(title)}</title>
 <rect class="paper" width="100%" height="100%"/>
 <g font-size="${fontSize}">
-${text.join('\n')}
+${textElements.join('\n')}
 </g>
 <svg ${position} viewBox="0 0 ${width} ${height}">${inner}</svg>
 </svg>

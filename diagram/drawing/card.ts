@@ -28,7 +28,7 @@ const cellLengthMax = 40;
 const takenWidth = charactersWidth(takenLengthMax, textFontSize);
 
 /** One transition in the table. */
-interface Row {
+interface TransitionRow {
   /**
    * The five cells of the row: coverage count, event, guard, actions and target. A cell may wrap
    * over several lines.
@@ -43,8 +43,8 @@ interface Row {
  * state id to its name.
  */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
-  const kind: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
-  const name: TextLine = [{ text: state.name, tone: 'name' }, ...kind];
+  const typeLabel: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
+  const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
   const properties = propertyLines(state);
   const rows = rowsOf(state, nameOf);
   const columns = columnsOf(rows);
@@ -66,15 +66,15 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headerEnd);
   // A horizontal line separates the card from the child states below it.
   const bottomRuler = state.states.length > 0 ? [height] : [];
-  const all = [...header, ...texts];
-  return { width, height, texts: all, rulers: [...rulers, ...bottomRuler], neverTaken };
+  const allTexts = [...header, ...texts];
+  return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], neverTaken };
 }
 
 /**
  * Places the table rows from the y offset `top` down, with a horizontal line above each event's
  * rows and padding after the last row.
  */
-function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
+function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];
   const neverTaken: [number, number][] = [];
@@ -87,7 +87,7 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
     }
     cells.forEach((lines, column) => {
       lines.forEach((line, i) => {
-        texts.push(leftAligned(line, starts[column]!, y + 11 + i * lineHeight));
+        texts.push(leftAligned(line, columnStarts[column]!, y + 11 + i * lineHeight));
       });
     });
     const height = lineHeight * maxOf(cells.map((lines) => lines.length));
@@ -103,15 +103,18 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
  */
 export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
   const nameLine: TextLine = [{ text: name, tone: 'name' }];
-  const rules = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));
-  const textWidth = Math.max(widthOf(nameLine, nameFontSize), widthOfAll(rules, plainFontSize));
+  const actionLines = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));
+  const textWidth = Math.max(
+    widthOf(nameLine, nameFontSize),
+    widthOfAll(actionLines, plainFontSize),
+  );
   const cardWidth = Math.max(width, textWidth + 2 * plainPadding);
   const middle = cardWidth / 2;
   const texts = [
     centred(nameLine, middle, 28, nameFontSize),
-    ...rules.map((line, i) => centred(line, middle, 48 + i * lineHeight, plainFontSize)),
+    ...actionLines.map((line, i) => centred(line, middle, 48 + i * lineHeight, plainFontSize)),
   ];
-  const height = 44 + rules.length * lineHeight;
+  const height = 44 + actionLines.length * lineHeight;
   return { width: cardWidth, height, texts, rulers: [], neverTaken: [] };
 }
 
@@ -133,18 +136,21 @@ function propertyLines(state: ChartState): readonly TextLine[] {
   );
 }
 
-function rowsOf({ transitions }: ChartState, nameOf: (id: string) => string): readonly Row[] {
-  return transitions.map((transition, index): Row => {
+function rowsOf(
+  { transitions }: ChartState,
+  nameOf: (id: string) => string,
+): readonly TransitionRow[] {
+  return transitions.map((transition, index): TransitionRow => {
     const { event, guard, taken } = transition;
     const isFirstOfEvent = transitions[index - 1]?.event !== event;
     const cells = [
       taken === undefined
         ? []
-        : cell([{ text: takenText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
-      isFirstOfEvent ? cell([{ text: event, tone: 'event' }]) : [],
-      guard === undefined ? [] : cell([{ text: `[${guard}]`, tone: 'guard' }]),
-      cell(actionSpans(transition)),
-      cell(targetSpans(transition, nameOf)),
+        : wrapCell([{ text: takenText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
+      isFirstOfEvent ? wrapCell([{ text: event, tone: 'event' }]) : [],
+      guard === undefined ? [] : wrapCell([{ text: `[${guard}]`, tone: 'guard' }]),
+      wrapCell(actionSpans(transition)),
+      wrapCell(targetSpans(transition, nameOf)),
     ];
     return { cells, isFirstOfEvent, isNeverTaken: taken === 0 };
   });
@@ -166,7 +172,7 @@ function targetSpans(
   return [{ text: '→', tone: 'target' }, ...commaSeparated(targets.map(nameOf), 'target')];
 }
 
-function cell(line: TextLine): readonly TextLine[] {
+function wrapCell(line: TextLine): readonly TextLine[] {
   return wrap(line, cellLengthMax);
 }
 
@@ -176,7 +182,7 @@ function commaSeparated(names: readonly string[], tone: Tone): readonly TextSpan
 }
 
 /** Returns the x offset of each column, and the total width including padding. */
-function columnsOf(rows: readonly Row[]): { starts: readonly number[]; end: number } {
+function columnsOf(rows: readonly TransitionRow[]): { starts: readonly number[]; end: number } {
   const starts: number[] = [];
   let x = padding;
   for (const column of [0, 1, 2, 3, 4]) {

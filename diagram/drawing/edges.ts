@@ -34,16 +34,16 @@ export function edgesOf(chart: Chart): readonly Edge[] {
  * left out.
  */
 export function outerEdgesOf(chart: Chart): readonly Edge[] {
-  const outermost = new Map(
+  const topLevelIdById = new Map(
     chart.states.flatMap((outer) => statesOf(outer).map(({ id }) => [id, outer.id] as const)),
   );
-  const lifted = edgesOf(chart).flatMap(({ from, to, transitions }) => {
-    const [outerFrom, outerTo] = [outermost.get(from), outermost.get(to)];
+  const topLevelEdges = edgesOf(chart).flatMap(({ from, to, transitions }) => {
+    const [outerFrom, outerTo] = [topLevelIdById.get(from), topLevelIdById.get(to)];
     if (outerFrom === undefined || outerTo === undefined) return [];
     const isInside = outerFrom === outerTo && (from !== outerFrom || to !== outerTo);
     return isInside ? [] : [{ from: outerFrom, to: outerTo, transitions }];
   });
-  return mergeEdges(lifted);
+  return mergeEdges(topLevelEdges);
 }
 
 /**
@@ -52,21 +52,21 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
  * It then replaces the edge from that descendant to its own next sibling.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
-  const main = new Map<string, Edge>();
+  const mainEdgeBySource = new Map<string, Edge>();
   // Parents are visited before their children, so an edge that leaves a parent takes precedence
   // over edges between its children.
   for (const { states } of statesOf(chart)) {
     for (const [i, next] of states.slice(1).entries()) {
       const state = states[i]!;
       const descendantIds = new Set(statesOf(state).map(({ id }) => id));
-      const toNext = edges.filter(({ from, to }) => to === next.id && descendantIds.has(from));
-      const direct = toNext.filter(({ from }) => from === state.id);
-      for (const edge of direct.length > 0 ? direct : toNext) {
-        if (!main.has(edge.from)) main.set(edge.from, edge);
+      const edgesToNext = edges.filter(({ from, to }) => to === next.id && descendantIds.has(from));
+      const directEdges = edgesToNext.filter(({ from }) => from === state.id);
+      for (const edge of directEdges.length > 0 ? directEdges : edgesToNext) {
+        if (!mainEdgeBySource.has(edge.from)) mainEdgeBySource.set(edge.from, edge);
       }
     }
   }
-  return new Set(main.values());
+  return new Set(mainEdgeBySource.values());
 }
 
 /** Returns a pair of state ids for each history state: its own, and that of its default target. */

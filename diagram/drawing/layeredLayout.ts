@@ -22,7 +22,7 @@ import { type TextLine, widthOfAll, wrap } from './lines.js';
 import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packedLayout.js';
 
 const dotSize = 10;
-const startPrefix = 'start of ';
+const dotIdPrefix = 'start of ';
 const margin = 14;
 /**
  * An offset that makes a state sort after its siblings on the main path (the emphasized edges from
@@ -114,7 +114,7 @@ interface LayoutInput {
 function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
   const states = new Map(statesOf(chart).map((state) => [state.id, state]));
   const nameOf = (id: string) => states.get(id)!.name;
-  const shown = (state: ChartState) => (hasTables ? state : { ...state, transitions: [] });
+  const stateAsShown = (state: ChartState) => (hasTables ? state : { ...state, transitions: [] });
   const edges = edgesToPlace(chart, (edge) =>
     hasTables
       ? labelOf(edge).flatMap((line) => wrap(line, labelLengthMax))
@@ -122,7 +122,7 @@ function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
   );
   return {
     options: hasTables ? layoutOptions : { ...layoutOptions, ...compactOptions },
-    cards: new Map([...states].map(([id, state]) => [id, cardOf(shown(state), nameOf)])),
+    cards: new Map([...states].map(([id, state]) => [id, cardOf(stateAsShown(state), nameOf)])),
     edges,
     positionOptions: new Map(
       [...states.values()].flatMap((state) => siblingOptionsOf(state, hasTables ? edges : [])),
@@ -173,13 +173,13 @@ function drawingOf(
         : [{ state, kind: kindOf(state), isRegion: regions.has(state), box, card }];
     }),
     dots: [...boxes]
-      .filter(([id]) => id.startsWith(startPrefix))
+      .filter(([id]) => id.startsWith(dotIdPrefix))
       .map(([, { x, y }]) => ({ x: x + dotSize / 2, y: y + dotSize / 2 })),
     edges: input.edges.map((edge, i) => {
       const { route, label } = edges[i]!;
       const [from, to] = [boxes.get(edge.from)!, boxes.get(edge.to)!];
-      const straight = straightenRoute(route, { from, to, label });
-      return { ...edge, route: belowCard(straight, from, cards.get(edge.from)), label };
+      const straightRoute = straightenRoute(route, { from, to, label });
+      return { ...edge, route: startBelowCard(straightRoute, from, cards.get(edge.from)), label };
     }),
   };
 }
@@ -212,7 +212,11 @@ function childrenOf(state: ChartState, input: LayoutInput): ElkNode[] {
  * For an edge from a state to one of its descendants, moves the start of the route from the top of
  * the state's box to just below its name and transition table.
  */
-function belowCard(route: readonly Point[], from: Box, card: Card | undefined): readonly Point[] {
+function startBelowCard(
+  route: readonly Point[],
+  from: Box,
+  card: Card | undefined,
+): readonly Point[] {
   const [start, next, ...rest] = route;
   const cardBottom = from.y + (card?.height ?? 0);
   const isDown = start?.x === next?.x && start?.y === from.y && next!.y > cardBottom;
@@ -234,7 +238,7 @@ function paddingOf(padding: number, top = padding): string {
 }
 
 function initialDotId(id: string): string {
-  return startPrefix + id;
+  return dotIdPrefix + id;
 }
 
 /**
@@ -245,15 +249,17 @@ function edgesToPlace(
   chart: Chart,
   linesOf: (edge: Edge) => readonly TextLine[],
 ): readonly EdgeToPlace[] {
-  const order = statesOf(chart).map(({ id }) => id);
-  const all = edgesOf(chart);
-  const main = mainEdges(chart, all);
-  const sorted = [...all].sort((a, b) => order.indexOf(a.to) - order.indexOf(b.to));
+  const idsInSourceOrder = statesOf(chart).map(({ id }) => id);
+  const allEdges = edgesOf(chart);
+  const emphasizedEdges = mainEdges(chart, allEdges);
+  const sorted = [...allEdges].sort(
+    (a, b) => idsInSourceOrder.indexOf(a.to) - idsInSourceOrder.indexOf(b.to),
+  );
   const edges = sorted.map((edge) => ({
     from: edge.from,
     to: edge.to,
     lines: linesOf(edge),
-    isMain: main.has(edge),
+    isMain: emphasizedEdges.has(edge),
     isNeverTaken: isNeverTaken(edge),
   }));
   return [...statesOf(chart).flatMap(initialEdgesOf), ...edges];
@@ -279,15 +285,17 @@ function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number
     layoutOptions: { 'elk.edgeLabels.placement': 'CENTER' },
   };
   const labels = lines.length === 0 ? [] : [label];
-  const straight = main ? { layoutOptions: { 'elk.layered.priority.straightness': '10' } } : {};
-  return { id: String(index), sources: [from], targets: [to], labels, ...straight };
+  const straightnessOptions = main
+    ? { layoutOptions: { 'elk.layered.priority.straightness': '10' } }
+    : {};
+  return { id: String(index), sources: [from], targets: [to], labels, ...straightnessOptions };
 }
 
 /**
  * The maximum length of a kink: a short sideways segment of a route, which `straightenRoute`
  * removes.
  */
-const kinkMax = 16;
+const kinkLengthMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
 const cornerClearance = 10;
 
@@ -323,11 +331,11 @@ function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readon
     start.x === first.x &&
     first.y === second.y &&
     second.x === next.x &&
-    Math.abs(second.x - first.x) <= kinkMax &&
+    Math.abs(second.x - first.x) <= kinkLengthMax &&
     Math.abs(first.y - start.y) < Math.abs(next.y - second.y);
-  const isAtState =
+  const startsAtState =
     second.x > box.x + cornerClearance && second.x < box.x + box.width - cornerClearance;
   const isInLabel = second.x > label.x && second.x < label.x + label.width;
-  if (!isSidestep || !isAtState || isInLabel) return route;
+  if (!isSidestep || !startsAtState || isInLabel) return route;
   return [{ x: second.x, y: start.y }, ...route.slice(3)];
 }

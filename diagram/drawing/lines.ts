@@ -49,15 +49,15 @@ export function widthOfAll(lines: readonly TextLine[], fontSize: number): number
 /** Wraps a line at `lengthMax` characters: between spans, or inside a span that is too long. */
 export function wrap(line: TextLine, lengthMax: number): readonly TextLine[] {
   const lines: TextSpan[][] = [];
-  let length = Number.POSITIVE_INFINITY;
+  let lineLength = Number.POSITIVE_INFINITY;
   for (const span of line.flatMap((unsplit) => splitSpan(unsplit, lengthMax))) {
     const addedLength = span.text.length + 1;
-    if (length + addedLength > lengthMax) {
+    if (lineLength + addedLength > lengthMax) {
       lines.push([]);
-      length = -1;
+      lineLength = -1;
     }
     lines.at(-1)!.push(span);
-    length += addedLength;
+    lineLength += addedLength;
   }
   return lines;
 }

@@ -31,9 +31,9 @@ export function packLayout(graph: ElkNode): PackedLayout {
       endPoint,
     ]);
     const label = labels.flatMap(({ x = 0, y = 0 }) => [x, y]);
-    return [corners.length, ...[...corners.flatMap(({ x, y }) => [x, y]), ...label].map(tenths)];
+    return [corners.length, ...[...corners.flatMap(({ x, y }) => [x, y]), ...label].map(toTenths)];
   });
-  return [...boxes.map(tenths), ...edges];
+  return [...boxes.map(toTenths), ...edges];
 }
 
 /** Decodes a layout, given the graph that it was computed for. */
@@ -57,7 +57,7 @@ export function unpackLayout(graph: ElkNode, numbers: PackedLayout): Layout {
   return { boxes, edges };
 }
 
-function tenths(pixels: number): number {
+function toTenths(pixels: number): number {
   return Math.round(pixels * 10);
 }
 

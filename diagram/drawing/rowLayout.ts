@@ -27,52 +27,52 @@ const loopHeight = 28;
 const startHeight = 30;
 const labelGap = 6;
 /** The number of characters at which the label of an arrow between neighbouring states wraps. */
-const stepLengthMax = 24;
+const straightLabelLengthMax = 24;
 
 /** Positions the top-level states of a chart and the edges between them. */
 export function rowLayout(chart: Chart): Drawing {
   const edges = outerEdgesOf(chart);
-  const steps = [...mainEdges(chart, edges)];
+  const straightEdges = [...mainEdges(chart, edges)];
   const loops = edges.filter(({ from, to }) => from === to);
-  const others = edges.filter((edge) => !steps.includes(edge) && !loops.includes(edge));
+  const laneEdges = edges.filter((edge) => !straightEdges.includes(edge) && !loops.includes(edge));
   const width = maxOf([0, ...chart.states.map((state) => plainCardOf(state).width)]);
-  const loopHeights = loops.map(
-    (edge) => loopHeight + linesOfLoop(edge, width).length * lineHeight,
+  const loopHeights = loops.map((edge) => loopHeight + loopLabel(edge, width).length * lineHeight);
+  const straightLabelHeights = straightEdges.map(
+    (edge) => straightEdgeLabel(edge).length * lineHeight,
   );
-  const stepHeights = steps.map((edge) => linesOfStep(edge).length * lineHeight);
-  const top = margin + maxOf([startHeight, ...loopHeights, ...stepHeights]);
-  const states = rowOf(chart, steps, width, top);
+  const top = margin + maxOf([startHeight, ...loopHeights, ...straightLabelHeights]);
+  const states = rowOf(chart, straightEdges, width, top);
   const boxOf = (id: string) => states.find(({ state }) => state.id === id)!.box;
-  const start = initialEdgesOf(chart, boxOf);
-  const placed = [
-    ...start,
-    ...steps.map((edge) => placeStep(edge, boxOf(edge.from), boxOf(edge.to))),
+  const initialEdges = initialEdgesOf(chart, boxOf);
+  const placedEdges = [
+    ...initialEdges,
+    ...straightEdges.map((edge) => placeStraightEdge(edge, boxOf(edge.from), boxOf(edge.to))),
     ...loops.map((edge) => placeLoop(edge, boxOf(edge.from))),
-    ...placeLanes(others, states),
+    ...placeLanes(laneEdges, states),
   ];
-  const bottoms = [...states.map(({ box }) => box.y + box.height), ...placed.map(bottomOf)];
-  const all = [...states, ...rootBoxOf(chart, maxOf([0, ...bottoms]) + margin)];
+  const bottoms = [...states.map(({ box }) => box.y + box.height), ...placedEdges.map(bottomOf)];
+  const allStates = [...states, ...rootBoxOf(chart, maxOf([0, ...bottoms]) + margin)];
   return {
-    width: maxOf([0, ...all.map(({ box }) => box.x + box.width)]) + margin,
-    height: maxOf([0, ...bottoms, ...all.map(({ box }) => box.y + box.height)]) + margin,
-    states: all,
-    dots: start.map(({ route }) => route[0]!),
-    edges: placed,
+    width: maxOf([0, ...allStates.map(({ box }) => box.x + box.width)]) + margin,
+    height: maxOf([0, ...bottoms, ...allStates.map(({ box }) => box.y + box.height)]) + margin,
+    states: allStates,
+    dots: initialEdges.map(({ route }) => route[0]!),
+    edges: placedEdges,
   };
 }
 
 function rowOf(
   chart: Chart,
-  steps: readonly Edge[],
+  straightEdges: readonly Edge[],
   width: number,
   top: number,
 ): readonly PlacedState[] {
   const cards = chart.states.map((state) => plainCardOf(state, width));
   const height = maxOf([0, ...cards.map((card) => card.height)]);
-  const labelWidth = widthOfAll(steps.flatMap(linesOfStep), textFontSize);
-  const pitch = width + Math.max(gapMin, labelWidth + arrowPadding);
+  const labelWidth = widthOfAll(straightEdges.flatMap(straightEdgeLabel), textFontSize);
+  const stateSpacing = width + Math.max(gapMin, labelWidth + arrowPadding);
   return chart.states.map((state, index) => {
-    const box = { x: margin + index * pitch, y: top, width, height };
+    const box = { x: margin + index * stateSpacing, y: top, width, height };
     return { state, kind: 'step', box, card: cards[index]! };
   });
 }
@@ -92,23 +92,23 @@ function rootBoxOf(chart: Chart, y: number): readonly PlacedState[] {
  * Returns the label of an arrow between neighbouring states. Each event and each guard gets its own
  * line, so that the states can stay close together.
  */
-function linesOfStep(edge: Edge): readonly TextLine[] {
+function straightEdgeLabel(edge: Edge): readonly TextLine[] {
   const parts = labelOf(edge).flatMap((line) => line.map((span) => [span]));
-  return parts.flatMap((part) => wrap(part, stepLengthMax));
+  return parts.flatMap((part) => wrap(part, straightLabelLengthMax));
 }
 
 /**
  * Wraps the label of a self-transition to the width of its state, to leave space for the labels of
  * neighbouring states.
  */
-function linesOfLoop(edge: Edge, width: number): readonly TextLine[] {
+function loopLabel(edge: Edge, width: number): readonly TextLine[] {
   return labelOf(edge).flatMap((line) => wrap(line, charactersIn(width, textFontSize)));
 }
 
-function placeStep(edge: Edge, from: Box, to: Box): PlacedEdge {
+function placeStraightEdge(edge: Edge, from: Box, to: Box): PlacedEdge {
   const y = from.y + from.height / 2;
   const [left, right] = [from.x + from.width, to.x];
-  const lines = linesOfStep(edge);
+  const lines = straightEdgeLabel(edge);
   const height = lines.length * lineHeight;
   const width = widthOfAll(lines, textFontSize);
   const label = { x: (left + right - width) / 2, y: y - labelGap - height, width, height };
@@ -121,7 +121,7 @@ function placeLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   const middle = x + stateWidth / 2;
   const [left, right] = [middle - 22, middle + 22];
   const top = y - loopHeight;
-  const lines = linesOfLoop(edge, stateWidth);
+  const lines = loopLabel(edge, stateWidth);
   const [width, height] = [widthOfAll(lines, textFontSize), lines.length * lineHeight];
   const label = { x: middle - width / 2, y: top - 3 - height, width, height };
   const route = [
@@ -171,10 +171,10 @@ function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readon
   const portOf = portsOf(lanes, row);
   const laneBottoms = new Map<Lane, number>();
   return lanes.map((lane, i) => {
-    const above = [...laneBottoms]
+    const overlappingBottoms = [...laneBottoms]
       .filter(([other]) => areOverlapping(lane, other))
       .map(([, y]) => y);
-    const top = maxOf([rowBottom(row), ...above]) + laneGap;
+    const top = maxOf([rowBottom(row), ...overlappingBottoms]) + laneGap;
     const lowerLanes = lanes.slice(i + 1);
     const crossingXs = lowerLanes.flatMap((other) => [
       portOf(other, 'left'),

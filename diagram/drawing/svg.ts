@@ -62,9 +62,9 @@ function hasChildren({ kind }: PlacedState): boolean {
  */
 function svgOfHeader({ box, card }: PlacedState): readonly string[] {
   const { x, y, width } = box;
-  const glass = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
+  const backgroundRect = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
   return [
-    `<rect class="glass" ${attributes(glass)}/>`,
+    `<rect class="glass" ${numericAttributes(backgroundRect)}/>`,
     ...svgOfTable(box, card),
     ...svgOfTexts(box, card),
   ];
@@ -79,7 +79,7 @@ function svgOfState(placed: PlacedState): readonly string[] {
   const { x, y, width, height } = box;
   const radius = kind === 'end' ? Math.min(height / 2, finalStateRadius) : 8;
   const classes = [kind, ...(isRegion ? ['region'] : []), ...(state.isActive ? ['active'] : [])];
-  const geometry = attributes({ x, y, width, height, rx: radius });
+  const geometry = numericAttributes({ x, y, width, height, rx: radius });
   const frame = `<rect class="${classes.join(' ')}" ${geometry}/>`;
   return hasChildren(placed)
     ? [frame]
@@ -94,7 +94,8 @@ function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonl
   return [
     ...neverTaken.map(
       ([top, height]) =>
-        `<rect class="gap" ${attributes({ x: x + 1, y: y + top, width: width - 2, height })}/>`,
+        '<rect class="gap" ' +
+        `${numericAttributes({ x: x + 1, y: y + top, width: width - 2, height })}/>`,
     ),
     ...rulers.map((offsetY) => {
       const ends = [x + 1, x + width - 1].map((end) => formatPoint({ x: end, y: y + offsetY }));
@@ -106,14 +107,14 @@ function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonl
 function svgOfEdge({ route, isMain, isNeverTaken }: PlacedEdge): readonly string[] {
   const modifiers = (isMain ? ' main' : '') + (isNeverTaken ? ' untaken' : '');
   const tip = route.at(-1)!;
-  const base = towards(tip, route.at(-2)!, arrowheadLength);
-  const across = { x: (base.y - tip.y) / 2.4, y: (tip.x - base.x) / 2.4 };
+  const base = pointTowards(tip, route.at(-2)!, arrowheadLength);
+  const halfWidthOffset = { x: (base.y - tip.y) / 2.4, y: (tip.x - base.x) / 2.4 };
   const arrowhead = [
     tip,
-    { x: base.x + across.x, y: base.y + across.y },
-    { x: base.x - across.x, y: base.y - across.y },
+    { x: base.x + halfWidthOffset.x, y: base.y + halfWidthOffset.y },
+    { x: base.x - halfWidthOffset.x, y: base.y - halfWidthOffset.y },
   ];
-  const line = [...route.slice(0, -1), towards(tip, base, arrowheadLength - 2)];
+  const line = [...route.slice(0, -1), pointTowards(tip, base, arrowheadLength - 2)];
   return [
     `<path class="edge${modifiers}" d="${pathOf(line)}"/>`,
     `<path class="head${modifiers}" d="M${arrowhead.map(formatPoint).join('L')}Z"/>`,
@@ -131,12 +132,15 @@ function svgOfLabel({ lines, label, isMain }: PlacedEdge): readonly string[] {
 
 function svgOfText({ line, x, y, fontSize, anchor }: PlacedLine): string {
   const spans = line.map(({ text, tone }) => `<tspan class="${tone}">${escapeText(text)}</tspan>`);
-  const middle = anchor === 'middle' ? ' text-anchor="middle"' : '';
-  return `<text ${attributes({ x, y })} font-size="${fontSize}"${middle}>${spans.join(' ')}</text>`;
+  const anchorAttribute = anchor === 'middle' ? ' text-anchor="middle"' : '';
+  return (
+    `<text ${numericAttributes({ x, y })} ` +
+    `font-size="${fontSize}"${anchorAttribute}>${spans.join(' ')}</text>`
+  );
 }
 
 /** Formats numbers as SVG attributes, such as `x="1.5" y="2"`. */
-function attributes(numbers: Readonly<Record<string, number>>): string {
+function numericAttributes(numbers: Readonly<Record<string, number>>): string {
   return Object.entries(numbers)
     .map(([name, value]) => `${name}="${formatNumber(value)}"`)
     .join(' ');
@@ -151,8 +155,8 @@ function pathOf(route: readonly Point[]): string {
       halfDistance(corner, route[i + 2]!),
     );
     const [start, end] = [
-      towards(corner, route[i]!, radius),
-      towards(corner, route[i + 2]!, radius),
+      pointTowards(corner, route[i]!, radius),
+      pointTowards(corner, route[i + 2]!, radius),
     ];
     return `L${formatPoint(start)}Q${formatPoint(corner)} ${formatPoint(end)}`;
   });
@@ -164,7 +168,7 @@ function halfDistance(a: Point, b: Point): number {
 }
 
 /** Returns the point at `distance` from `from`, in the direction of `to`. */
-function towards(from: Point, to: Point, distance: number): Point {
+function pointTowards(from: Point, to: Point, distance: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const fraction = length === 0 ? 0 : distance / length;
   return { x: from.x + (to.x - from.x) * fraction, y: from.y + (to.y - from.y) * fraction };

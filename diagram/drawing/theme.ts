@@ -90,7 +90,7 @@ const proportionalFonts =
 
 /** Returns the style sheet of a theme. */
 export function styleOf(theme: Theme): string {
-  const shapes = [
+  const baseRules = [
     `text{font-family:${monospaceFonts}}`,
     `.name{font-family:${proportionalFonts};font-weight:700}`,
     `.name+.hint{font-size:${textFontSize}px}`,
@@ -107,9 +107,9 @@ export function styleOf(theme: Theme): string {
     '.glass{opacity:.85}',
   ].join('\n');
   if (theme !== 'auto')
-    return [shapes, coloursOf(theme === 'dark' ? darkPalette : lightPalette)].join('\n');
-  const onDark = ['@media (prefers-color-scheme:dark){', coloursOf(darkPalette), '}'];
-  return [shapes, coloursOf(lightPalette), ...onDark].join('\n');
+    return [baseRules, coloursOf(theme === 'dark' ? darkPalette : lightPalette)].join('\n');
+  const darkModeRules = ['@media (prefers-color-scheme:dark){', coloursOf(darkPalette), '}'];
+  return [baseRules, coloursOf(lightPalette), ...darkModeRules].join('\n');
 }
 
 function coloursOf(palette: ChartPalette): string {

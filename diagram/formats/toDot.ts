@@ -14,7 +14,7 @@ const activeFill = 'fillcolor="#fff3c4", penwidth=2.6';
 export function toDot(chart: Chart): string {
   const statesById = new Map(statesOf(chart).map((state) => [state.id, state]));
   const edges = edgesOf(chart);
-  const main = mainEdges(chart, edges);
+  const emphasizedEdges = mainEdges(chart, edges);
   return [
     `digraph ${quoted(chart.id)} {`,
     `  graph [compound=true, ${font}, fontsize=12, style=rounded, color="#8592a6"]`,
@@ -24,11 +24,11 @@ export function toDot(chart: Chart): string {
     ...statesOf(chart).flatMap((state) => initialEdgesOf(state, statesById)),
     ...edges.flatMap((edge) => {
       const style = [
-        ...(main.has(edge) ? ['color="#4338ca", penwidth=2'] : []),
+        ...(emphasizedEdges.has(edge) ? ['color="#4338ca", penwidth=2'] : []),
         ...(isNeverTaken(edge) ? ['color="#c2410c", style=dashed'] : []),
       ];
       const label = transitionTexts(edge.transitions);
-      return arrow(statesById.get(edge.from)!, statesById.get(edge.to)!, label, style);
+      return arrowLines(statesById.get(edge.from)!, statesById.get(edge.to)!, label, style);
     }),
     '}',
     '',
@@ -38,13 +38,13 @@ export function toDot(chart: Chart): string {
 function linesOf(state: ChartState): readonly string[] {
   const name = [state.name, ...(state.type === 'parallel' ? ['(parallel)'] : [])].join(' ');
   const label = `label=${formatLabel([name, ...stateLines(state)])}`;
-  const active = state.isActive === true;
+  const isActive = state.isActive === true;
   if (state.states.length === 0) {
     const shapesByType = { final: ['peripheries=2'], history: ['style="rounded,dotted"'] };
     const shape = shapesByType[state.type as keyof typeof shapesByType] as
       | readonly string[]
       | undefined;
-    const style = [label, ...(shape ?? []), ...(active ? [activeFill] : [])];
+    const style = [label, ...(shape ?? []), ...(isActive ? [activeFill] : [])];
     return [`${quoted(state.id)} ${formatAttributes(style)}`];
   }
   // A parallel state has no dot that marks an initial child, but its arrows still need a node to
@@ -55,7 +55,7 @@ function linesOf(state: ChartState): readonly string[] {
   return [
     `subgraph ${clusterOf(state)} {`,
     ...[label, 'labeljust=l', ...dashed].map((line) => `  ${line}`),
-    ...(active ? ['  penwidth=2.6', '  color="#4338ca"'] : []),
+    ...(isActive ? ['  penwidth=2.6', '  color="#4338ca"'] : []),
     `  ${dot}`,
     ...state.states.flatMap(linesOf).map((line) => `  ${line}`),
     '}',
@@ -73,21 +73,21 @@ function initialEdgesOf(
   const { initial, type } = state;
   return (initial?.targets ?? []).flatMap((to) => {
     const target = statesById.get(to)!;
-    if (type === 'history') return arrow(state, target, initial!.rules, ['style=dotted']);
+    if (type === 'history') return arrowLines(state, target, initial!.rules, ['style=dotted']);
     const label = initial!.rules.length > 0 ? [`label=${formatLabel(initial!.rules)}`] : [];
-    const style = formatAttributes([...label, ...headOf(target)]);
+    const style = formatAttributes([...label, ...headAttributes(target)]);
     return `  ${quoted(anchorOf(state))} -> ${quoted(anchorOf(target))} ${style}`;
   });
 }
 
-function arrow(
+function arrowLines(
   from: ChartState,
   to: ChartState,
   label: readonly string[],
   style: readonly string[],
 ): readonly string[] {
-  const tail = from.states.length > 0 && !statesOf(from).includes(to) ? [tailOf(from)] : [];
-  const head = statesOf(to).includes(from) ? [] : headOf(to);
+  const tail = from.states.length > 0 && !statesOf(from).includes(to) ? [tailAttribute(from)] : [];
+  const head = statesOf(to).includes(from) ? [] : headAttributes(to);
   const items = [
     ...(label.length > 0 ? [`label=${formatLabel(label)}`] : []),
     ...tail,
@@ -109,11 +109,11 @@ function clusterOf({ id }: ChartState): string {
   return quoted(`cluster ${id}`);
 }
 
-function tailOf(state: ChartState): string {
+function tailAttribute(state: ChartState): string {
   return `ltail=${clusterOf(state)}`;
 }
 
-function headOf(state: ChartState): readonly string[] {
+function headAttributes(state: ChartState): readonly string[] {
   return state.states.length > 0 ? [`lhead=${clusterOf(state)}`] : [];
 }
 

@@ -9,24 +9,24 @@ import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { safeIdentifiers, withoutControls } from '../escaping.js';
 
 /** Mermaid's keywords, which cannot be state ids. */
-const reserved = [
+const reservedWords = [
   ['accDescr', 'accTitle', 'as', 'class', 'classDef', 'click', 'default', 'direction', 'end'],
   ['href', 'note', 'scale', 'state', 'stateDiagram', 'style'],
 ].flat();
 
 /** Returns the Mermaid text of a chart, with a final newline. */
 export function toMermaid(chart: Chart): string {
-  const names = safeIdentifiers(chart, reserved);
+  const names = safeIdentifiers(chart, reservedWords);
   const body = hasFrame(chart) ? linesOf(chart, names) : childLines(chart, names);
   const edges = edgesOf(chart).flatMap(({ from, to, transitions }) =>
     transitionTexts(transitions).map(
       (label) => `${names.get(from)} --> ${names.get(to)} : ${escapeText(label)}`,
     ),
   );
-  const defaults = historyDefaults(chart).map(
+  const historyArrows = historyDefaults(chart).map(
     ([from, to]) => `${names.get(from)} --> ${names.get(to)}`,
   );
-  const lines = [...body, ...defaults, ...edges, ...activeLines(chart, names)];
+  const lines = [...body, ...historyArrows, ...edges, ...activeLines(chart, names)];
   return ['stateDiagram-v2', ...lines.map(indented), ''].join('\n');
 }
 
@@ -34,13 +34,13 @@ function linesOf(state: ChartState, names: ReadonlyMap<string, string>): readonl
   const id = names.get(state.id)!;
   const declaration = `state "${escapeText(state.name)}" as ${id}`;
   const lines = stateLines(state).map(escapeText);
-  const end = state.type === 'final' ? [`${id} --> [*]`] : [];
+  const finalArrow = state.type === 'final' ? [`${id} --> [*]`] : [];
   if (state.states.length === 0) {
-    return [declaration, ...lines.map((line) => `${id} : ${line}`), ...end];
+    return [declaration, ...lines.map((line) => `${id} : ${line}`), ...finalArrow];
   }
   const note = [`note right of ${id}`, ...lines.map(indented), 'end note'];
-  const inside = childLines(state, names).map(indented);
-  return [`${declaration} {`, ...inside, '}', ...(lines.length > 0 ? note : [])];
+  const nestedLines = childLines(state, names).map(indented);
+  return [`${declaration} {`, ...nestedLines, '}', ...(lines.length > 0 ? note : [])];
 }
 
 function childLines(state: ChartState, names: ReadonlyMap<string, string>): readonly string[] {

@@ -9,7 +9,7 @@ import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { safeIdentifiers, withoutControls } from '../escaping.js';
 
 /** PlantUML's keywords, which cannot be state ids. */
-const reserved = [
+const reservedWords = [
   ['state', 'note', 'end', 'hide', 'skinparam', 'title', 'left', 'right', 'scale'],
   ['remove', 'restore'],
 ].flat();
@@ -36,7 +36,7 @@ interface WriteContext {
 /** Returns the PlantUML text of a chart, with a final newline. */
 export function toPlantUml(chart: Chart): string {
   const context: WriteContext = {
-    names: safeIdentifiers(chart, reserved),
+    names: safeIdentifiers(chart, reservedWords),
     displayNames: new Map(statesOf(chart).map(({ id, name }) => [id, name])),
     arrows: arrowsOf(chart),
     regions: new Map(regionsOf(chart, undefined)),
@@ -63,18 +63,18 @@ function arrowsOf(chart: Chart): readonly Arrow[] {
  * history state of a parallel state counts as part of the first region.
  */
 function regionsOf(state: ChartState, region: string | undefined): [string, string | undefined][] {
-  const first = state.states.find(({ type }) => type !== 'history')?.id;
+  const firstRegionId = state.states.find(({ type }) => type !== 'history')?.id;
   const inside = state.states.flatMap((child) => {
     if (state.type !== 'parallel') return regionsOf(child, region);
-    return regionsOf(child, child.type === 'history' ? first : child.id);
+    return regionsOf(child, child.type === 'history' ? firstRegionId : child.id);
   });
   return [[state.id, region], ...inside];
 }
 
 function linesOf(state: ChartState, context: WriteContext): readonly string[] {
   const id = context.names.get(state.id)!;
-  const texts = [...stateLines(state), ...textsOfArrows(state, context)].map(escapeText);
-  const end = state.type === 'final' ? [`${id} --> [*]`] : [];
+  const texts = [...stateLines(state), ...undrawnArrowTexts(state, context)].map(escapeText);
+  const finalArrow = state.type === 'final' ? [`${id} --> [*]`] : [];
   const declaration = `state "${escapeText(state.name)}" as ${id}${styleOf(state)}`;
   if (state.states.length > 0) {
     // PlantUML accepts a region's arrows only inside the region's braces.
@@ -91,7 +91,7 @@ function linesOf(state: ChartState, context: WriteContext): readonly string[] {
   return [
     declaration,
     ...texts.map((text) => (isHistory ? `note right of ${id} : ${text}` : `${id} : ${text}`)),
-    ...end,
+    ...finalArrow,
   ];
 }
 
@@ -129,7 +129,7 @@ function arrowLines(region: string | undefined, context: WriteContext): readonly
  * Returns a line of text for each arrow from `state` that crosses the border of a parallel region,
  * since PlantUML cannot draw such an arrow.
  */
-function textsOfArrows(state: ChartState, context: WriteContext): readonly string[] {
+function undrawnArrowTexts(state: ChartState, context: WriteContext): readonly string[] {
   return context.arrows
     .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, context))
     .map(({ to, text }) => [text, '\u2192', context.displayNames.get(to)].join(' ').trim());

@@ -28,18 +28,21 @@ export function toScxml(chart: Chart): string {
     version: '1.0',
     datamodel: 'ecmascript',
     name: chart.name,
-    initial: idsIn(hasRootElement ? [chart.id] : chart.initial!.targets, context),
+    initial: scxmlIdList(hasRootElement ? [chart.id] : chart.initial!.targets, context),
   };
-  const inside = hasRootElement
+  const childLines = hasRootElement
     ? stateElement(chart, context)
     : chart.states.flatMap((state) => stateElement(state, context));
-  const lines = ['<?xml version="1.0" encoding="UTF-8"?>', ...element('scxml', attributes, inside)];
+  const lines = [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    ...element('scxml', attributes, childLines),
+  ];
   return `${lines.join('\n')}\n`;
 }
 
 function stateElement(state: ChartState, context: WriteContext): readonly string[] {
   const { id, type, initial, output } = state;
-  const targets = idsIn(initial?.targets ?? [], context);
+  const targets = scxmlIdList(initial?.targets ?? [], context);
   const name = context.ids.get(id)!;
   const hasActions = (initial?.rules.length ?? 0) > 0;
   const attributes = {
@@ -84,7 +87,7 @@ function childElements(state: ChartState, context: WriteContext): readonly strin
       element('invoke', { id: scxmlId(id), type: 'raftchart', src: name }),
     ),
     ...state.transitions.flatMap((transition) => transitionElement(state, transition, context)),
-    ...state.states.flatMap((inside) => stateElement(inside, context)),
+    ...state.states.flatMap((child) => stateElement(child, context)),
     ...(state.type === 'final' && isJson(state.output)
       ? element('donedata', {}, element('content', { expr: state.output }))
       : []),
@@ -105,13 +108,13 @@ function transitionElement(
     cond,
     // An internal transition gets no target, because SCXML would exit and re-enter a state that
     // targets itself.
-    target: transition.isInternal ? undefined : idsIn(targets, context),
+    target: transition.isInternal ? undefined : scxmlIdList(targets, context),
     type: targetsDescendants(state, transition) ? 'internal' : undefined,
     'raftchart:event':
       event === undefined || event === transition.event ? undefined : transition.event,
     'raftchart:guard': cond === guard ? undefined : guard,
     'raftchart:target':
-      transition.isInternal && targets.length > 0 ? idsIn(targets, context) : undefined,
+      transition.isInternal && targets.length > 0 ? scxmlIdList(targets, context) : undefined,
     'raftchart:reenter':
       !transition.isInternal && isSelfTransition
         ? String(transition.reenters || state.type === 'atomic')
@@ -129,9 +132,12 @@ function targetsDescendants(
   state: ChartState,
   { reenters, isInternal, targets }: ChartTransition,
 ): boolean {
-  const inside = new Set(statesOf(state).map(({ id }) => id));
+  const descendantIds = new Set(statesOf(state).map(({ id }) => id));
   return (
-    !reenters && !isInternal && state.type !== 'atomic' && targets.every((id) => inside.has(id))
+    !reenters &&
+    !isInternal &&
+    state.type !== 'atomic' &&
+    targets.every((id) => descendantIds.has(id))
   );
 }
 
@@ -143,13 +149,13 @@ function delaysOf(state: ChartState, { ids }: WriteContext) {
       .map((transition) => [scxmlEvent(state, transition, ids)!, transition.delay] as const),
   );
   return [...events].map(([event, delay]) => ({
-    send: element('send', { id: event, event, ...delayOf(delay) })[0]!,
+    send: element('send', { id: event, event, ...delayAttributes(delay) })[0]!,
     cancel: element('cancel', { sendid: event })[0]!,
   }));
 }
 
 /** Returns the attributes for a delay. A named delay becomes a variable, as a guard does. */
-function delayOf(delay: number | string | undefined): Attributes {
+function delayAttributes(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }
 
@@ -159,19 +165,19 @@ function delayOf(delay: number | string | undefined): Attributes {
  */
 function actionElement(name: string): readonly string[] {
   const nameAttribute = { 'raftchart:name': name };
-  const cancelled = parseCancel(name);
-  if (cancelled !== undefined)
-    return element('cancel', { sendid: scxmlId(cancelled), ...nameAttribute });
+  const cancelledTimerId = parseCancel(name);
+  if (cancelledTimerId !== undefined)
+    return element('cancel', { sendid: scxmlId(cancelledTimerId), ...nameAttribute });
   const raised = parseRaise(name);
   if (raised === undefined) return element('raftchart:action', { name });
   const { event, delay, id } = raised;
   if (delay === undefined) return element('raise', { event, ...nameAttribute });
   const ms = /^(\d+) ms$/u.exec(delay)?.[1];
-  const time = delayOf(ms === undefined ? delay : Number(ms));
-  return element('send', { id: id && scxmlId(id), event, ...time, ...nameAttribute });
+  const timeAttributes = delayAttributes(ms === undefined ? delay : Number(ms));
+  return element('send', { id: id && scxmlId(id), event, ...timeAttributes, ...nameAttribute });
 }
 
-function idsIn(targets: readonly string[], { ids }: WriteContext): string {
+function scxmlIdList(targets: readonly string[], { ids }: WriteContext): string {
   return targets.map((id) => ids.get(id) ?? scxmlId(id)).join(' ');
 }
 
@@ -184,14 +190,14 @@ function isJson(output: string | undefined): output is string {
 function element(
   tag: string,
   attributes: Attributes,
-  inside: readonly string[] = [],
+  childLines: readonly string[] = [],
 ): readonly string[] {
   const formatted = Object.entries(attributes).flatMap(([name, value]) =>
     value === undefined ? [] : ` ${name}="${escapeXml(value)}"`,
   );
-  const open = `<${tag}${formatted.join('')}`;
-  if (inside.length === 0) return [`${open}/>`];
-  return [`${open}>`, ...inside.map((line) => `  ${line}`), `</${tag}>`];
+  const openingTag = `<${tag}${formatted.join('')}`;
+  if (childLines.length === 0) return [`${openingTag}/>`];
+  return [`${openingTag}>`, ...childLines.map((line) => `  ${line}`), `</${tag}>`];
 }
 
 /** Matches characters that an XML id may not contain. */

@@ -91,23 +91,28 @@ export function sendWaiting(
   atMs: number,
   effects: readonly ClientEffect[],
 ): ClientRuleResult {
-  const count =
+  const sendCount =
     client.sessionId === 0 ? 0 : Math.min(client.waiting.length, freeWindowSlots(client));
-  if (count === 0) return { patch: client, effects };
+  if (sendCount === 0) return { patch: client, effects };
   const { nextSequence, waiting } = client;
   const batch = waiting
-    .slice(0, count)
+    .slice(0, sendCount)
     .map((request, offset) => ({ ...request, sequence: nextSequence + offset }));
-  const dequeued = {
-    waiting: waiting.slice(count),
-    nextSequence: nextSequence + count,
+  const dequeuePatch = {
+    waiting: waiting.slice(sendCount),
+    nextSequence: nextSequence + sendCount,
     usedMs: atMs,
   };
   // Compute the lowest unacknowledged sequence number before the batch is added. Otherwise a
   // command could acknowledge another command of the same batch.
   const lowestUnacknowledged = firstUnacknowledged(client);
-  const step = sendRequests({ ...client, ...dequeued }, batch, atMs, lowestUnacknowledged);
-  return { patch: step.patch, effects: [...effects, ...step.effects] };
+  const sendResult = sendRequests(
+    { ...client, ...dequeuePatch },
+    batch,
+    atMs,
+    lowestUnacknowledged,
+  );
+  return { patch: sendResult.patch, effects: [...effects, ...sendResult.effects] };
 }
 
 export function sendRequests(

@@ -236,14 +236,14 @@ export function hasLostQuorum(context: ServerContext, event: { readonly atMs: nu
  * responds, it uses this rate to allow extra time for a follower with much data in flight. The
  * extra time grows if the cluster is measured to be slow.
  */
-const bytesPerMs = 10_000;
+const worstCaseBytesPerMs = 10_000;
 
 function hasQuorumRespondedSince(context: ServerContext, sinceMs: number): boolean {
   const { id, configuration, leadership, settings } = context;
-  const slowness = followerTimer(context).minMs / settings.electionTimeoutMinMs;
+  const slowdownFactor = followerTimer(context).minMs / settings.electionTimeoutMinMs;
   const hasResponded = (other: ServerId) => {
     const { contactMs = sinceMs, bytesInFlight = 0 } = leadership?.progress[other] ?? {};
-    return contactMs + Math.floor((slowness * bytesInFlight) / bytesPerMs) > sinceMs;
+    return contactMs + Math.floor((slowdownFactor * bytesInFlight) / worstCaseBytesPerMs) > sinceMs;
   };
   return isQuorum(configuration.voters, (other) => other === id || hasResponded(other));
 }
@@ -255,7 +255,7 @@ function hasQuorumRespondedSince(context: ServerContext, sinceMs: number): boole
  */
 export function mayCampaign({ id, configuration, commitIndex, disk }: ServerContext): boolean {
   const { voters, retired, index } = configuration;
-  const isVoter = voters.some((half) => half.includes(id));
+  const isVoter = voters.some((voterSet) => voterSet.includes(id));
   return disk === 'ok' && (isVoter || (retired.includes(id) && index > commitIndex));
 }
 
@@ -263,13 +263,13 @@ function voteResponse(
   context: ServerContext,
   to: ServerId,
   voteGranted: boolean,
-  awaits: number,
+  awaitedWrite: number,
 ): Send {
   const { id, currentTerm: term } = context;
   return sendAfterWrite(
     to,
     { type: 'RequestVoteResponse', from: id, atMs: 0, term, voteGranted },
-    awaits,
+    awaitedWrite,
   );
 }
 
@@ -288,9 +288,13 @@ function preVoteResponse(
   });
 }
 
-function broadcast({ id, configuration }: ServerContext, message: Message, awaits: number): Send[] {
+function broadcast(
+  { id, configuration }: ServerContext,
+  message: Message,
+  awaitedWrite: number,
+): Send[] {
   const others = serversOf(configuration).filter((other) => other !== id);
-  return others.map((to) => ({ type: 'send', to, message: { ...message }, awaits }));
+  return others.map((to) => ({ type: 'send', to, message: { ...message }, awaits: awaitedWrite }));
 }
 
 function withId(ids: readonly ServerId[], id: ServerId): readonly ServerId[] {

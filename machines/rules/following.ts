@@ -12,20 +12,20 @@ import { assertOneLeader, assertSameEntry } from './lostState.js';
 import { persistEntries, sendAfterWrite } from './persistence.js';
 import { followerTimer, longestSilenceMs } from './timeouts.js';
 
-type Request = EventOf<'AppendEntriesRequest'>;
+type AppendRequest = EventOf<'AppendEntriesRequest'>;
 
 /**
  * Whether the log matches the leader's at `prevLogIndex`. This is Raft's consistency check (Figure
  * 2, AppendEntries 2).
  */
-export function logOk({ log }: ServerContext, event: Request): boolean {
+export function logOk({ log }: ServerContext, event: AppendRequest): boolean {
   return (
     event.prevLogIndex < log.base.index || log.termAt(event.prevLogIndex) === event.prevLogTerm
   );
 }
 
 /** Rejects a stale leader's request and reports the current term (Figure 2, AppendEntries 1). */
-export function rejectAppend(context: ServerContext, event: Request): RuleResult {
+export function rejectAppend(context: ServerContext, event: AppendRequest): RuleResult {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [rejectionResponse(context, event)] };
 }
@@ -34,7 +34,7 @@ export function rejectAppend(context: ServerContext, event: Request): RuleResult
  * Rejects a request that does not match the log, and gives the conflicting term as a hint (Figure
  * 2, AppendEntries 2; §5.3).
  */
-export function askForEarlierEntries(context: ServerContext, event: Request): RuleResult {
+export function askForEarlierEntries(context: ServerContext, event: AppendRequest): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
     effects: [rejectionResponse(context, event), followerTimer(context)],
@@ -47,7 +47,7 @@ export function askForEarlierEntries(context: ServerContext, event: Request): Ru
  * entries are durable. A heartbeat's response acknowledges only what is already durable, so that
  * slow writes do not delay it.
  */
-export function acceptEntries(context: ServerContext, event: Request): RuleResult {
+export function acceptEntries(context: ServerContext, event: AppendRequest): RuleResult {
   const matchIndex = event.prevLogIndex + event.entries.length;
   const effects: Effect[] = [];
   const patch = recordLeaderContact(context, event);
@@ -86,21 +86,21 @@ function appendNewEntries(
   patch: ContextPatch,
 ): Persist {
   const { log, savedIndex } = context;
-  const first = newEntries[0]!.index;
+  const firstIndex = newEntries[0]!.index;
   invariant(
-    first > context.commitIndex,
+    firstIndex > context.commitIndex,
     'Leader Completeness',
-    `entry ${first} would be overwritten`,
+    `entry ${firstIndex} would be overwritten`,
   );
-  patch.log = log.truncate(first).append(newEntries);
+  patch.log = log.truncate(firstIndex).append(newEntries);
   const write = persistEntries(context, newEntries);
   patch.writeNumber = write.number;
-  if (first <= log.lastIndex) {
-    patch.savedIndex = Math.min(savedIndex, first - 1);
+  if (firstIndex <= log.lastIndex) {
+    patch.savedIndex = Math.min(savedIndex, firstIndex - 1);
     patch.savedSince = write.number;
   }
   if (
-    first <= context.configuration.index ||
+    firstIndex <= context.configuration.index ||
     newEntries.some((entry) => entry.kind === 'configuration')
   ) {
     patch.configuration = latestConfiguration(patch.log, context.snapshot);
@@ -113,22 +113,22 @@ function appendNewEntries(
  * 2, AppendEntries 3 and 4).
  */
 function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
-  const start = entries.findIndex((entry) => {
+  const firstNewPosition = entries.findIndex((entry) => {
     if (entry.index <= log.base.index) return false;
     const existing = log.entryAt(entry.index);
     if (existing?.term !== entry.term) return true;
     assertSameEntry(existing, entry);
     return false;
   });
-  if (start < 0) return [];
-  return start === 0 ? entries : entries.slice(start);
+  if (firstNewPosition < 0) return [];
+  return firstNewPosition === 0 ? entries : entries.slice(firstNewPosition);
 }
 
 /**
  * Handles AppendEntries on a full disk: records the leader contact, but drops the entries and sends
  * no response.
  */
-export function hearLeaderOnly(context: ServerContext, event: Request): RuleResult {
+export function hearLeaderOnly(context: ServerContext, event: AppendRequest): RuleResult {
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
 
@@ -183,10 +183,10 @@ export function recordLeaderContact(
 
 function successResponse(
   context: ServerContext,
-  event: Request,
+  event: AppendRequest,
   matchIndex: number,
   configurationIndex: number,
-  awaits = context.voteNumber,
+  awaitedWrite = context.voteNumber,
 ): Send {
   return sendAfterWrite(
     event.from,
@@ -203,7 +203,7 @@ function successResponse(
       sentMs: event.sentMs,
       configurationIndex,
     },
-    awaits,
+    awaitedWrite,
   );
 }
 
@@ -211,7 +211,7 @@ function successResponse(
  * Builds a rejection. It acknowledges no entries, so it does not wait for pending entry writes.
  * Otherwise a heartbeat that overtook entries would get no response during a slow write.
  */
-function rejectionResponse(context: ServerContext, event: Request): Send {
+function rejectionResponse(context: ServerContext, event: AppendRequest): Send {
   const { log } = context;
   const isLogTooShort = event.prevLogIndex > log.lastIndex;
   return sendAfterWrite(

@@ -16,12 +16,12 @@ import { type Leadership, patchLeadership, progressWith } from '../leadership.js
 import type { Log } from '../log.js';
 import { patchContext } from '../patchContext.js';
 import {
-  accepted,
+  afterAccepted,
+  afterRefused,
   initialProgress,
   isCurrentRefusal,
   type Progress,
   patchProgress,
-  refused,
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
 import { hasLostAcknowledgedEntries } from './lostState.js';
@@ -127,7 +127,7 @@ export function recordMatch(
     context,
     event,
     event.round,
-    accepted(progress, event.matchIndex, event.atMs),
+    afterAccepted(progress, event.matchIndex, event.atMs),
   );
 }
 
@@ -139,13 +139,13 @@ export function backTrack(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
 ): RuleResult {
-  const recorded = context.leadership!.progress[event.from];
-  if (recorded === undefined) return { patch: {}, effects: [] };
-  const progress = hasLostAcknowledgedEntries(recorded, event)
-    ? { ...recorded, matchIndex: 0 }
-    : recorded;
+  const recordedProgress = context.leadership!.progress[event.from];
+  if (recordedProgress === undefined) return { patch: {}, effects: [] };
+  const progress = hasLostAcknowledgedEntries(recordedProgress, event)
+    ? { ...recordedProgress, matchIndex: 0 }
+    : recordedProgress;
   const isCurrent = isCurrentRefusal(progress, event.matchIndex);
-  const next = isCurrent ? refused(progress, nextProbeIndex(context.log, event)) : progress;
+  const next = isCurrent ? afterRefused(progress, nextProbeIndex(context.log, event)) : progress;
   return handleResponse(context, withoutSendTime(event), progress.round, next);
 }
 
@@ -248,8 +248,10 @@ export function handleResponse(
  */
 function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): number {
   if (event.conflictTerm === 0) return event.conflictIndex;
-  const last = log.lastIndexUpToTerm(event.matchIndex, event.conflictTerm);
-  return log.termAt(last) === event.conflictTerm ? last + 1 : event.conflictIndex;
+  const lastIndexOfTerm = log.lastIndexUpToTerm(event.matchIndex, event.conflictTerm);
+  return log.termAt(lastIndexOfTerm) === event.conflictTerm
+    ? lastIndexOfTerm + 1
+    : event.conflictIndex;
 }
 
 /**
@@ -289,13 +291,13 @@ export function appendAndReplicate(
     ? latestConfiguration(log, context.snapshot)
     : context.configuration;
   const nextContext = patchContext(context, { log, configuration });
-  const before = changesMembers
+  const previousProgress = changesMembers
     ? progressForMembers(nextContext, previous.progress, log.lastIndex, atMs)
     : previous.progress;
   const effects: Effect[] = [];
   const progress: Record<ServerId, Progress> = {};
-  for (const id in before)
-    progress[id] = sendUnlessDeferred(nextContext, id, before[id]!, effects, atMs);
+  for (const id in previousProgress)
+    progress[id] = sendUnlessDeferred(nextContext, id, previousProgress[id]!, effects, atMs);
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });

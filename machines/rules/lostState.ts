@@ -8,7 +8,7 @@ import { invariant } from '../invariant.js';
 import type { AppendEntriesResponse } from '../messages.js';
 import type { Progress } from '../progress.js';
 
-const remedy =
+const lostVoteAdvice =
   'a server has lost its vote, for example by running on an old copy of its folder; ' +
   'restore the folders of all servers from one backup';
 
@@ -21,7 +21,7 @@ export function assertOneLeader(
   invariant(
     knownLeader === undefined || knownLeader === from,
     'Election Safety',
-    `${knownLeader} and ${from} lead term ${term}: ${remedy}`,
+    `${knownLeader} and ${from} lead term ${term}: ${lostVoteAdvice}`,
   );
 }
 
@@ -40,7 +40,7 @@ export function assertSameEntry(local: Entry, received: Entry): void {
   invariant(
     isSame,
     'Log Matching',
-    `two different entries have index ${index} in term ${term}: ${remedy}`,
+    `two different entries have index ${index} in term ${term}: ${lostVoteAdvice}`,
   );
 }
 

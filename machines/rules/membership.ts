@@ -2,7 +2,13 @@
  * Leader rules for membership changes (§6): when a change may start, and when it advances.
  * `change.ts` computes the configurations.
  */
-import { changeState, changeTo, joint, settled, votersOf } from '../change.js';
+import {
+  changeState,
+  changeTo,
+  jointConfiguration,
+  settledConfiguration,
+  votersOf,
+} from '../change.js';
 import { type Configuration, encodeConfiguration } from '../configuration.js';
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import { proposal, type ServerId } from '../entry.js';
@@ -77,7 +83,7 @@ export function continueChange(
   const { configuration: config } = context;
   return appendConfiguration(
     context,
-    changeState(config) === 'joint' ? settled(config) : joint(config),
+    changeState(config) === 'joint' ? settledConfiguration(config) : jointConfiguration(config),
     atMs,
   );
 }

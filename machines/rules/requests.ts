@@ -93,8 +93,8 @@ export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>):
 export function settle(client: ClientContext, event: ClientEventOf<'answered'>): ClientRuleResult {
   const outcome = event.answer as CallOutcome;
   const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
-  const touched = { ...remaining, usedMs: event.atMs };
-  return sendWaiting(touched, event.atMs, [settleEffect(event.number, outcome)]);
+  const recentlyUsedClient = { ...remaining, usedMs: event.atMs };
+  return sendWaiting(recentlyUsedClient, event.atMs, [settleEffect(event.number, outcome)]);
 }
 
 /** Schedules a retry with exponential backoff after an attempt that brought no result. */
@@ -144,14 +144,14 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   const retriesById = new Map(retries.map((request) => [request.number, request]));
   const inFlight = remaining.inFlight.map((request) => retriesById.get(request.number) ?? request);
   const updated = { ...remaining, inFlight };
-  const nextMs = minOf([
+  const nextWakeMs = minOf([
     ...inFlight.map((request) => Math.min(request.dueMs, request.deadlineMs)),
     ...remaining.waiting.map(({ deadlineMs }) => deadlineMs),
   ]);
   return sendWaiting(updated, atMs, [
-    ...expired.map((request) => settleEffect(request.number, timedOut(client, request))),
+    ...expired.map((request) => settleEffect(request.number, timeoutOutcome(client, request))),
     ...retries.flatMap((request) => sendEffects(client, request, firstUnacknowledged(updated))),
-    { type: 'wakeBy', atMs: nextMs },
+    { type: 'wakeBy', atMs: nextWakeMs },
   ]);
 }
 
@@ -159,7 +159,7 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
  * Returns a timeout outcome that quotes the last rejection. For a request that was never sent, it
  * quotes the reason why the session could not be opened.
  */
-function timedOut(client: ClientContext, request: ClientRequest): CallOutcome {
+function timeoutOutcome(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';
   const lastReasonText = reason === '' ? '' : `; the last answer was: ${reason}`;
   return abandonedOutcome(

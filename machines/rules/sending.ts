@@ -3,7 +3,14 @@ import type { ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import type { Entry, ServerId } from '../entry.js';
 import type { Leadership } from '../leadership.js';
-import { chunkSent, compacted, heartbeatIndex, maySend, type Progress, sent } from '../progress.js';
+import {
+  afterChunkSent,
+  afterEntriesSent,
+  heartbeatIndex,
+  maySend,
+  type Progress,
+  startSnapshotting,
+} from '../progress.js';
 import { send } from './persistence.js';
 
 /**
@@ -20,7 +27,7 @@ export function sendEntries(
   const { log, settings, snapshot } = context;
   if (before.nextIndex <= log.base.index && before.state !== 'snapshotting') {
     effects.push(sendChunkEffect(context, to, snapshot.base, 0, nowMs));
-    return compacted(before, snapshot.base, nowMs);
+    return startSnapshotting(before, snapshot.base, nowMs);
   }
   let progress = before;
   let next = progress.nextIndex;
@@ -28,7 +35,7 @@ export function sendEntries(
     const entries = log.slice(next, settings.entriesPerMessageMax, settings.bytesPerMessageMax);
     effects.push(appendEntries(context, to, next - 1, entries, nowMs));
     next += entries.length;
-    progress = sent(
+    progress = afterEntriesSent(
       progress,
       next - 1,
       entries.reduce((bytes, entry) => bytes + entry.bytes.length, 0),
@@ -89,7 +96,7 @@ export function resendChunk(
   if (installing === undefined) return leadership;
   if (nowMs - installing.sentMs < context.settings.electionTimeoutMaxMs) return leadership;
   effects.push(sendChunkEffect(context, to, installing.base, installing.offset, nowMs));
-  const next = chunkSent(progress, installing.offset, nowMs);
+  const next = afterChunkSent(progress, installing.offset, nowMs);
   return { ...leadership, progress: { ...leadership.progress, [to]: next } };
 }
 

@@ -12,7 +12,7 @@ import type { ServerId } from '../entry.js';
 import * as installation from '../installation.js';
 import type { Leadership } from '../leadership.js';
 import { Log, type LogBase } from '../log.js';
-import { accepted, chunkSent, compacted } from '../progress.js';
+import { afterAccepted, afterChunkSent, startSnapshotting } from '../progress.js';
 import { recordLeaderContact } from './following.js';
 import { handleResponse, withoutSendTime } from './leading.js';
 import { assertOneLeader } from './lostState.js';
@@ -21,8 +21,8 @@ import { sendChunkEffect, sendEntries } from './sending.js';
 import { noChange } from './terms.js';
 import { followerTimer } from './timeouts.js';
 
-type Request = EventOf<'InstallSnapshotRequest'>;
-type Response = EventOf<'InstallSnapshotResponse'>;
+type SnapshotRequest = EventOf<'InstallSnapshotRequest'>;
+type SnapshotResponse = EventOf<'InstallSnapshotResponse'>;
 
 // ---- compaction
 
@@ -50,17 +50,17 @@ function compactionIndex(
   index: number,
 ): number {
   const { trailingEntriesMax, trailingBytesMax } = settings;
-  let base = index;
-  let bytes = 0;
-  for (; base > log.base.index && index - base < trailingEntriesMax; base--) {
-    bytes += log.entryAt(base)!.bytes.length;
-    if (bytes > trailingBytesMax) break;
+  let baseIndex = index;
+  let trailingByteCount = 0;
+  for (; baseIndex > log.base.index && index - baseIndex < trailingEntriesMax; baseIndex--) {
+    trailingByteCount += log.entryAt(baseIndex)!.bytes.length;
+    if (trailingByteCount > trailingBytesMax) break;
   }
   for (const { installing } of Object.values(leadership?.progress ?? {})) {
     const sendingIndex = installing?.base.index ?? index;
-    if (sendingIndex >= snapshot.base.index) base = Math.min(base, sendingIndex);
+    if (sendingIndex >= snapshot.base.index) baseIndex = Math.min(baseIndex, sendingIndex);
   }
-  return base;
+  return baseIndex;
 }
 
 /** Starts a snapshot transfer to each follower that needs compacted entries. */
@@ -81,20 +81,25 @@ function startSnapshotTransfers(
 // ---- leader side
 
 /** Resumes replication to a follower that has everything the snapshot covers. */
-export function recordInstall(context: ServerContext, event: Response): RuleResult {
+export function recordInstall(context: ServerContext, event: SnapshotResponse): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
   // `sentMs` is 0 if the follower delayed its response until a disk write finished.
   const timing = event.sentMs === 0 ? withoutSendTime(event) : event;
   const { round } = progress;
-  return handleResponse(context, timing, round, accepted(progress, event.baseIndex, event.atMs));
+  return handleResponse(
+    context,
+    timing,
+    round,
+    afterAccepted(progress, event.baseIndex, event.atMs),
+  );
 }
 
 /**
  * Sends the chunk that the follower requests. A duplicate response requests the chunk that is
  * already in flight, which is not sent again.
  */
-export function sendNextChunk(context: ServerContext, event: Response): RuleResult {
+export function sendNextChunk(context: ServerContext, event: SnapshotResponse): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
   const { installing } = progress;
@@ -105,7 +110,7 @@ export function sendNextChunk(context: ServerContext, event: Response): RuleResu
   const timing = withoutSendTime(event);
   if (!wantsOtherChunk) return handleResponse(context, timing, progress.round, progress);
   const effects = [sendChunkEffect(context, event.from, installing.base, event.offset, event.atMs)];
-  const next = chunkSent(progress, event.offset, event.atMs);
+  const next = afterChunkSent(progress, event.offset, event.atMs);
   return handleResponse(context, timing, progress.round, next, effects);
 }
 
@@ -120,7 +125,7 @@ function restartTransfer(
   const follower = leadership?.progress[to];
   if (follower?.installing?.base.index !== unreadable.index) return noChange;
   if (base.index <= unreadable.index) return noChange;
-  const progress = { ...leadership!.progress, [to]: compacted(follower, base, atMs) };
+  const progress = { ...leadership!.progress, [to]: startSnapshotting(follower, base, atMs) };
   const effects = [sendChunkEffect(context, to, base, 0, atMs)];
   return { patch: { leadership: { ...leadership!, progress } }, effects };
 }
@@ -128,41 +133,41 @@ function restartTransfer(
 // ---- follower side
 
 /** Figure 13, step 1: rejects a stale leader's request and reports the current term. */
-export function rejectSnapshot(context: ServerContext, event: Request): RuleResult {
+export function rejectSnapshot(context: ServerContext, event: SnapshotRequest): RuleResult {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [immediateResponse(context, event, 0, false)] };
 }
 
 /** Whether this server has already committed everything that the snapshot covers. */
-export function isCovered({ commitIndex }: ServerContext, event: Request): boolean {
+export function isCovered({ commitIndex }: ServerContext, event: SnapshotRequest): boolean {
   return event.base.index <= commitIndex;
 }
 
-export function acknowledgeSnapshot(context: ServerContext, event: Request): RuleResult {
+export function acknowledgeSnapshot(context: ServerContext, event: SnapshotRequest): RuleResult {
   return withLeaderContact(context, event, [immediateResponse(context, event, 0, true)]);
 }
 
-export function isWantedChunk(context: ServerContext, event: Request): boolean {
-  return installation.isWanted(context.installation, event);
+export function isWantedChunk(context: ServerContext, event: SnapshotRequest): boolean {
+  return installation.isChunkWanted(context.installation, event);
 }
 
 /**
  * Writes a snapshot chunk to disk (Figure 13, steps 2 and 3). The response is sent later, on the
  * `chunkStored` event.
  */
-export function takeChunk(context: ServerContext, event: Request): RuleResult {
+export function takeChunk(context: ServerContext, event: SnapshotRequest): RuleResult {
   const { base, offset, bytes, isLast } = event;
   const { patch, effects } = withLeaderContact(context, event, [
     { type: 'storeChunk', base, offset, bytes, isLast },
   ]);
-  return { patch: { ...patch, installation: installation.chunkTaken(event) }, effects };
+  return { patch: { ...patch, installation: installation.afterChunkAccepted(event) }, effects };
 }
 
 /**
  * Responds to an unexpected chunk with the expected offset. Sends no response while a chunk is
  * being written.
  */
-export function askForChunk(context: ServerContext, event: Request): RuleResult {
+export function askForChunk(context: ServerContext, event: SnapshotRequest): RuleResult {
   const offset = installation.expectedOffset(context.installation, event);
   if (offset === undefined) return withLeaderContact(context, event, []);
   return withLeaderContact(context, event, [immediateResponse(context, event, offset, false)]);
@@ -175,7 +180,7 @@ export function isStoringChunk(context: ServerContext, event: EventOf<'chunkStor
 
 /** Figure 13, steps 3 and 4: acknowledges the written chunk and requests the next one. */
 export function acknowledgeChunk(context: ServerContext): RuleResult {
-  const next = installation.chunkStored(context.installation!);
+  const next = installation.afterChunkStored(context.installation!);
   const { leaderId, base, offset } = next;
   const effects = [deferredResponse(context, leaderId, base, offset, false, context.voteNumber)];
   return { patch: { installation: next }, effects };
@@ -244,23 +249,29 @@ export function abandonInstallation(
 }
 
 /** Records the contact with the leader and restarts the election timer. */
-function withLeaderContact(context: ServerContext, event: Request, effects: Effect[]): RuleResult {
+function withLeaderContact(
+  context: ServerContext,
+  event: SnapshotRequest,
+  effects: Effect[],
+): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
     effects: [...effects, followerTimer(context)],
   };
 }
 
-function installedResponse(context: ServerContext, base: LogBase, awaits: number): Effect[] {
+function installedResponse(context: ServerContext, base: LogBase, awaitedWrite: number): Effect[] {
   const { installation: receiving } = context;
   if (!installation.isWritingSnapshot(receiving, base)) return [];
-  return [deferredResponse(context, receiving.leaderId, base, receiving.offset, true, awaits)];
+  return [
+    deferredResponse(context, receiving.leaderId, base, receiving.offset, true, awaitedWrite),
+  ];
 }
 
 /** Builds an immediate response, which echoes the request's send time. */
 function immediateResponse(
   context: ServerContext,
-  { from, base, sentMs }: Request,
+  { from, base, sentMs }: SnapshotRequest,
   offset: number,
   isInstalled: boolean,
 ): Effect {
@@ -274,12 +285,12 @@ function deferredResponse(
   base: LogBase,
   offset: number,
   isInstalled: boolean,
-  awaits: number,
+  awaitedWrite: number,
 ): Effect {
-  return buildResponse(context, to, { base, offset, isInstalled, sentMs: 0 }, awaits);
+  return buildResponse(context, to, { base, offset, isInstalled, sentMs: 0 }, awaitedWrite);
 }
 
-type ResponseFields = Pick<Response, 'offset' | 'isInstalled' | 'sentMs'> & {
+type ResponseFields = Pick<SnapshotResponse, 'offset' | 'isInstalled' | 'sentMs'> & {
   readonly base: LogBase;
 };
 
@@ -287,10 +298,14 @@ function buildResponse(
   context: ServerContext,
   to: ServerId,
   fields: ResponseFields,
-  awaits: number,
+  awaitedWrite: number,
 ): Effect {
   const { id: from, currentTerm: term } = context;
   const { base, ...rest } = fields;
   const type = 'InstallSnapshotResponse';
-  return sendAfterWrite(to, { type, from, atMs: 0, term, baseIndex: base.index, ...rest }, awaits);
+  return sendAfterWrite(
+    to,
+    { type, from, atMs: 0, term, baseIndex: base.index, ...rest },
+    awaitedWrite,
+  );
 }

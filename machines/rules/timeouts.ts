@@ -12,7 +12,7 @@ import type { SetTimer } from '../effects.js';
 type TimeoutInputs = Pick<ServerContext, 'settings' | 'pace'>;
 
 /** The maximum factor by which measurements may scale a configured timeout. */
-const slownessMax = 10;
+const scaleFactorMax = 10;
 
 /** Returns a follower's election timer. Its timeout allows for late heartbeats on a busy host. */
 export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {
@@ -68,11 +68,11 @@ export function estimatedElectionMs({ pace }: ServerContext): number {
 function electionTimer(
   { settings }: Pick<TimeoutInputs, 'settings'>,
   expectedMs: number,
-  slownessMin = 1,
+  scaleFactorMin = 1,
 ): SetTimer {
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = settings;
-  const slowness = Math.max(slownessMin, (2 * expectedMs) / electionTimeoutMinMs);
-  const factor = Math.min(slownessMax, slowness);
+  const uncappedFactor = Math.max(scaleFactorMin, (2 * expectedMs) / electionTimeoutMinMs);
+  const factor = Math.min(scaleFactorMax, uncappedFactor);
   return {
     type: 'setTimer',
     timer: 'election',

@@ -47,7 +47,7 @@ export function isTransferOverdue(
 
 /** Whether this server's removal is committed (thesis §4.2.2). */
 function isRemoved({ id, configuration, commitIndex }: ServerContext): boolean {
-  const isVoter = configuration.voters.some((half) => half.includes(id));
+  const isVoter = configuration.voters.some((voterSet) => voterSet.includes(id));
   return configuration.index <= commitIndex && !isVoter;
 }
 
@@ -65,8 +65,8 @@ export function sendTimeoutNowIfCaughtUp(
   effects: Effect[],
 ): Leadership {
   const transfer = leadership.transfer!;
-  const match = leadership.progress[transfer.to]?.matchIndex ?? 0;
-  if (transfer.isTold || match < context.log.lastIndex) return leadership;
+  const matchIndex = leadership.progress[transfer.to]?.matchIndex ?? 0;
+  if (transfer.isTold || matchIndex < context.log.lastIndex) return leadership;
   effects.push(timeoutNowEffect(context, transfer.to));
   return { ...leadership, transfer: { ...transfer, isTold: true }, hasToldTimeoutNow: true };
 }
@@ -84,7 +84,8 @@ function transferTarget(
   { id, configuration, leadership, settings }: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
 ): ServerId | undefined {
-  const isVoter = (server: ServerId) => configuration.voters.some((half) => half.includes(server));
+  const isVoter = (server: ServerId) =>
+    configuration.voters.some((voterSet) => voterSet.includes(server));
   const others = serversOf(configuration).filter((server) => server !== id && isVoter(server));
   const requested = event.type === 'TransferLeadership' ? event.to : undefined;
   if (requested !== undefined) return others.find((server) => server === requested);

@@ -7,14 +7,14 @@ import type { Schedule } from '../../sim/schedule.js';
  * The basic time that a cluster without faults gets to make progress, in ms. It equals ten election
  * timeouts.
  */
-const quietMs = 4_000;
+const baseQuietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
 /**
  * On slow disks, a cluster gets extra time to make progress: as long as this many fsyncs take. An
  * election and its first commit take about ten fsyncs per attempt.
  */
-const syncsMax = 50;
+const extraSyncCount = 50;
 /**
  * The duration given to a fault that should never end, in ms. It is longer than any time that a
  * cluster gets to make progress.
@@ -33,8 +33,8 @@ export function quietMsOf(schedule: SpeedFactors): number {
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;
   // Servers extend their timeouts when votes are slow to save, but only up to a limit (§5.6).
   if (slowestMs > 2 * timeoutMs) return 0;
-  const slowMs = timeoutMs > 4 * slowestMs ? 0 : syncsMax * slowestMs;
-  return quietMs + slowMs + (isStopAndWait(schedule) ? catchUpMs : 0);
+  const slowDiskExtraMs = timeoutMs > 4 * slowestMs ? 0 : extraSyncCount * slowestMs;
+  return baseQuietMs + slowDiskExtraMs + (isStopAndWait(schedule) ? catchUpMs : 0);
 }
 
 /** Returns the time that the slowest disk may need to save a vote, in ms. */

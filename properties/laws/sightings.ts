@@ -76,15 +76,15 @@ class LogSightings implements Watch {
     'the installation of a snapshot began anew': 0,
     'a snapshot was taken of what a snapshot had brought': 0,
   };
-  #committed = 0;
+  #commitIndex = 0;
   /** The cluster's commit index when each server began to receive a snapshot. */
-  readonly #installingSince = new Map<ServerId, number>();
+  readonly #commitIndexAtInstall = new Map<ServerId, number>();
   /** The index of the snapshot from which each server restored its state. */
-  readonly #restoredFrom = new Map<ServerId, number>();
+  readonly #restoredIndexes = new Map<ServerId, number>();
 
   started(server: ServerId, { after }: ServerStep): undefined {
-    this.#installingSince.delete(server);
-    this.#restoredFrom.set(server, after.context.snapshot.base.index);
+    this.#commitIndexAtInstall.delete(server);
+    this.#restoredIndexes.set(server, after.context.snapshot.base.index);
   }
 
   step(server: ServerId, step: ServerStep): undefined {
@@ -107,7 +107,7 @@ class LogSightings implements Watch {
   }
 
   #onCommit(previous: ServerContext, current: ServerContext): void {
-    this.#committed = Math.max(this.#committed, current.commitIndex);
+    this.#commitIndex = Math.max(this.#commitIndex, current.commitIndex);
     if (current.leadership === undefined) return;
     const firstTerm = current.log.termAt(previous.commitIndex + 1);
     if (firstTerm !== undefined && firstTerm < current.currentTerm) {
@@ -122,9 +122,9 @@ class LogSightings implements Watch {
   ) {
     if (event.success || event.conflictTerm === 0 || current.leadership === undefined)
       return undefined;
-    const next = current.leadership.progress[event.from]?.nextIndex ?? 0;
-    const before = previous.leadership?.progress[event.from]?.nextIndex ?? 0;
-    if (next < before && next < event.matchIndex)
+    const nextIndex = current.leadership.progress[event.from]?.nextIndex ?? 0;
+    const previousNextIndex = previous.leadership?.progress[event.from]?.nextIndex ?? 0;
+    if (nextIndex < previousNextIndex && nextIndex < event.matchIndex)
       this.sometimes['a conflict hint skipped a term']++;
     return undefined;
   }
@@ -150,7 +150,7 @@ class LogSightings implements Watch {
     current: ServerContext,
   ): undefined {
     if (offset !== 0 || previous.installation === current.installation) return;
-    this.#installingSince.set(server, this.#committed);
+    this.#commitIndexAtInstall.set(server, this.#commitIndex);
     if (previous.installation !== undefined)
       this.sometimes['the installation of a snapshot began anew']++;
   }
@@ -158,14 +158,14 @@ class LogSightings implements Watch {
   #onSnapshotStored(server: ServerId, { effects }: ServerStep): undefined {
     const restore = effects.find((effect) => effect.type === 'restore');
     if (restore === undefined) return;
-    this.#restoredFrom.set(server, restore.base.index);
-    if (this.#committed > (this.#installingSince.get(server) ?? this.#committed)) {
+    this.#restoredIndexes.set(server, restore.base.index);
+    if (this.#commitIndex > (this.#commitIndexAtInstall.get(server) ?? this.#commitIndex)) {
       this.sometimes['commands were committed while a snapshot was installed']++;
     }
   }
 
   #onSnapshotTaken(server: ServerId, { snapshot }: EventOf<'snapshotTaken'>): undefined {
-    const restoredIndex = this.#restoredFrom.get(server) ?? 0;
+    const restoredIndex = this.#restoredIndexes.get(server) ?? 0;
     if (restoredIndex > 0 && snapshot.base.index > restoredIndex) {
       this.sometimes['a snapshot was taken of what a snapshot had brought']++;
     }
@@ -226,7 +226,7 @@ class ElectionSightings implements Watch {
     if (current === 'candidate') this.#recordCandidate(server, currentTerm);
     if (leadership !== undefined) this.#recordLeader(currentTerm);
     const isTimeout = event?.type === 'timer.election';
-    if (previous === 'candidate' && isTimeout && this.#isSplit(before!.context.currentTerm)) {
+    if (previous === 'candidate' && isTimeout && this.#isSplitVote(before!.context.currentTerm)) {
       sometimes['votes were split, and nobody was elected']++;
     }
     if (previous === 'candidate' && current === 'follower' && isSameTerm && !isTimeout) {
@@ -247,7 +247,7 @@ class ElectionSightings implements Watch {
     else candidates.add(server);
   }
 
-  #isSplit(term: number): boolean {
+  #isSplitVote(term: number): boolean {
     return (this.#candidates.get(term)?.size ?? 0) > 1 && this.#newestLeaderTerm < term;
   }
 

@@ -53,7 +53,7 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/pending/pendingProposals.ts',
-        find: `for (const { settle } of covered)
+        find: `for (const { settle } of coveredProposals)
           settle(unknown('a snapshot took its place in the log'));`,
         replace: '',
       },

@@ -89,8 +89,8 @@ export const codecMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/wire/frame.ts',
-        find: 'this.#header[this.#headerFilled++] =',
-        replace: 'this.#header[++this.#headerFilled] =',
+        find: 'this.#header[this.#headerBytesRead++] =',
+        replace: 'this.#header[++this.#headerBytesRead] =',
       },
     ],
     unitTest: 'actors/wire/frame.test.ts',

@@ -50,7 +50,7 @@ export function searchMutant(mutant: Mutant, options: MutantSearchOptions): Muta
   const isFound = catches.some((detection) => detection !== undefined);
   if (isFound) return { catches, pinned: undefined };
   const pinned = playPinned(mutant);
-  return { catches, pinned: pinned && shrink(mutant, pinned, options.shrinkRunsMax) };
+  return { catches, pinned: pinned && shrinkFailure(mutant, pinned, options.shrinkRunsMax) };
 }
 
 /**
@@ -85,18 +85,18 @@ function searchWithSeed(
   const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
   const { schedules } = mutant.searchSpace ?? singleClusterSpace;
   const startMs = nowMs();
-  for (let number = 0; number < runsMax && nowMs() - startMs < msMax; number++) {
-    const testCase = drawn(schedules, seed, number);
+  for (let runNumber = 0; runNumber < runsMax && nowMs() - startMs < msMax; runNumber++) {
+    const testCase = drawn(schedules, seed, runNumber);
     const violation = violationWith(mutant, testCase);
     if (violation === undefined) continue;
-    const ms = nowMs() - startMs;
-    const smallest = shrink(mutant, { violation, case: testCase }, shrinkRunsMax);
-    return { ...smallest, runs: number + 1, ms };
+    const elapsedMs = nowMs() - startMs;
+    const smallest = shrinkFailure(mutant, { violation, case: testCase }, shrinkRunsMax);
+    return { ...smallest, runs: runNumber + 1, ms: elapsedMs };
   }
   return undefined;
 }
 
-function shrink(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
+function shrinkFailure(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
   // Do not shrink a case that throws an exception, because a smaller case might never terminate.
   if (shrinkRunsMax === 0 || found.violation.law === exceptionLawName) return found;
   const { schedule, seed } = found.case;

@@ -61,7 +61,7 @@ export const readMutants: readonly Mutant[] = [
     id: 'B40',
     bug: 'A leader keeps its lease after sending TimeoutNow.',
     breaks: ['Confirmed Reads', 'Fresh Reads'],
-    machine: provide({ guards: { holdsLease: keepsLease } }),
+    machine: provide({ guards: { holdsLease: holdsLeaseAfterTimeoutNow } }),
     pinned: mutantSchedules.B40!,
   },
   {
@@ -202,7 +202,7 @@ interface ReadArguments {
   readonly event: ReadRequest;
 }
 
-function keepsLease({ context, event }: ReadArguments): boolean {
+function holdsLeaseAfterTimeoutNow({ context, event }: ReadArguments): boolean {
   const leadership = { ...context.leadership!, hasToldTimeoutNow: false };
   return reading.holdsLease({ ...context, leadership }, event);
 }

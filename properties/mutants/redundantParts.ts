@@ -5,7 +5,7 @@
  */
 import type { Role } from '../../machines/server.js';
 
-const ignored = 'an event without a transition is ignored anyway';
+const ignoredAnyway = 'an event without a transition is ignored anyway';
 const followerAdoptsTerm =
   'the last transition leads to the follower, which adopts the term when it rereads the event';
 
@@ -16,34 +16,34 @@ const followerAdoptsTerm =
 export const redundantParts: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
   follower: {},
   preCandidate: {
-    'PreVoteResponse line 3 (else ignore)': ignored,
+    'PreVoteResponse line 3 (else ignore)': ignoredAnyway,
     'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
     'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
-    'RequestVoteResponse line 2 (isStale ignore)': ignored,
-    'RequestVoteResponse line 2, guard isStale': ignored,
-    'AppendEntriesResponse line 2 (isStale ignore)': ignored,
-    'AppendEntriesResponse line 2, guard isStale': ignored,
-    'InstallSnapshotResponse line 2 (isStale ignore)': ignored,
-    'InstallSnapshotResponse line 2, guard isStale': ignored,
-    'TimeoutNowRequest line 2 (else ignore)': ignored,
+    'RequestVoteResponse line 2 (isStale ignore)': ignoredAnyway,
+    'RequestVoteResponse line 2, guard isStale': ignoredAnyway,
+    'AppendEntriesResponse line 2 (isStale ignore)': ignoredAnyway,
+    'AppendEntriesResponse line 2, guard isStale': ignoredAnyway,
+    'InstallSnapshotResponse line 2 (isStale ignore)': ignoredAnyway,
+    'InstallSnapshotResponse line 2, guard isStale': ignoredAnyway,
+    'TimeoutNowRequest line 2 (else ignore)': ignoredAnyway,
   },
   candidate: {
     'AppendEntriesRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
     'InstallSnapshotRequest line 1 (isNewerTerm to follower updateTerm readAgain)':
       followerAdoptsTerm,
-    'PreVoteResponse line 2 (else ignore)': ignored,
-    'AppendEntriesResponse line 2 (isStale ignore)': ignored,
-    'AppendEntriesResponse line 2, guard isStale': ignored,
-    'InstallSnapshotResponse line 2 (isStale ignore)': ignored,
-    'InstallSnapshotResponse line 2, guard isStale': ignored,
-    'TimeoutNowRequest line 2 (else ignore)': ignored,
+    'PreVoteResponse line 2 (else ignore)': ignoredAnyway,
+    'AppendEntriesResponse line 2 (isStale ignore)': ignoredAnyway,
+    'AppendEntriesResponse line 2, guard isStale': ignoredAnyway,
+    'InstallSnapshotResponse line 2 (isStale ignore)': ignoredAnyway,
+    'InstallSnapshotResponse line 2, guard isStale': ignoredAnyway,
+    'TimeoutNowRequest line 2 (else ignore)': ignoredAnyway,
   },
   leader: {
-    'RequestVoteResponse line 2 (else ignore)': ignored,
-    'PreVoteResponse line 2 (else ignore)': ignored,
-    'TimeoutNowRequest line 2 (else ignore)': ignored,
+    'RequestVoteResponse line 2 (else ignore)': ignoredAnyway,
+    'PreVoteResponse line 2 (else ignore)': ignoredAnyway,
+    'TimeoutNowRequest line 2 (else ignore)': ignoredAnyway,
   },
 };

@@ -55,8 +55,8 @@ export const replicationMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/progress.ts',
-        find: 'const match = Math.max(progress.matchIndex, matchIndex);',
-        replace: 'const match = matchIndex;',
+        find: 'const newMatchIndex = Math.max(progress.matchIndex, matchIndex);',
+        replace: 'const newMatchIndex = matchIndex;',
       },
     ],
   },
@@ -85,8 +85,8 @@ export const replicationMutants: readonly Mutant[] = [
     pinned: mutantSchedules.B24!,
     machine: provide({
       actions: {
-        becomeLeader: rule(countingItself(leading.becomeLeader)),
-        clientRequest: rule(countingItself(leading.clientRequest)),
+        becomeLeader: rule(countingUnsavedEntries(leading.becomeLeader)),
+        clientRequest: rule(countingUnsavedEntries(leading.clientRequest)),
       },
     }),
   },
@@ -98,8 +98,8 @@ export const replicationMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/durability/durabilityGate.ts',
-        find: 'return completed[completed.length - 1]?.lastIndex',
-        replace: 'return completed[0]?.lastIndex',
+        find: 'return completedWrites[completedWrites.length - 1]?.lastIndex',
+        replace: 'return completedWrites[0]?.lastIndex',
       },
     ],
   },
@@ -230,7 +230,7 @@ function commitAnyTerm(
   };
 }
 
-function countingItself<E>(step: (context: ServerContext, event: E) => RuleResult) {
+function countingUnsavedEntries<E>(step: (context: ServerContext, event: E) => RuleResult) {
   return (context: ServerContext, event: E): RuleResult => {
     const { patch, effects } = step(context, event);
     const leadership = { ...patch.leadership!, durableIndex: patch.log!.lastIndex };
@@ -248,8 +248,9 @@ function adoptAnyCommit(context: ServerContext, event: AppendEntries): RuleResul
 
 function truncateAlways(context: ServerContext, event: AppendEntries): RuleResult {
   const { log } = context;
-  const isInside = event.prevLogIndex >= log.base.index && event.prevLogIndex < log.lastIndex;
-  const shouldTruncate = isInside && event.entries.length > 0;
+  const isPrevInsideLog =
+    event.prevLogIndex >= log.base.index && event.prevLogIndex < log.lastIndex;
+  const shouldTruncate = isPrevInsideLog && event.entries.length > 0;
   const truncated = shouldTruncate
     ? { ...context, log: log.truncate(event.prevLogIndex + 1) }
     : context;

@@ -34,7 +34,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: tableFile,
-        find: 'const move = rangeContaining(this.#open, shard);',
+        find: 'const move = rangeContaining(this.#openMoves, shard);',
         replace: 'const move = undefined;',
       },
     ],
@@ -51,7 +51,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: tableFile,
-        find: 'return this.#open[0]?.move ?? this.#nextMove;',
+        find: 'return this.#openMoves[0]?.move ?? this.#nextMove;',
         replace: 'return this.#nextMove;',
       },
     ],
@@ -87,8 +87,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: moverFile,
-        find: 'office.term * attemptsPerTerm + this.#attempt',
-        replace: 'this.#attempt',
+        find: 'office.term * attemptsPerTerm + this.#attemptCount',
+        replace: 'this.#attemptCount',
       },
     ],
   },
@@ -109,7 +109,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: tableFile,
-        find: `if (!mayAccept || this.#owned.some((ownedRange)
+        find: `if (!mayAccept || this.#ownedRanges.some((ownedRange)
           => overlap(ownedRange, command))) return false;`,
         replace: 'if (!mayAccept) return false;',
       },

@@ -31,8 +31,8 @@ function patternOf(find: string): RegExp {
   const tokens = find.match(/\w+|[^\w\s]/gu) ?? [];
   const pattern = tokens.map((token, index) => {
     const escaped = token.replace(/[$()*+./?[\\\]^{|}]/u, '\\$&');
-    const areWords = index > 0 && /^\w/u.test(token) && /^\w/u.test(tokens[index - 1]!);
-    return `${index === 0 ? '' : areWords ? '\\s+' : '\\s*'}${escaped}`;
+    const isBetweenWords = index > 0 && /^\w/u.test(token) && /^\w/u.test(tokens[index - 1]!);
+    return `${index === 0 ? '' : isBetweenWords ? '\\s+' : '\\s*'}${escaped}`;
   });
   return new RegExp(pattern.join(''), 'gu');
 }

@@ -10,7 +10,10 @@ import type { TextChange } from './textChange.js';
 
 const keys = ['0', '3', '6'];
 const firstStartMs = 800;
-const startTimes = Array.from({ length: 12 }, (_, number) => firstStartMs + 100 * number);
+const startTimes = Array.from(
+  { length: 12 },
+  (_, transactionNumber) => firstStartMs + 100 * transactionNumber,
+);
 
 /**
  * A schedule that runs transactions one after another. During each, clients read two keys: one that
@@ -30,14 +33,14 @@ const readsWhileLocked: GroupsSchedule = {
       { first: 3, last: 5, to: 'north' },
       { first: 6, last: 7, to: 'west' },
     ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveCommand(move) })),
-    ...startTimes.flatMap((at, number) => {
+    ...startTimes.flatMap((at, transactionNumber) => {
       const steps = keys.map(
-        (key): ListStep => ({ type: 'append', key, value: `${number}.${key}` }),
+        (key): ListStep => ({ type: 'append', key, value: `${transactionNumber}.${key}` }),
       );
       const reads = ['0', '6'].map((key): ListStep => ({ type: 'read', key }));
-      const readers = Array.from({ length: 30 }, (__, reader) => ({
-        at: at + 2 * reader,
-        client: 1 + (reader % 5),
+      const readers = Array.from({ length: 30 }, (__, readerNumber) => ({
+        at: at + 2 * readerNumber,
+        client: 1 + (readerNumber % 5),
         command: { steps: reads } satisfies TransactionRequest,
       }));
       return [{ at, client: 0, command: { steps } satisfies TransactionRequest }, ...readers];
@@ -76,49 +79,54 @@ function searchOnlyMutant(...args: Parameters<typeof mutant>): Mutant {
 /** Builds a mutant of read-only transactions, which have an exhaustive test of their own. */
 function readMutant(id: string, bug: string, text: TextChange): Mutant {
   const readTest = 'services/transactions/readTransaction.test.ts';
-  return { ...mutant(id, bug, [serializable], text), unitTest: readTest };
+  return { ...mutant(id, bug, [serializabilityLaw], text), unitTest: readTest };
 }
 
-const serializable = 'Strict Serializability';
-const atomic = 'All or Nothing';
+const serializabilityLaw = 'Strict Serializability';
+const atomicityLaw = 'All or Nothing';
 const equalState = 'Equal State';
 
 export const transactionMutants: readonly Mutant[] = [
   mutant(
     'served-while-held',
     'A group serves shards that a transaction has locked.',
-    [serializable],
+    [serializabilityLaw],
     {
       file: participantFile,
       find: 'if (locks.size === 0) return undefined;',
       replace: 'return undefined;',
     },
   ),
-  searchOnlyMutant('moved-while-held', 'Locked shards can be moved.', [serializable, atomic], {
-    file: 'services/shards/shardMover.ts',
-    find: 'if (chunkIndex === 0 && isLocked(this.#move)) {',
-    replace: 'if (chunkIndex < 0) {',
-  }),
+  searchOnlyMutant(
+    'moved-while-held',
+    'Locked shards can be moved.',
+    [serializabilityLaw, atomicityLaw],
+    {
+      file: 'services/shards/shardMover.ts',
+      find: 'if (chunkIndex === 0 && isLocked(this.#move)) {',
+      replace: 'if (chunkIndex < 0) {',
+    },
+  ),
   mutant(
     'floor',
     'A participant discards ended transactions without raising its low watermark.',
-    [serializable, atomic],
+    [serializabilityLaw, atomicityLaw],
     { file: tableFile, find: 'origin.floor = floor;', replace: '' },
   ),
   mutant(
     'floor-open',
     'The first participant reports all its transactions as ended while some are open.',
-    [serializable, atomic],
+    [serializabilityLaw, atomicityLaw],
     {
       file: tableFile,
-      find: 'return this.#open.all()[0]?.transaction ?? this.#nextId;',
+      find: 'return this.#openTransactions.all()[0]?.transaction ?? this.#nextId;',
       replace: 'return this.#nextId;',
     },
   ),
   mutant(
     'end-forgotten',
     'A middle participant forgets a transaction as soon as it has ended it.',
-    [serializable, atomic],
+    [serializabilityLaw, atomicityLaw],
     {
       file: tableFile,
       find: "known.set(transaction, { state: isDone ? 'done' : 'undone', answers });",
@@ -128,7 +136,7 @@ export const transactionMutants: readonly Mutant[] = [
   mutant(
     'decided-twice',
     'The last participant does not record its commit decision.',
-    [serializable, atomic],
+    [serializabilityLaw, atomicityLaw],
     {
       file: tableFile,
       find: 'known.set(transaction, decision);',
@@ -138,7 +146,7 @@ export const transactionMutants: readonly Mutant[] = [
   mutant(
     'refusal-final',
     'The coordinator aborts after a rejection without checking for a commit decision.',
-    [atomic, serializable],
+    [atomicityLaw, serializabilityLaw],
     {
       file: chartFile,
       find: "refused: { target: 'goingOn', actions: 'noteRefusal' },",
@@ -148,14 +156,14 @@ export const transactionMutants: readonly Mutant[] = [
   mutant(
     'closed-early',
     'The first participant forgets a transaction before the others have ended it.',
-    [atomic, serializable],
+    [atomicityLaw, serializabilityLaw],
     {
       file: chartFile,
       find: "always: { guard: 'isEndedBetween', target: 'closing' }",
       replace: "always: { target: 'closing' }",
     },
   ),
-  mutant('snapshots', 'Snapshots omit the state of transactions.', [equalState, atomic], {
+  mutant('snapshots', 'Snapshots omit the state of transactions.', [equalState, atomicityLaw], {
     file: shardedFile,
     find: 'const transactions = this.#transactions.pack();',
     replace: 'const transactions = undefined;',
@@ -163,7 +171,7 @@ export const transactionMutants: readonly Mutant[] = [
   searchOnlyMutant(
     'left-open',
     'The leader of the first participant does not finish abandoned transactions.',
-    [atomic],
+    [atomicityLaw],
     {
       file: recoveryFile,
       find: 'if (this.#watched.get(record.transaction) === undefined)',
@@ -173,7 +181,7 @@ export const transactionMutants: readonly Mutant[] = [
   searchOnlyMutant(
     'no-second-try',
     'A coordinator does not retry after a missing response.',
-    [atomic],
+    [atomicityLaw],
     {
       file: 'services/transactions/coordinator.ts',
       find: "this.#sendEvent({ type: 'wake' });",
@@ -183,7 +191,7 @@ export const transactionMutants: readonly Mutant[] = [
   searchOnlyMutant(
     'unordered',
     'Locks are taken in any order, and waiting for them never times out.',
-    [atomic],
+    [atomicityLaw],
     {
       file: 'services/transactions/transact.ts',
       find: '(a.group < b.group ? -1 : 1)',
@@ -196,7 +204,7 @@ export const transactionMutants: readonly Mutant[] = [
     ...searchOnlyMutant(
       'mixed',
       'Each transaction of a batch gets the results of all.',
-      [serializable],
+      [serializabilityLaw],
       {
         file: batchingFile,
         find: 'groupResults.slice(first, end)',
@@ -226,7 +234,7 @@ export const transactionMutants: readonly Mutant[] = [
   }),
   readMutant('read-returned', 'Shards that moved away and back count as unchanged.', {
     file: shardedFile,
-    find: 'this.#changes?.markRangeChanged(shards);',
+    find: 'this.#shardChanges?.markRangeChanged(shards);',
     replace: '',
   }),
 ];

@@ -98,9 +98,9 @@ export const voteMutants: readonly Mutant[] = [
     machine: provide({
       guards: {
         mayGrantVote: ({ context, event }: VoteArguments) =>
-          election.canVoteFor(context, event) && isLonger(context, event),
+          election.canVoteFor(context, event) && isUpToDateByLength(context, event),
         mayGrantPreVote: ({ context, event }: VoteArguments) =>
-          event.term > context.currentTerm && isLonger(context, event),
+          event.term > context.currentTerm && isUpToDateByLength(context, event),
       },
     }),
   },
@@ -111,8 +111,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/quorum.ts',
-        find: 'if (count <= voters.length / 2)',
-        replace: 'if (count < Math.floor(voters.length / 2))',
+        find: 'if (agreeingCount <= voters.length / 2)',
+        replace: 'if (agreeingCount < Math.floor(voters.length / 2))',
       },
     ],
     unitTest: 'machines/quorum.test.ts',
@@ -229,7 +229,7 @@ function grantVoteUnsaved(
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
 
-function isLonger({ log }: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
+function isUpToDateByLength({ log }: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
   if (event.lastLogIndex !== log.lastIndex) return event.lastLogIndex > log.lastIndex;
   return event.lastLogTerm >= log.lastTerm;
 }

@@ -81,7 +81,7 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
 }
 
 /** Maximum number of lines in the space-time diagram of a failure. */
-const diagramLines = 40;
+const diagramLinesMax = 40;
 
 export type { Case } from './campaign.js';
 export { play, runningSum } from './play.js';
@@ -124,9 +124,9 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
     ...(counter !== undefined && { transitions: () => counter.result }),
   });
   let result: Campaign<C> | undefined;
-  for (const partial of steps) {
-    result = partial;
-    if (partial.failures.length >= failuresMax) break;
+  for (const partialResult of steps) {
+    result = partialResult;
+    if (partialResult.failures.length >= failuresMax) break;
   }
   const { events, faults, sometimes, missed, transitions } = result!;
   const totals = { runs: result!.runs, events, faults, sometimes, missed };
@@ -173,7 +173,7 @@ export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}):
   if (result.found === undefined) return result;
   const { found } = result;
   const recording = recordFailure(options, found);
-  const diagram = spaceTime(recording.servers, recording.trace, { linesMax: diagramLines });
+  const diagram = spaceTime(recording.servers, recording.trace, { linesMax: diagramLinesMax });
   const { reportDirectory } = options;
   if (reportDirectory === undefined) throw new LawBroken(found, diagram);
   const name = reportName(found.violation.law, found.case.seed, found.run);
@@ -239,9 +239,9 @@ function createPlayer<C, R>(
   const { stateMachine, model, machine, onEvent } = options;
   const laws = options.laws ?? (stateMachine === undefined ? undefined : lawsFor(model));
   const playOptions: PlayOptions = { machine, onEvent, ...(laws && { laws }) };
-  const counted = counter === undefined ? playOptions : countedBy(counter, playOptions);
+  const countingOptions = counter === undefined ? playOptions : countedBy(counter, playOptions);
   return (testCase: Case<C>) =>
     stateMachine === undefined
-      ? play(testCase as never, counted)
-      : playOn(stateMachine, testCase, { ...counted, laws: counted.laws! });
+      ? play(testCase as never, countingOptions)
+      : playOn(stateMachine, testCase, { ...countingOptions, laws: countingOptions.laws! });
 }

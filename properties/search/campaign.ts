@@ -75,17 +75,17 @@ export function* campaign<C>(
   const { runs = 300, seed = 1, shard = { index: 0, of: 1 } } = options;
   const { failuresMax = failuresMaxDefault } = options;
   let cumulative: Campaign<C> = emptyCampaign(seed);
-  for (let number = shard.index; number < runs; number += shard.of) {
-    const testCase = drawn(options.schedules, seed, number);
+  for (let runNumber = shard.index; runNumber < runs; runNumber += shard.of) {
+    const testCase = drawn(options.schedules, seed, runNumber);
     const run = options.play(testCase);
     const [violation] = run.violations;
     const isKept = violation !== undefined && cumulative.failures.length < failuresMax;
     const failures = isKept
-      ? [{ run: number, ...shrinkFailure(options, testCase, violation) }]
+      ? [{ run: runNumber, ...shrinkFailure(options, testCase, violation) }]
       : [];
     const transitions = options.transitions?.() ?? noTransitions;
     cumulative = merged(
-      [cumulative, { ...campaignOfRun<C>(seed, number, run), failures, transitions }],
+      [cumulative, { ...campaignOfRun<C>(seed, runNumber, run), failures, transitions }],
       failuresMax,
     );
     yield cumulative;
@@ -134,27 +134,27 @@ export function merged<C>(
 
 /** Returns the campaign's failure with the shortest schedule. */
 export function clearest<C>({ failures }: Campaign<C>): Failure<C> | undefined {
-  const size = ({ case: { schedule } }: Failure<C>) =>
+  const scheduleSize = ({ case: { schedule } }: Failure<C>) =>
     schedule.windows.length + schedule.load.length + schedule.deviations.length;
-  return failures.toSorted((a, b) => size(a) - size(b))[0];
+  return failures.toSorted((a, b) => scheduleSize(a) - scheduleSize(b))[0];
 }
 
 /** Generates the schedule and the seed of run `number`. */
 export function drawn<C>(
   schedules: fc.Arbitrary<Schedule<C>>,
   seed: number,
-  number: number,
+  runNumber: number,
 ): Case<C> {
-  const runSeed = mixSeed(seed, number);
+  const runSeed = mixSeed(seed, runNumber);
   // fast-check biases its first values toward small and extreme ones. Keep that bias in only a
   // third of the runs.
-  const arbitrary = number % 3 === 0 ? schedules : fc.noBias(schedules);
+  const arbitrary = runNumber % 3 === 0 ? schedules : fc.noBias(schedules);
   const [schedule] = fc.sample(arbitrary, { seed: runSeed, numRuns: 1 });
   return { schedule: schedule!, seed: runSeed >>> 1 };
 }
 
-function mixSeed(seed: number, number: number): number {
-  const x = Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(number + 1, 0x27d4eb2f);
+function mixSeed(seed: number, runNumber: number): number {
+  const x = Math.imul(seed ^ 0x9e3779b9, 0x85ebca6b) ^ Math.imul(runNumber + 1, 0x27d4eb2f);
   const y = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return y ^ (y >>> 15);
 }
@@ -178,7 +178,7 @@ function emptyCampaign<C>(seed: number): Campaign<C> {
   return { ok: true, seed, runs: 0, virtualMs: 0, events: 0, digest, ...lists, ...counts };
 }
 
-function campaignOfRun<C>(seed: number, number: number, run: Run): Campaign<C> {
+function campaignOfRun<C>(seed: number, runNumber: number, run: Run): Campaign<C> {
   const { ok, virtualMs, events, violations, faults, sometimes } = run;
   const [high, low] = parseDigest(run.digest);
   const broken = Object.fromEntries(violations.slice(0, 1).map(({ law }) => [law, 1]));
@@ -189,7 +189,10 @@ function campaignOfRun<C>(seed: number, number: number, run: Run): Campaign<C> {
     virtualMs,
     events,
     // Mix in the run number, so that swapping two runs changes the digest.
-    digest: digestText([Math.imul(high ^ number, 0x85ebca6b), Math.imul(low, 2 * number + 1)]),
+    digest: digestText([
+      Math.imul(high ^ runNumber, 0x85ebca6b),
+      Math.imul(low, 2 * runNumber + 1),
+    ]),
     broken,
     faults,
     sometimes,

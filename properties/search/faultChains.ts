@@ -36,7 +36,7 @@ interface ChainLink<C> {
 /**
  * The preferred targets of faults: the leader, its successor, and the servers that they depend on.
  */
-const keyTargets: readonly Target[] = [
+const preferredTargets: readonly Target[] = [
   'leader',
   'elected',
   'voter',
@@ -55,7 +55,7 @@ export function arbitraryChain<C>(
       at: fc.integer({ min: 100, max: Math.max(101, Math.floor(forMs / 2)) }),
       links: fc.array(arbitraryLink(command, query), { minLength: 2, maxLength: 4, size: 'max' }),
     })
-    .map(({ at, links }) => placeInTime(at, links));
+    .map(({ at, links }) => assignStartTimes(at, links));
 }
 
 function arbitraryLink<C>(
@@ -63,7 +63,7 @@ function arbitraryLink<C>(
   query: fc.Arbitrary<unknown>,
 ): fc.Arbitrary<ChainLink<C>> {
   const server = fc.oneof(
-    { arbitrary: fc.constantFrom<Target>('leader', 'leader', ...keyTargets), weight: 5 },
+    { arbitrary: fc.constantFrom<Target>('leader', 'leader', ...preferredTargets), weight: 5 },
     { arbitrary: fc.nat(6) as fc.Arbitrary<Target>, weight: 1 },
   );
   return fc.record({
@@ -84,13 +84,13 @@ function arbitraryLink<C>(
   });
 }
 
-function placeInTime<C>(beginMs: number, links: readonly ChainLink<C>[]): FaultChain<C> {
+function assignStartTimes<C>(beginMs: number, links: readonly ChainLink<C>[]): FaultChain<C> {
   const sketches: FaultSketch[] = [];
   const load: LoadItem<C>[] = [];
-  let [at, end] = [beginMs, beginMs];
+  let [at, endMs] = [beginMs, beginMs];
   for (const { sketch, dur, follows, gapMs, commands, client, everyMs, reads } of links) {
-    at = Math.max(beginMs, (follows === 'end' ? end : at) + gapMs);
-    end = at + dur;
+    at = Math.max(beginMs, (follows === 'end' ? endMs : at) + gapMs);
+    endMs = at + dur;
     sketches.push({ ...sketch, at, dur, when: null });
     for (const [n, command] of commands.entries()) {
       load.push({ at: at + 5 + n * everyMs, client, command });

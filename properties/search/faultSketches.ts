@@ -18,11 +18,11 @@ import {
  * so that faults overlap.
  */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
-  const quarter = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
+  const quarterSecondAndOffset = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(
     fc.nat(forMs),
-    quarter.map(
-      ([k, ms]) => 250 * k + ms,
+    quarterSecondAndOffset.map(
+      ([quarterCount, ms]) => 250 * quarterCount + ms,
       (at) => (typeof at === 'number' ? [Math.floor(at / 250), at % 250] : [0, 0]),
     ),
   );

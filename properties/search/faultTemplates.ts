@@ -112,10 +112,10 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
 
 /** Generates a fault that keeps TimeoutNow from reaching the successor. */
 function timeoutNowBlocker(): fc.Arbitrary<Fault> {
-  const lost: Fault = { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 };
+  const dropTimeoutNow: Fault = { kind: 'lossOf', type: 'TimeoutNowRequest', percent: 100 };
   return fc.oneof(
-    fc.constant(lost),
-    fc.constant(lost),
+    fc.constant(dropTimeoutNow),
+    fc.constant(dropTimeoutNow),
     fc.record({
       kind: fc.constantFrom(...(['deafen', 'isolate', 'pause', 'clog', 'stallDisk'] as const)),
       server: fc.constant<Target>('upToDate'),

@@ -11,7 +11,7 @@ import { arbitraryTarget, arbitraryTime } from './faultSketches.js';
  * The cluster sizes to choose from, including spare servers. Most are large enough for several
  * membership changes.
  */
-const sizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
+const clusterSizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
 
 interface ChangeSketch {
   readonly at: number;
@@ -43,7 +43,7 @@ export function withMemberChanges<C>(
   const isOnlyKind = kinds.length === faults.length;
   const choices = fc.record({
     isChanging: fc.nat(2).map((roll) => roll === 2 || isOnlyKind),
-    size: fc.constantFrom(...sizes),
+    size: fc.constantFrom(...clusterSizes),
     spareCount: fc.nat(4),
     sketches: fc.array(changeSketch(forMs), { minLength: 1, maxLength: 8, size: 'max' }),
     rejoins: fc.array(rejoinWindow(forMs), { maxLength: 1, size: 'max' }),
@@ -71,7 +71,7 @@ function changeSketch(forMs: number): fc.Arbitrary<ChangeSketch> {
     leaveCount: fc.constantFrom(0, 1, 1, 1, 2, 6),
     joinCount: fc.constantFrom(0, 1, 1, 1, 2),
     from: fc.nat(6),
-    isReverted: fc.nat(5).map((choices) => choices === 5),
+    isReverted: fc.nat(5).map((roll) => roll === 5),
   });
 }
 
@@ -90,24 +90,25 @@ function changeWindows(
   founders: number,
   servers: number,
 ): FaultWindow[] {
-  let members = Array.from({ length: founders }, (_, number) => number);
+  let members = Array.from({ length: founders }, (_, serverNumber) => serverNumber);
   let nextSpare = founders;
   return sketches
     .toSorted((a, b) => a.at - b.at)
     .flatMap(({ at, dur, leaveCount, joinCount, from, isReverted }) => {
-      const before = members;
+      const previousMembers = members;
       const joining = Array.from(
         { length: Math.min(joinCount, servers - nextSpare) },
         () => nextSpare++,
       );
       const rotated = [...members.slice(from % members.length), ...members];
-      const order = [...new Set(rotated)];
-      members = [...order.slice(Math.min(leaveCount, order.length - 1)), ...joining].sort(
-        (a, b) => a - b,
-      );
+      const leavingOrder = [...new Set(rotated)];
+      members = [
+        ...leavingOrder.slice(Math.min(leaveCount, leavingOrder.length - 1)),
+        ...joining,
+      ].sort((a, b) => a - b);
       const change: FaultWindow = { at, dur, fault: { kind: 'change', to: members } };
       if (!isReverted || joining.length === 0) return change;
-      members = before;
-      return [change, { at: at + 4, dur: 40, fault: { kind: 'change', to: before } }];
+      members = previousMembers;
+      return [change, { at: at + 4, dur: 40, fault: { kind: 'change', to: previousMembers } }];
     });
 }

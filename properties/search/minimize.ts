@@ -22,37 +22,43 @@ export function minimize<C>(
   findViolation: FindViolation<C>,
   playsMax = 1_000,
 ): Schedule<C> {
-  let best = failing;
-  let plays = 0;
+  let smallestFailing = failing;
+  let playCount = 0;
   const tryCandidate = (candidate: Schedule<C>): boolean => {
-    if (plays >= playsMax) return false;
-    plays++;
+    if (playCount >= playsMax) return false;
+    playCount++;
     const violation = findViolation(candidate);
     if (violation === undefined) return false;
-    best = truncateAt(candidate, violation.at);
+    smallestFailing = truncateAt(candidate, violation.at);
     return true;
   };
-  const windows = () => best.windows;
-  const tryWindows = (fewer: readonly FaultWindow[]) => tryCandidate({ ...best, windows: fewer });
+  const windows = () => smallestFailing.windows;
+  const tryWindows = (fewerWindows: readonly FaultWindow[]) =>
+    tryCandidate({ ...smallestFailing, windows: fewerWindows });
   tryCandidate(failing);
-  for (let size = Number.POSITIVE_INFINITY; sizeOf(best) < size && plays < playsMax; ) {
-    size = sizeOf(best);
+  for (
+    let size = Number.POSITIVE_INFINITY;
+    sizeOf(smallestFailing) < size && playCount < playsMax;
+  ) {
+    size = sizeOf(smallestFailing);
     removeElements(windows, tryWindows);
     removeElements(
-      () => best.load,
-      (load) => tryCandidate({ ...best, load }),
+      () => smallestFailing.load,
+      (load) => tryCandidate({ ...smallestFailing, load }),
     );
     removeElements(
-      () => cutOffsOf(best),
-      (cutOffs) => tryCandidate({ ...best, cutOffs } as Schedule<C>),
+      () => cutOffsOf(smallestFailing),
+      (cutOffs) => tryCandidate({ ...smallestFailing, cutOffs } as Schedule<C>),
     );
-    simplifications(best).forEach((candidate) => tryCandidate({ ...best, ...candidate }));
+    simplifications(smallestFailing).forEach((candidate) =>
+      tryCandidate({ ...smallestFailing, ...candidate }),
+    );
   }
   removeTriggers(windows, tryWindows);
   shortenFaults(windows, tryWindows);
   // Try again: now that the faults are shorter, some of them may have become redundant.
   removeElements(windows, tryWindows);
-  return best;
+  return smallestFailing;
 }
 
 /** Returns the network partitions between groups, if the schedule has several groups. */
@@ -111,7 +117,7 @@ function simplifications<C>({
     const rest = Object.entries(settings).filter(([name]) => name !== removedName);
     candidates.push({ settings: Object.fromEntries(rest) });
   }
-  return candidates.filter(isPlayable);
+  return candidates.filter(hasValidSettings);
 }
 
 /** The values that apply if a schedule omits them. */
@@ -125,7 +131,7 @@ function defaultFor(name: keyof typeof defaults): Partial<typeof defaults> {
  * Whether a schedule's settings are valid. Settings depend on each other, so removing one can make
  * the rest invalid.
  */
-function isPlayable<C>({ settings }: Partial<Schedule<C>>): boolean {
+function hasValidSettings<C>({ settings }: Partial<Schedule<C>>): boolean {
   return settings === undefined || settingsFlaw({ ...defaultSettings, ...settings }) === undefined;
 }
 
@@ -149,8 +155,10 @@ function shortenFaults(
   for (let index = 0; index < windows().length; index++) {
     for (let isShorter = true; isShorter; ) {
       const { dur } = windows()[index] ?? { dur: 0 };
-      const half = windows().map((w, n) => (n === index ? { ...w, dur: Math.floor(dur / 2) } : w));
-      isShorter = dur > 1 && tryCandidate(half);
+      const halvedWindows = windows().map((w, n) =>
+        n === index ? { ...w, dur: Math.floor(dur / 2) } : w,
+      );
+      isShorter = dur > 1 && tryCandidate(halvedWindows);
     }
   }
 }

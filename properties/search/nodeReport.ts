@@ -4,14 +4,14 @@
  */
 
 /** Node's `process`, or undefined on other platforms. */
-const platform = (globalThis as { process?: typeof process }).process;
+const nodeProcess = (globalThis as { process?: typeof process }).process;
 
 /**
  * Writes `files` into `folder`, creating it if needed. Returns the folder. An error is returned
  * instead of thrown, because throwing would hide the failure that is being reported.
  */
 export function writeReport(folder: string, files: ReadonlyMap<string, string>): string | Error {
-  const fs = platform?.getBuiltinModule?.('node:fs');
+  const fs = nodeProcess?.getBuiltinModule?.('node:fs');
   if (fs === undefined) return new Error('no file system on this platform; omit reportDirectory');
   try {
     fs.mkdirSync(folder, { recursive: true });

@@ -15,7 +15,7 @@ import type { TransitionCounter } from './transitionCounter.js';
 /** A small state machine in which every result depends on all earlier commands. */
 export const runningSum = fromReducer({
   initial: 0,
-  apply: (total, add: number) => ({ state: total + add, result: total + add }),
+  apply: (total, addend: number) => ({ state: total + addend, result: total + addend }),
 });
 
 export interface PlayOptions {
@@ -69,7 +69,10 @@ export function playForTrace(
     onEvent,
     guards,
   };
-  const servers = Array.from({ length: schedule.servers }, (_, number) => `s${number + 1}`);
+  const servers = Array.from(
+    { length: schedule.servers },
+    (_, serverIndex) => `s${serverIndex + 1}`,
+  );
   if (until === undefined) return { run: simulate(simulationOptions), trace, servers };
   const simulation = new Simulation(simulationOptions);
   simulation.runUntil(until);

@@ -68,7 +68,7 @@ const destructiveKinds: ReadonlySet<FaultKind> = new Set(
  * The cluster sizes to choose from. The sizes that are common in practice are repeated, so that
  * they are drawn more often.
  */
-const sizes = [3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 6, 7] as const;
+const clusterSizes = [3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 6, 7] as const;
 
 /**
  * The fault kinds that may last forever. The cluster must make progress even while such a fault is
@@ -101,8 +101,8 @@ const classicKinds: readonly FaultKind[] = [
  * Picks the fault kinds for one run. It usually picks only a few, because under many at once the
  * cluster gets too little done to reach interesting states.
  */
-function arbitraryKinds(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
-  const faults = all.filter(isSketched);
+function arbitraryKinds(allowedKinds: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
+  const faults = allowedKinds.filter(isSketched);
   if (faults.length === 0) return fc.constant([]);
   const nonDestructive = faults.filter((kind) => !destructiveKinds.has(kind));
   const allowedClassic = faults.filter((kind) => classicKinds.includes(kind));
@@ -128,7 +128,7 @@ function arbitraryKinds(all: readonly FaultKind[]): fc.Arbitrary<readonly Sketch
  * The randomly drawn parts of a schedule, before the fault parameters are turned into concrete
  * faults.
  */
-interface Draft<C> {
+interface ScheduleDraft<C> {
   readonly kinds: readonly SketchedKind[];
   readonly windows: readonly FaultSketch[];
   readonly chains: readonly FaultChain<C>[];
@@ -157,7 +157,7 @@ export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedul
 
 /** Generates a schedule of random faults, without a template. */
 function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
-  const { servers = sizes, faults = faultKinds, forMs = forMsDefault } = options;
+  const { servers = clusterSizes, faults = faultKinds, forMs = forMsDefault } = options;
   return fc
     .record({
       servers: fc.constantFrom(...[servers].flat()),
@@ -176,7 +176,7 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
       }),
       // These fields must stay last, because moving them would change the schedule that each seed
       // produces.
-      fewRecords: fc.nat(11).map((drawn) => fewRecords[11 - drawn] ?? {}),
+      fewRecords: fc.nat(11).map((drawn) => tinySegmentLimits[11 - drawn] ?? {}),
       areAllSlow: fc.nat(11).map((drawn) => drawn === 11),
     })
     .map(({ kinds, content, lasting, isHarsh, clients, stops, ...drawn }) => {
@@ -184,20 +184,20 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
       const rest = { ...others, ...fewRecords, ...(areAllSlow && slowDisks(others.servers)) };
       const isLastingAllowed =
         lasting !== null && rest.servers >= 3 && faults.includes(lasting.kind);
-      const draft: Draft<C> = {
+      const draft: ScheduleDraft<C> = {
         kinds,
         ...content,
         lasting: isLastingAllowed ? lasting : null,
         isHarsh,
       };
-      const tuned = isHarsh
+      const finalSettings = isHarsh
         ? { ...rest.settings, ...fastTimeouts, ...harshSettings }
         : rest.settings;
       return {
         ...rest,
-        settings: tuned,
+        settings: finalSettings,
         forMs,
-        quietMs: quietMsOf({ ...rest, settings: tuned }),
+        quietMs: quietMsOf({ ...rest, settings: finalSettings }),
         windows: windowsOf(draft, forMs, faults).sort((a, b) => a.at - b.at),
         load: [...content.load, ...content.chains.flatMap((chain) => chain.load), ...stops].sort(
           (a, b) => a.at - b.at,
@@ -218,9 +218,11 @@ function slowDisks(servers: number): Pick<Schedule, 'slowDisksMs'> {
 
 function assertKinds(kinds: readonly string[]): void {
   const knownKinds = Object.keys(faultRules);
-  const unknown = kinds.find((kind) => !knownKinds.includes(kind));
-  if (unknown === undefined) return;
-  throw new TypeError(`unknown fault kind "${unknown}"; the kinds are ${knownKinds.join(', ')}`);
+  const unknownKind = kinds.find((kind) => !knownKinds.includes(kind));
+  if (unknownKind === undefined) return;
+  throw new TypeError(
+    `unknown fault kind "${unknownKind}"; the kinds are ${knownKinds.join(', ')}`,
+  );
 }
 
 /**
@@ -231,7 +233,7 @@ function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
   const { windowsMax = 24, loadMax = 60, query = fc.constant(undefined) } = options;
   const command = options.command ?? (fc.nat(1_000) as fc.Arbitrary<unknown> as fc.Arbitrary<C>);
   const chain = arbitraryChain(forMs, command, query);
-  const recordOf = (windows: number, chains: fc.Arbitrary<FaultChain<C>[]>, load: number) =>
+  const arbitraryContent = (windows: number, chains: fc.Arbitrary<FaultChain<C>[]>, load: number) =>
     fc.record({
       windows: fc.array(arbitrarySketch(forMs), { maxLength: windows, size: 'max' }),
       chains,
@@ -239,9 +241,13 @@ function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
     });
   const oneOrTwoChains = fc.array(chain, { minLength: 1, maxLength: 2 });
   return fc.oneof(
-    { arbitrary: recordOf(windowsMax, noChains<C>(), loadMax), weight: 2 },
+    { arbitrary: arbitraryContent(windowsMax, noChains<C>(), loadMax), weight: 2 },
     {
-      arbitrary: recordOf(Math.ceil(windowsMax / 8), oneOrTwoChains, Math.ceil(loadMax / 6)),
+      arbitrary: arbitraryContent(
+        Math.ceil(windowsMax / 8),
+        oneOrTwoChains,
+        Math.ceil(loadMax / 6),
+      ),
       weight: 3,
     },
   );
@@ -252,7 +258,7 @@ function noChains<C>(): fc.Arbitrary<FaultChain<C>[]> {
 }
 
 function windowsOf<C>(
-  { windows, chains, kinds, lasting, isHarsh }: Draft<C>,
+  { windows, chains, kinds, lasting, isHarsh }: ScheduleDraft<C>,
   forMs: number,
   faults: readonly FaultKind[],
 ): FaultWindow[] {
@@ -306,7 +312,7 @@ const clientVariants: readonly Partial<ClientSettings>[] = [
  * Limits that allow only one or three records per log segment, so that the log constantly starts
  * new segments.
  */
-const fewRecords: readonly WalLimits[] = [
+const tinySegmentLimits: readonly WalLimits[] = [
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
   { segmentBytes: 2_048, segmentRecordsMax: 3 },

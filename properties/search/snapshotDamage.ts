@@ -33,9 +33,9 @@ export function withSnapshotDamage<C>(
     isFollowerNeeded: fc.boolean(),
   });
   // The base schedule is drawn first, so that the random choices for the damage do not change it.
-  return fc.tuple(baseSchedules, fc.nat(23), sketch).map(([schedule, roll, drawn]) => {
+  return fc.tuple(baseSchedules, fc.nat(23), sketch).map(([schedule, roll, damageSketch]) => {
     const isDamaged = roll === 11 || faults.length === 1;
-    return isDamaged ? addDamage(schedule, drawn, faults) : schedule;
+    return isDamaged ? addDamage(schedule, damageSketch, faults) : schedule;
   });
 }
 
@@ -57,7 +57,7 @@ function addDamage<C>(
   const slowTransfers = hasOutage ? {} : { messagesInFlightMax: 1, chunkBytesMax: 50 };
   const transfer = faultFrom(returnMs - 20, { kind: 'transfer', server: 'leader' }, 1);
   const crash = faultFrom(forMs, { kind: 'crash', server: 'upToDate' }, lastingMs);
-  const added: FaultWindow[] = [
+  const addedWindows: FaultWindow[] = [
     isolated(at, 'follower', outageMs),
     damage,
     ...(isTransferred ? [transfer] : []),
@@ -65,10 +65,12 @@ function addDamage<C>(
   ];
   const windows = [
     ...schedule.windows,
-    ...added.filter(({ fault }) => faults.includes(fault.kind)),
+    ...addedWindows.filter(({ fault }) => faults.includes(fault.kind)),
   ];
-  const moved = schedule.load.filter((item) => 'command' in item).slice(0, 3);
-  const load = schedule.load.map((item) => (moved.includes(item) ? { ...item, at: at + 5 } : item));
+  const outageCommands = schedule.load.filter((item) => 'command' in item).slice(0, 3);
+  const load = schedule.load.map((item) =>
+    outageCommands.includes(item) ? { ...item, at: at + 5 } : item,
+  );
   const settings = { ...schedule.settings, ...snapshotsOnly, ...slowTransfers };
   return {
     ...schedule,

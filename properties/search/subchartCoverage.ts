@@ -74,8 +74,10 @@ function progressTransitions(previous: Progress, current: Progress): string[] {
   const transitions: string[] = [];
   const { installing } = current;
   if (installing !== undefined && installing !== previous.installing) {
-    const isSame = installing.base === previous.installing?.base;
-    transitions.push(isSame ? 'snapshotting: chunkSent line 1' : 'progress: compacted line 1');
+    const isSameSnapshot = installing.base === previous.installing?.base;
+    transitions.push(
+      isSameSnapshot ? 'snapshotting: chunkSent line 1' : 'progress: compacted line 1',
+    );
   }
   switch (previous.state) {
     case 'probing':

@@ -59,11 +59,11 @@ const snapshotStorm = threeServerSchedule(
  * from the third's response.
  */
 function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): Schedule<number> {
-  const fromFirst = slowLink(0, 0, 2, lateMs);
+  const slowLinkFromFirst = slowLink(0, 0, 2, lateMs);
   const secondCampaigns = [slowLink(300, 0, 1), campaignsFirst(250, 1, 300), slowLink(450, 1, 0)];
   return threeServerSchedule(1_000, [
     ...firstLeads,
-    fromFirst,
+    slowLinkFromFirst,
     ...secondCampaigns,
     ...extraWindows,
   ]);
@@ -160,8 +160,11 @@ function slowSnapshotCommit(chunkBytesMax: number): Schedule<number> {
 /** A follower's disk is full when the follower receives a snapshot. */
 function diskFullDuringSnapshot(chunkBytesMax: number): Schedule<number> {
   const settings = { ...snapshotsOnly, chunkBytesMax };
-  const full: FaultWindow = faultFrom(495, { kind: 'fullDisk', server: 2 }, 300);
-  return threeServerSchedule(900, [...thirdServerDown, full], { settings, load: loadDuringOutage });
+  const fullDiskFault: FaultWindow = faultFrom(495, { kind: 'fullDisk', server: 2 }, 300);
+  return threeServerSchedule(900, [...thirdServerDown, fullDiskFault], {
+    settings,
+    load: loadDuringOutage,
+  });
 }
 
 /**

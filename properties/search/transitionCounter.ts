@@ -34,17 +34,17 @@ export class TransitionCounter {
   counted<M extends AnyStateMachine>(machine: M): M {
     this.expect(machine);
     const names = transitionNames(machine.root);
-    const record = (taken: readonly AnyTransitionDefinition[]) => {
+    const markTaken = (taken: readonly AnyTransitionDefinition[]) => {
       for (const transition of taken) this.take(names.get(transition)!);
     };
-    const systems = new WeakSet<object>();
+    const inspectedSystems = new WeakSet<object>();
     const overrides: Partial<AnyStateMachine> & TransitionListener = {
-      onTransition: (transition) => record([transition as AnyTransitionDefinition]),
+      onTransition: (transition) => markTaken([transition as AnyTransitionDefinition]),
       // XState reports eventless transitions only through inspection events, so subscribe to those.
       getInitialSnapshot(this: AnyStateMachine, scope: AnyActorScope, input) {
-        if (!systems.has(scope.system)) {
-          systems.add(scope.system);
-          onTransitionsTaken(scope, record);
+        if (!inspectedSystems.has(scope.system)) {
+          inspectedSystems.add(scope.system);
+          onTransitionsTaken(scope, markTaken);
         }
         return machine.getInitialSnapshot.call(this, scope, input);
       },

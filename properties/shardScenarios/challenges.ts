@@ -40,8 +40,8 @@ export const deleteChallenge: ShardScenario = {
       lab.sleep(labElectionTimeoutMs);
       checkFirstKeys();
     }
-    const bytes = lab.raftStateBytes + lab.snapshotBytes;
-    assertThat(bytes <= storedBytesMax, `the groups keep ${bytes} bytes`);
+    const storedByteCount = lab.raftStateBytes + lab.snapshotBytes;
+    assertThat(storedByteCount <= storedBytesMax, `the groups keep ${storedByteCount} bytes`);
     texts.check();
     clerks.history.check();
   },
@@ -59,12 +59,12 @@ export const unaffectedChallenge: ShardScenario = {
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 5);
     lab.plan.join(1);
     lab.sleep(labElectionTimeoutMs);
-    const owned = ownedBy(lab, texts, 1);
-    assertThat(owned.length === 5, `the second group has ${owned.length} of 10 keys`);
+    const ownedKeys = keysOwnedBy(lab, texts, 1);
+    assertThat(ownedKeys.length === 5, `the second group has ${ownedKeys.length} of 10 keys`);
     lab.crash(0);
     lab.plan.leave(0);
     lab.sleep(labElectionTimeoutMs);
-    for (const key of owned) {
+    for (const key of ownedKeys) {
       texts.check(key);
       texts.write(5, key);
       texts.check(key);
@@ -83,13 +83,13 @@ export const partialChallenge: ShardScenario = {
     lab.plan.join(0, 1, 2);
     lab.sleep(labElectionTimeoutMs);
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 5);
-    const owned = [...ownedBy(lab, texts, 1), ...ownedBy(lab, texts, 2)];
-    assertThat(owned.length >= 6, `two groups of three have ${owned.length} of 10 keys`);
+    const ownedKeys = [...keysOwnedBy(lab, texts, 1), ...keysOwnedBy(lab, texts, 2)];
+    assertThat(ownedKeys.length >= 6, `two groups of three have ${ownedKeys.length} of 10 keys`);
     lab.crash(0);
     lab.plan.leave(0, 2);
     lab.sleep(labElectionTimeoutMs);
     const clerk = clerks.pinnedClerk(1);
-    for (const key of owned) {
+    for (const key of ownedKeys) {
       lab.finish(texts.checking(key, clerk));
       texts.write(5, key);
       lab.finish(texts.checking(key, clerk));
@@ -99,6 +99,6 @@ export const partialChallenge: ShardScenario = {
 };
 
 /** The keys that the plan assigns to a group. */
-function ownedBy(lab: ShardLab, texts: ExpectedValues, group: number): readonly string[] {
+function keysOwnedBy(lab: ShardLab, texts: ExpectedValues, group: number): readonly string[] {
   return texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) === group);
 }

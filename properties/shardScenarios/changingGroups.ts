@@ -18,9 +18,12 @@ export const staticShards: ShardScenario = {
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     texts.check();
     lab.crash(1);
-    const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
-    const count = lab.countFinished(reading);
-    assertThat(count === 5, `${count} of 10 keys were read, with one of two groups`);
+    const readTasks = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
+    const finishedCount = lab.countFinished(readTasks);
+    assertThat(
+      finishedCount === 5,
+      `${finishedCount} of 10 keys were read, with one of two groups`,
+    );
     lab.checkSnapshots(false);
     lab.restart(1);
     texts.check();
@@ -38,9 +41,11 @@ export const rejection: ShardScenario = {
     lab.plan.join(1);
     lab.plan.settle();
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
-    const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.pinnedClerk(0))));
-    const count = lab.countFinished(reading);
-    assertThat(count === 5, `a group of two has answered for ${count} of 10 keys`);
+    const readTasks = texts.keys.map((key) =>
+      lab.spawn(texts.checking(key, clerks.pinnedClerk(0))),
+    );
+    const finishedCount = lab.countFinished(readTasks);
+    assertThat(finishedCount === 5, `a group of two has answered for ${finishedCount} of 10 keys`);
     texts.check();
   },
 };
@@ -111,7 +116,7 @@ export const missChange: ShardScenario = {
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     texts.check();
     lab.plan.join(1);
-    crashOne(lab, 0);
+    crashInEachGroup(lab, 0);
     for (const change of [
       () => lab.plan.join(2),
       () => lab.plan.leave(1),
@@ -121,14 +126,14 @@ export const missChange: ShardScenario = {
       change();
       texts.append(20);
     }
-    restartOne(lab, 0);
+    restartInEachGroup(lab, 0);
     texts.append(20);
     lab.sleep(2 * labElectionTimeoutMs);
-    crashOne(lab, 1);
+    crashInEachGroup(lab, 1);
     lab.plan.join(0);
     lab.plan.leave(2);
     texts.append(20);
-    restartOne(lab, 1);
+    restartInEachGroup(lab, 1);
     texts.check();
     lab.plan.settle();
     clerks.history.check();
@@ -158,11 +163,11 @@ export const unreliableChanges1: ShardScenario = {
   },
 };
 
-function crashOne(lab: ShardLab, server: number): void {
+function crashInEachGroup(lab: ShardLab, server: number): void {
   for (const group of lab.groups) group.crash(server);
 }
 
-function restartOne(lab: ShardLab, server: number): void {
+function restartInEachGroup(lab: ShardLab, server: number): void {
   for (const group of lab.groups) group.restart(server);
 }
 
@@ -283,10 +288,10 @@ export const unreliableChanges3: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const work = startWorkload(lab, clerks, { count: 10, keys: evenKeys(10) });
+    const workload = startWorkload(lab, clerks, { count: 10, keys: evenKeys(10) });
     changeOften(lab);
     lab.setUnreliable(false);
-    work.end();
+    workload.end();
     lab.plan.settle();
     clerks.history.check(true);
   },
@@ -300,11 +305,11 @@ function appendScenario(settings: ShardLabSettings, options: AppendScenarioOptio
       for (const group of joined) lab.plan.join(group);
       const { texts, clerks } = writeKeys(lab, evenKeys(10), length);
       const over = { isOver: false };
-      const working = texts.startAppending({ length, everyMs, over });
+      const appendTasks = texts.startAppending({ length, everyMs, over });
       change(lab);
       over.isOver = true;
       lab.setUnreliable(false);
-      lab.join(working, settledWithinMs);
+      lab.join(appendTasks, settledWithinMs);
       lab.plan.settle();
       texts.check();
       clerks.history.check();

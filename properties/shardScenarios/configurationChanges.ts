@@ -11,13 +11,13 @@ import type { ShardLab } from './lab/shardLab.js';
 import type { ShardScenario } from './shardScenario.js';
 
 const shardCount = 10;
-const common = { groups: 0, shards: shardCount } as const;
+const commonSettings = { groups: 0, shards: shardCount } as const;
 /** The number of concurrent clients. */
 const clientCount = 10;
 
 /** As groups join and leave, the plan contains exactly the current ones. */
 export const joinAndLeave: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C1',
   name: 'Basic leave/join',
   run(lab) {
@@ -25,17 +25,17 @@ export const joinAndLeave: ShardScenario = {
     const empty = lab.finish(controller.query());
     assertThat(empty.number === 0 && empty.ranges.length === 0, 'there is a plan before any group');
     checkAssignedTo(lab.finish(controller.join(1)), 1);
-    const both = lab.finish(controller.join(2));
-    checkAssignedTo(both, 1, 2);
+    const twoGroupPlan = lab.finish(controller.join(2));
+    checkAssignedTo(twoGroupPlan, 1, 2);
     checkAssignedTo(lab.finish(controller.leave(1)), 2);
     checkAssignedTo(lab.finish(controller.leave(2)));
-    checkSame(lab.finish(controller.query(both.number)), both);
+    checkSame(lab.finish(controller.query(twoGroupPlan.number)), twoGroupPlan);
   },
 };
 
 /** Queries for past configurations return the same result, whichever server is down. */
 export const historicalQueries: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C2',
   name: 'Historical queries',
   run(lab) {
@@ -59,7 +59,7 @@ export const historicalQueries: ShardScenario = {
 
 /** Individual shards can be assigned to a group. */
 export const moveSingleShards: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C3',
   name: 'Move',
   run(lab) {
@@ -82,7 +82,7 @@ export const moveSingleShards: ShardScenario = {
 
 /** Ten clients add and remove groups concurrently. */
 export const concurrentChanges: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C4',
   name: 'Concurrent leave/join',
   run(lab) {
@@ -110,7 +110,7 @@ export const minimalTransfer: ShardScenario = {
 
 /** With ten shards, a join or a leave moves at most four of them. */
 export const minimalAgain: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C6',
   name: 'MinimalAgain',
   run(lab) {
@@ -119,15 +119,18 @@ export const minimalAgain: ShardScenario = {
     lab.finish(controller.join(2));
     const movedMax = Math.floor(shardCount / 3) + 1;
     for (const change of [controller.join(3), controller.leave(1)]) {
-      const count = checkMinimalTransfer(lab, controller, change);
-      assertThat(count > 0 && count <= movedMax, `${count} of ${shardCount} shards move`);
+      const movedCount = checkMinimalTransfer(lab, controller, change);
+      assertThat(
+        movedCount > 0 && movedCount <= movedMax,
+        `${movedCount} of ${shardCount} shards move`,
+      );
     }
   },
 };
 
 /** Several groups join or leave in one change. */
 export const multiJoinAndLeave: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C7',
   name: 'Multi-group join/leave',
   run(lab) {
@@ -141,7 +144,7 @@ export const multiJoinAndLeave: ShardScenario = {
 
 /** Ten concurrent clients each add three groups and remove two of them. */
 export const multiConcurrentChanges: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C8',
   name: 'Concurrent multi leave/join',
   run(lab) {
@@ -166,7 +169,7 @@ export const multiMinimalTransfer: ShardScenario = {
 
 /** A new leader has the same plan as its predecessor. */
 export const agreeOnConfiguration: ShardScenario = {
-  ...common,
+  ...commonSettings,
   row: 'C10',
   name: 'AgreeConfig',
   run(lab) {
@@ -220,16 +223,22 @@ function finishAll(lab: ShardLab, tasks: readonly Task[]): void {
 }
 
 /** Asserts that the plan has exactly these groups, and assigns all shards to them evenly. */
-function checkAssignedTo(configuration: ShardConfiguration, ...numbers: readonly number[]): void {
+function checkAssignedTo(
+  configuration: ShardConfiguration,
+  ...groupNumbers: readonly number[]
+): void {
   const inOrder = (groups: ShardGroups) =>
     JSON.stringify(Object.entries(groups).toSorted(([a], [b]) => (a < b ? -1 : 1)));
   const actual = inOrder(configuration.groups);
-  assertThat(actual === inOrder(groupAddresses(...numbers)), `these groups are there: ${actual}`);
-  checkEven(configuration);
+  assertThat(
+    actual === inOrder(groupAddresses(...groupNumbers)),
+    `these groups are there: ${actual}`,
+  );
+  checkEvenAssignment(configuration);
 }
 
 /** Asserts that every shard has one owner, and that shard counts differ by at most one. */
-function checkEven({ groups, ranges }: ShardConfiguration): void {
+function checkEvenAssignment({ groups, ranges }: ShardConfiguration): void {
   const names = Object.keys(groups);
   if (names.length === 0)
     return assertThat(ranges.length === 0, 'shards are assigned without any group');
@@ -250,8 +259,8 @@ function checkMinimalTransfer(
 ): number {
   const before = lab.finish(controller.query());
   const after = lab.finish(change);
-  checkEven(after);
-  let count = 0;
+  checkEvenAssignment(after);
+  let movedCount = 0;
   for (const oldRange of before.ranges) {
     for (const newRange of after.ranges) {
       const first = Math.max(oldRange.first, newRange.first);
@@ -260,13 +269,16 @@ function checkMinimalTransfer(
       if (first > last || from === to) continue;
       const isNecessary = !Object.hasOwn(before.groups, to) || !Object.hasOwn(after.groups, from);
       assertThat(isNecessary, `shard ${first} moves needlessly from ${from} to ${to}`);
-      count += last - first + 1;
+      movedCount += last - first + 1;
     }
   }
-  return count;
+  return movedCount;
 }
 
 function checkSame(configuration: ShardConfiguration, expected: ShardConfiguration): void {
-  const [now, before] = [JSON.stringify(configuration), JSON.stringify(expected)];
-  assertThat(now === before, `configuration ${expected.number} was ${before}, and is ${now}`);
+  const [actualText, expectedText] = [JSON.stringify(configuration), JSON.stringify(expected)];
+  assertThat(
+    actualText === expectedText,
+    `configuration ${expected.number} was ${expectedText}, and is ${actualText}`,
+  );
 }

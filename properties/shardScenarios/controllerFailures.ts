@@ -69,7 +69,7 @@ export const partitionControllerJoin: ShardScenario = {
     const oldLeader = lab.controller.checkOneLeader();
     lab.controller.disconnect(oldLeader);
     const staleCommand = lab.planning.commandOf({ type: 'join', groups: groupAddresses(2) });
-    lab.controller.mustStart(oldLeader, staleCommand);
+    lab.controller.startOrFail(oldLeader, staleCommand);
     lab.plan.leave(1);
     lab.controller.connect(oldLeader);
     lab.sleep(2 * labElectionTimeoutMs);
@@ -97,7 +97,7 @@ function concurrentScenario(row: string, name: string, unreliable: boolean): Sha
   const run = (lab: ShardLab) => {
     const { texts, clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + 2_000;
-    const changing = function* (group: number): Task {
+    const joinAndLeaveRepeatedly = function* (group: number): Task {
       const controller = lab.newController();
       while (lab.nowMs < untilMs) {
         yield* controller.join(group);
@@ -106,7 +106,7 @@ function concurrentScenario(row: string, name: string, unreliable: boolean): Sha
       }
       yield* controller.join(group);
     };
-    const controllers = [1, 2, 3, 4].map((group) => lab.spawn(changing(group)));
+    const controllers = [1, 2, 3, 4].map((group) => lab.spawn(joinAndLeaveRepeatedly(group)));
     lab.join(controllers, 20_000);
     lab.plan.refresh();
     const { groups } = lab.plan.latest;
@@ -127,16 +127,16 @@ interface RecoveryOptions {
 
 /** The controller's leader is repeatedly partitioned during changes, and then reconnected. */
 function recoveryScenario(row: string, name: string, options: RecoveryOptions): ShardScenario {
-  const { rounds, unreliable = false, clerks: count = 0 } = options;
+  const { rounds, unreliable = false, clerks: clerkCount = 0 } = options;
   const run = (lab: ShardLab) => {
     const { texts, clerks } = setUpStore(lab);
-    const untilMs = lab.nowMs + (count === 0 ? 0 : 60_000);
-    const work = startWorkload(lab, clerks, { count, keys: sixtyKeys });
+    const untilMs = lab.nowMs + (clerkCount === 0 ? 0 : 60_000);
+    const workload = startWorkload(lab, clerks, { count: clerkCount, keys: sixtyKeys });
     for (let round = 0; round < rounds; round++) changeWithoutLeader(lab);
     lab.sleep(Math.max(0, untilMs - lab.nowMs));
-    work.end();
-    if (count === 0) texts.check();
-    clerks.history.check(count > 0);
+    workload.end();
+    if (clerkCount === 0) texts.check();
+    clerks.history.check(clerkCount > 0);
   };
   return { row, name, groups: 2, unreliable, planner: 'first group', run };
 }
@@ -144,16 +144,19 @@ function recoveryScenario(row: string, name: string, options: RecoveryOptions): 
 /** Adds or removes the second group while the controller's leader is partitioned. */
 function changeWithoutLeader(lab: ShardLab): void {
   const hasJoined = Object.keys(lab.plan.latest.groups).length === 2;
-  const { number } = lab.plan.latest;
+  const { number: previousNumber } = lab.plan.latest;
   const leader = lab.controller.checkOneLeader();
-  const changing = lab.spawn(hasJoined ? lab.plan.leaving(1) : lab.plan.joining(1));
+  const changeTask = lab.spawn(hasJoined ? lab.plan.leaving(1) : lab.plan.joining(1));
   lab.sleep(lab.draw(10));
   lab.controller.disconnect(leader);
-  lab.join([changing], 10_000);
+  lab.join([changeTask], 10_000);
   lab.plan.settle();
   lab.plan.refresh();
   const { latest } = lab.plan;
-  assertThat(latest.number > number, `configuration ${latest.number} follows ${number}`);
+  assertThat(
+    latest.number > previousNumber,
+    `configuration ${latest.number} follows ${previousNumber}`,
+  );
   const names = Object.keys(latest.groups);
   assertThat(names.length === (hasJoined ? 1 : 2), `after the change there are ${names.join()}`);
   lab.controller.connect(leader);

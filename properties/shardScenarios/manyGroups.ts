@@ -56,12 +56,20 @@ export const joinBasic: ShardScenario = {
     lab.plan.settle();
     texts.check();
     for (const group of [0, 1]) {
-      const served = texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) !== group).length;
+      const servedKeyCount = texts.keys.filter(
+        (key) => lab.plan.ownerOf(slotOf(key)) !== group,
+      ).length;
       lab.crash(group);
       const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
       const count = lab.countFinished(reading);
-      assertThat(0 < served && served < 60, `one of two groups has ${served} of 60 keys`);
-      assertThat(count === served, `${count} keys were read, and ${served} are there`);
+      assertThat(
+        0 < servedKeyCount && servedKeyCount < 60,
+        `one of two groups has ${servedKeyCount} of 60 keys`,
+      );
+      assertThat(
+        count === servedKeyCount,
+        `${count} keys were read, and ${servedKeyCount} are there`,
+      );
       lab.restart(group);
       lab.join(reading, 10_000);
     }
@@ -113,8 +121,8 @@ export const joinLeaveBasic: ShardScenario = {
   },
 };
 
-export const manyJoinLeave = manyChanges('5A6', 'ManyJoinLeaveReliable', false);
-export const manyJoinLeaveUnreliable = manyChanges('5A7', 'ManyJoinLeaveUnreliable', true);
+export const manyJoinLeave = manyChangesScenario('5A6', 'ManyJoinLeaveReliable', false);
+export const manyJoinLeaveUnreliable = manyChangesScenario('5A7', 'ManyJoinLeaveUnreliable', true);
 
 /** Nothing is lost when all groups crash. */
 export const shutdown: ShardScenario = {
@@ -145,9 +153,9 @@ export const progressShutdown: ShardScenario = {
     lab.plan.settle();
     texts.check();
     lab.crash(3, 4);
-    const live = texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) < 3);
-    assertThat(live.length > 0, 'no key is with a group that lives');
-    const reading = live.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
+    const availableKeys = texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) < 3);
+    assertThat(availableKeys.length > 0, 'no key is with a group that lives');
+    const reading = availableKeys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
     lab.join(reading, 2_000);
     clerks.history.check();
   },
@@ -167,7 +175,7 @@ export const progressJoin: ShardScenario = {
     const reads = { count: 0 };
     const isUnmoved = (key: string) =>
       lab.plan.ownerOf(slotOf(key)) === lab.plan.ownerOf(slotOf(key), before);
-    const read = function* (): Task {
+    const readUnmovedKeys = function* (): Task {
       const clerk = clerks.clerk();
       for (let index = 0; !over.isOver; index++) {
         const key = texts.keys[index % texts.keys.length]!;
@@ -177,10 +185,10 @@ export const progressJoin: ShardScenario = {
         } else yield 1;
       }
     };
-    const reading = lab.spawn(read());
+    const reading = lab.spawn(readUnmovedKeys());
     const untilMs = lab.nowMs + 4_000;
-    let changes = 0;
-    for (; lab.nowMs < untilMs; changes += 2) {
+    let changeCount = 0;
+    for (; lab.nowMs < untilMs; changeCount += 2) {
       lab.plan.join(2);
       lab.plan.settle();
       lab.plan.leave(2);
@@ -188,16 +196,21 @@ export const progressJoin: ShardScenario = {
     }
     over.isOver = true;
     lab.join([reading], 4_000);
-    assertThat(changes >= 4, `there were ${changes} changes in four seconds`);
+    assertThat(changeCount >= 4, `there were ${changeCount} changes in four seconds`);
     assertThat(reads.count >= 100, `${reads.count} reads in four seconds`);
     clerks.history.check();
   },
 };
 
-export const oneClerk = withClerks('5A11', 'OneConcurrentClerkReliable', 1, false);
-export const oneClerkUnreliable = withClerks('5A12', 'OneConcurrentClerkUnreliable', 1, true);
-export const manyClerks = withClerks('5A13', 'ManyConcurrentClerkReliable', 10, false);
-export const manyClerksUnreliable = withClerks('5A14', 'ManyConcurrentClerkUnreliable', 10, true);
+export const oneClerk = workloadScenario('5A11', 'OneConcurrentClerkReliable', 1, false);
+export const oneClerkUnreliable = workloadScenario('5A12', 'OneConcurrentClerkUnreliable', 1, true);
+export const manyClerks = workloadScenario('5A13', 'ManyConcurrentClerkReliable', 10, false);
+export const manyClerksUnreliable = workloadScenario(
+  '5A14',
+  'ManyConcurrentClerkUnreliable',
+  10,
+  true,
+);
 
 /** Sets up a scenario: the first group owns all shards, and all keys are written. */
 export function setUpStore(lab: ShardLab, length = 5) {
@@ -220,7 +233,7 @@ function leaveAll(lab: ShardLab, groups: readonly number[]): void {
 }
 
 /** Eight groups join one after another, and then leave. */
-function manyChanges(row: string, name: string, unreliable: boolean): ShardScenario {
+function manyChangesScenario(row: string, name: string, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
     const { texts, clerks } = setUpStore(lab);
     joinAll(lab, newGroups);
@@ -236,15 +249,20 @@ function manyChanges(row: string, name: string, unreliable: boolean): ShardScena
 }
 
 /** Clients access random keys for twenty seconds, while eight groups join and leave. */
-function withClerks(row: string, name: string, count: number, unreliable: boolean): ShardScenario {
+function workloadScenario(
+  row: string,
+  name: string,
+  count: number,
+  unreliable: boolean,
+): ShardScenario {
   const run = (lab: ShardLab) => {
     const { clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + 20_000;
-    const work = startWorkload(lab, clerks, { count, keys: sixtyKeys });
+    const workload = startWorkload(lab, clerks, { count, keys: sixtyKeys });
     joinAll(lab, newGroups);
     leaveAll(lab, newGroups);
     lab.sleep(untilMs - lab.nowMs);
-    work.end();
+    workload.end();
     clerks.history.check(true);
   };
   return { row, name, groups: groupCount, unreliable, planner: 'first group', run };

@@ -49,12 +49,12 @@ function firstChunkOf(remaining: readonly Item[]): ShardPiece {
 
 export function expiringSums(): Shardable<Add, number, Add, number> {
   let items: readonly Item[] = [];
-  let expiredMs = 0;
+  let lastExpiryMs = 0;
   const itemsOf = (shard: number) => items.filter((item) => item[0] === shard);
   const sumOf = (shard: number) => itemsOf(shard).reduce((sum, item) => sum + (item[2] ?? 0), 0);
   const tick = (atMs: number) => {
-    if (atMs - expiredMs < blankLifetimeMs) return;
-    expiredMs = atMs - (atMs % blankLifetimeMs);
+    if (atMs - lastExpiryMs < blankLifetimeMs) return;
+    lastExpiryMs = atMs - (atMs % blankLifetimeMs);
     items = items.filter((item) => item[2] !== null);
   };
   return {
@@ -79,10 +79,10 @@ export function expiringSums(): Shardable<Add, number, Add, number> {
     drop({ first, last }) {
       items = items.filter(([shard]) => shard < first || last < shard);
     },
-    snapshot: () => [encode([expiredMs, items])],
+    snapshot: () => [encode([lastExpiryMs, items])],
     restore(chunks) {
       const bytes = [...chunks].flatMap((chunk) => [...chunk]);
-      [expiredMs, items] = decode(Uint8Array.from(bytes)) as [number, Item[]];
+      [lastExpiryMs, items] = decode(Uint8Array.from(bytes)) as [number, Item[]];
     },
   };
 }

@@ -13,16 +13,16 @@ import { sumShardCount } from './expiringSums.js';
 import { moveCommand, planCommand } from './playShards.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
-const forMs = 2_500;
+const faultPhaseMs = 2_500;
 /**
  * The time, in ms, that a group gets to recover after the faults. It then gets the same time again
  * to finish its work.
  */
-const quietMs = 4_000;
+const recoveryMs = 4_000;
 /** The time, in virtual ms, by which the groups have usually elected leaders. */
 const readyMs = 500;
 
-const names = ['west', 'east', 'north'] as const;
+const groupNames = ['west', 'east', 'north'] as const;
 
 /** Faults that cause a leader change or a period without a leader. */
 const leaderFaultKinds = [
@@ -43,7 +43,7 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
     .record(scheduleParts())
     .map(({ groups: count, isPlanned, servers, wishes, ...rest }) => {
       const { adds, kinds, windows, cutOffs, ...settings } = rest;
-      const groups = names.slice(0, count);
+      const groups = groupNames.slice(0, count);
       /** Returns a fault's start time. Half of the faults start during a shard move. */
       const startTime = (at: number, midst: MidMoveTime | null) =>
         midst === null ? at : resolveMidMoveTime(midst, wishes, isPlanned);
@@ -51,8 +51,8 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
       return {
         groups,
         servers,
-        forMs,
-        quietMs,
+        forMs: faultPhaseMs,
+        quietMs: recoveryMs,
         settings,
         windows: windows.map(({ sketch, group, midst }) => {
           const at = startTime(sketch.at, midst);
@@ -72,7 +72,7 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
 /** The arbitraries from which a schedule is built. */
 function scheduleParts() {
   const window = fc.record({
-    sketch: arbitrarySketch(forMs),
+    sketch: arbitrarySketch(faultPhaseMs),
     group: fc.nat(2),
     midst: midMoveTime(),
   });
@@ -81,7 +81,7 @@ function scheduleParts() {
     isPlanned: fc.boolean(),
     servers: fc.constantFrom(3, 3, 3, 3, 3, 3, 5, 1),
     wishes: fc.array(moveRequest(randomTime()), { minLength: 1, maxLength: 10, size: 'max' }),
-    adds: fc.array(add(), { maxLength: 60, size: 'max' }),
+    adds: fc.array(addOrRead(), { maxLength: 60, size: 'max' }),
     kinds: fc.noShrink(
       fc.tuple(faultSubset(leaderFaultKinds, 1, 3), faultSubset(otherFaultKinds, 0, 2)),
     ),
@@ -100,10 +100,10 @@ function faultSubset(kinds: readonly SketchedKind[], minLength: number, maxLengt
 /** Generates a time. Half of the times fall into short bursts, so that shard moves overlap. */
 function randomTime(): fc.Arbitrary<number> {
   const inBurst = fc.tuple(fc.nat(7), fc.nat(20)).map(([k, ms]) => readyMs + 250 * k + ms);
-  return fc.oneof(fc.integer({ min: readyMs, max: forMs }), inBurst);
+  return fc.oneof(fc.integer({ min: readyMs, max: faultPhaseMs }), inBurst);
 }
 
-function add(): fc.Arbitrary<GroupLoadItem> {
+function addOrRead(): fc.Arbitrary<GroupLoadItem> {
   return fc
     .record({
       at: randomTime(),
@@ -129,15 +129,15 @@ function cutOff() {
  * Builds a fault window in `group`. Half of the faults hit the leader, because it is the server
  * that runs moves and recovers transactions.
  */
-export function windowOf(drawn: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
-  const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
-  return { ...faultWindow({ ...drawn, server }, kinds), group };
+export function windowOf(sketch: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
+  const server = sketch.ms % 2 === 0 ? 'leader' : sketch.server;
+  return { ...faultWindow({ ...sketch, server }, kinds), group };
 }
 
 /** Returns one read of every shard, scheduled for the end of the fault phase. */
 function finalReads(): GroupLoadItem[] {
   return Array.from({ length: sumShardCount }, (_, shard) => ({
-    at: forMs,
+    at: faultPhaseMs,
     client: 8,
     query: { shard },
   }));
@@ -217,14 +217,17 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
         last++;
       if (from === null) owners.fill(to, first, last + 1);
       const group = from === null ? owner : pickGroup(groups, from);
-      const begin = (ms: number, destination: string) => ({
+      const moveItemAt = (ms: number, destination: string) => ({
         at: ms,
         client: 9,
         group,
         command: moveCommand({ first, last, to: destination }),
       });
-      const rival = pickGroup(others, index + 1);
-      return [begin(at, to), ...(rivalMs === null ? [] : [begin(at + rivalMs, rival)])];
+      const rivalDestination = pickGroup(others, index + 1);
+      return [
+        moveItemAt(at, to),
+        ...(rivalMs === null ? [] : [moveItemAt(at + rivalMs, rivalDestination)]),
+      ];
     });
 }
 
@@ -238,7 +241,7 @@ function planEvents(requests: readonly MoveRequest[], groups: readonly string[])
     type: 'join',
     groups: Object.fromEntries(names.map((name) => [name, []])),
   });
-  const later = requests.map(({ at: ms, first, count, to, from }) => {
+  const requestedEvents = requests.map(({ at: ms, first, count, to, from }) => {
     const name = pickGroup(others, to);
     const last = Math.min(first + count, sumShardCount) - 1;
     const reassignment: ShardsEvent = { type: 'move', first, last, group: pickGroup(groups, to) };
@@ -248,10 +251,12 @@ function planEvents(requests: readonly MoveRequest[], groups: readonly string[])
       event: from === null ? reassignment : from === 0 ? joinEvent([name]) : leaveEvent,
     };
   });
-  return [{ at: readyMs, event: joinEvent(others) }, ...later].map(({ at: ms, event }) => ({
-    at: ms,
-    client: 9,
-    group: groups[0]!,
-    command: planCommand(event),
-  }));
+  return [{ at: readyMs, event: joinEvent(others) }, ...requestedEvents].map(
+    ({ at: ms, event }) => ({
+      at: ms,
+      client: 9,
+      group: groups[0]!,
+      command: planCommand(event),
+    }),
+  );
 }

@@ -40,13 +40,13 @@ export function transactionsRun(
     return instrument(sharded(shardedLists(), options), server);
   };
   const requests = load.filter((item) => stepsOf(item) !== undefined);
-  const view = viewOf(requests, () => clients.waiting > 0);
-  const newest = new Map<string, AppliedInGroup>();
+  const view = transactionViewOf(requests, () => clients.waiting > 0);
+  const lastAppliedByGroup = new Map<string, AppliedInGroup>();
   const groupsLaws: readonly GroupsLaw[] = [
     observerLaw(
       (applied) => {
-        if (applied.index > (newest.get(applied.group)?.index ?? 0)) {
-          newest.set(applied.group, applied);
+        if (applied.index > (lastAppliedByGroup.get(applied.group)?.index ?? 0)) {
+          lastAppliedByGroup.set(applied.group, applied);
         }
       },
       () => clients.sometimes,
@@ -54,9 +54,9 @@ export function transactionsRun(
     allOrNothing(view),
     strictSerializability(() => clients.history),
   ];
-  const others = load.filter((item) => stepsOf(item) === undefined);
+  const plainLoad = load.filter((item) => stepsOf(item) === undefined);
   const groups = new SimulatedGroups({
-    schedule: { ...schedule, load: others },
+    schedule: { ...schedule, load: plainLoad },
     seed,
     stateMachine,
     directions,
@@ -65,12 +65,14 @@ export function transactionsRun(
   });
   const clients = new TransactionClients(groups, names);
   for (const { at, client, command } of requests) {
-    groups.clock.schedule(at, () => clients.ask(client, command as TransactionRequest));
+    groups.clock.schedule(at, () => clients.submit(client, command as TransactionRequest));
   }
   /** Whether a transaction holds a lock on a shard in the newest state of any group. */
-  const isHeld = () =>
-    [...newest.values()].some(({ machine }) => statusOf(machine).transactions !== undefined);
-  return { groups, askers: clients, isHeld };
+  const isAnyShardLocked = () =>
+    [...lastAppliedByGroup.values()].some(
+      ({ machine }) => statusOf(machine).transactions !== undefined,
+    );
+  return { groups, askers: clients, isHeld: isAnyShardLocked };
 }
 
 /**
@@ -99,13 +101,16 @@ export function playTransactions(testCase: TransactionsCase): Run {
   return groups.result();
 }
 
-function viewOf(requests: readonly GroupLoadItem[], isWaiting: () => boolean): TransactionView {
+function transactionViewOf(
+  requests: readonly GroupLoadItem[],
+  isWaiting: () => boolean,
+): TransactionView {
   const appended = requests.flatMap((item) =>
     stepsOf(item)!.flatMap((step) => (step.type === 'append' ? [step.value] : [])),
   );
   return {
     isWaiting,
-    wanted: () => countOf(appended),
+    wanted: () => countByTransaction(appended),
     heldIn(machine) {
       const { transactions = [], open } = statusOf(machine);
       return transactions.length + open.length;
@@ -114,12 +119,12 @@ function viewOf(requests: readonly GroupLoadItem[], isWaiting: () => boolean): T
       const values = statusOf(machine).owned.flatMap(({ first, last }) =>
         Array.from({ length: last - first + 1 }, (_, i) => listOf(machine, first + i)).flat(),
       );
-      return countOf(values);
+      return countByTransaction(values);
     },
   };
 }
 
-function countOf(values: readonly ListValue[]): ReadonlyMap<string, number> {
+function countByTransaction(values: readonly ListValue[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const value of values) {
     counts.set(transactionOf(value), (counts.get(transactionOf(value)) ?? 0) + 1);

@@ -56,7 +56,7 @@ export class TransactionClients {
    */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
-  readonly #names: readonly string[];
+  readonly #groupNames: readonly string[];
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
   /** The last known owner of each shard, shared by all clients. */
   readonly #owners = new Map<number, string>();
@@ -64,17 +64,17 @@ export class TransactionClients {
 
   constructor(groups: SimulatedGroups, names: readonly string[]) {
     this.#groups = groups;
-    this.#names = names;
+    this.#groupNames = names;
     const groupOf = (shard: number) => this.#groupOf(shard);
     this.#reads = new ReadClients({ groups, groupOf, moved: this.#onRedirect });
   }
 
-  ask(client: number, request: TransactionRequest): void {
+  submit(client: number, request: TransactionRequest): void {
     const [step, ...others] = request.steps;
-    const isPlain = others.length === 0 && request.diesAfter === undefined;
+    const isSingleCommand = others.length === 0 && request.diesAfter === undefined;
     const isRead =
       request.diesAfter === undefined && request.steps.every(({ type }) => type === 'read');
-    if (isPlain) this.#sendCommand(client, step!);
+    if (isSingleCommand) this.#sendCommand(client, step!);
     else if (isRead) this.#read(client, request);
     else this.#transact(client, request);
   }
@@ -84,15 +84,22 @@ export class TransactionClients {
    * it again as a transaction that locks them.
    */
   #read(client: number, request: TransactionRequest): void {
-    const called = this.#groups.nowMs;
+    const calledMs = this.#groups.nowMs;
     this.waiting++;
     this.#reads.read(client, request.steps, (result) => {
       this.waiting--;
-      if (result.type === 'changing') return this.#transact(client, request, called);
+      if (result.type === 'changing') return this.#transact(client, request, calledMs);
       if (result.type === 'silent') return;
       const { whole: output, isRepeated } = result;
-      const returned = this.#groups.nowMs;
-      this.history.push({ client, input: request, called, returned, outcome: 'done', output });
+      const returnedMs = this.#groups.nowMs;
+      this.history.push({
+        client,
+        input: request,
+        called: calledMs,
+        returned: returnedMs,
+        outcome: 'done',
+        output,
+      });
       this.sometimes['several groups were read without their logs']++;
       if (isRepeated) this.sometimes['and that took more than one attempt']++;
     });
@@ -104,9 +111,9 @@ export class TransactionClients {
    */
   #sendCommand(client: number, step: ListStep): void {
     const { history } = this;
-    const called = this.#groups.nowMs;
+    const calledMs = this.#groups.nowMs;
     const index = history.length;
-    history.push({ client, input: { steps: [step] }, called, outcome: 'unknown' });
+    history.push({ client, input: { steps: [step] }, called: calledMs, outcome: 'unknown' });
     this.waiting++;
     this.#groups.request({ client, command: step }, ({ outcome, output }) => {
       this.waiting--;
@@ -119,16 +126,24 @@ export class TransactionClients {
     this.#owners.set(shard, to === '' ? this.#nextGroupFor(shard) : to);
   };
 
-  #transact(client: number, { steps, diesAfter }: TransactionRequest, called = this.#groups.nowMs) {
+  #transact(
+    client: number,
+    { steps, diesAfter }: TransactionRequest,
+    calledMs = this.#groups.nowMs,
+  ) {
     let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
     const { history } = this;
-    const invocation = { client, input: { steps }, called };
+    const invocation = { client, input: { steps }, called: calledMs };
     const index = history.push({ ...invocation, outcome: 'unknown' }) - 1;
     if (diesAfter === undefined) this.waiting++;
     const done = (outcome: TransactionOutcome<unknown>) => {
       if (diesAfter === undefined) this.waiting--;
-      const returned = this.#groups.nowMs;
-      history[index] = { ...invocation, returned, ...historyFieldsOf(outcome, indexesByGroup) };
+      const returnedMs = this.#groups.nowMs;
+      history[index] = {
+        ...invocation,
+        returned: returnedMs,
+        ...historyFieldsOf(outcome, indexesByGroup),
+      };
     };
     const clock = exactClock(this.#groups.clock);
     const options = {
@@ -162,12 +177,12 @@ export class TransactionClients {
   }
 
   #groupOf(shard: number): string {
-    return this.#owners.get(shard) ?? this.#names[0]!;
+    return this.#owners.get(shard) ?? this.#groupNames[0]!;
   }
 
   #nextGroupFor(shard: number): string {
-    const next = this.#names.indexOf(this.#groupOf(shard)) + 1;
-    return this.#names[next % this.#names.length]!;
+    const next = this.#groupNames.indexOf(this.#groupOf(shard)) + 1;
+    return this.#groupNames[next % this.#groupNames.length]!;
   }
 
   #indexesByGroup(steps: Steps): ReadonlyMap<string, readonly number[]> {

@@ -11,20 +11,20 @@ import { listShardCount } from './shardedLists.js';
 import type { TransactionRequest } from './transactionClients.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
-const forMs = 2_500;
+const faultPhaseMs = 2_500;
 /**
  * The time, in ms, that a group gets to recover after the faults. It then gets the same time again
  * to finish its work.
  */
-const quietMs = 4_000;
+const recoveryMs = 4_000;
 /** The time, in ms, at which the shards are distributed over the groups. */
 const spreadMs = 500;
 /** The time, in ms, by which the groups are usually ready for transactions. */
 const readyMs = 800;
 
-const names = ['east', 'north', 'west'] as const;
+const groupNames = ['east', 'north', 'west'] as const;
 
-const kinds: readonly SketchedKind[] = [
+const faultKinds: readonly SketchedKind[] = [
   ...(['crash', 'kill', 'crashAll', 'pause', 'isolate', 'transfer'] as const),
   ...(['stall', 'partition', 'deafen', 'mute', 'loss', 'delay', 'duplication', 'replay'] as const),
 ] satisfies readonly FaultKind[];
@@ -41,9 +41,9 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       groups: fc.constantFrom(3, 3, 2),
       servers: fc.constantFrom(3, 3, 3, 1),
       wishes: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
-      moves: fc.array(move(), { maxLength: 4 }),
-      among: fc.noShrink(fc.subarray([...kinds], { minLength: 1, maxLength: 4 })),
-      windows: fc.array(fc.record({ sketch: arbitrarySketch(forMs), group: fc.nat(2) }), {
+      moves: fc.array(moveSketch(), { maxLength: 4 }),
+      among: fc.noShrink(fc.subarray([...faultKinds], { minLength: 1, maxLength: 4 })),
+      windows: fc.array(fc.record({ sketch: arbitrarySketch(faultPhaseMs), group: fc.nat(2) }), {
         maxLength: 8,
         size: 'max',
       }),
@@ -51,7 +51,7 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       snapshotAfterEntries: fc.constantFrom(500_000, 5, 20),
     })
     .map(({ groups: count, servers, wishes, moves, among, windows, cutOffs, ...settings }) => {
-      const groups = names.slice(0, count);
+      const groups = groupNames.slice(0, count);
       const load = [
         ...initialMoves(groups),
         ...moves.map((item) => moveItem(item, groups)),
@@ -60,8 +60,8 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       return {
         groups,
         servers,
-        forMs,
-        quietMs,
+        forMs: faultPhaseMs,
+        quietMs: recoveryMs,
         settings,
         windows: windows.map(({ sketch, group }) =>
           windowOf(sketch, pickGroup(groups, group), among),
@@ -79,18 +79,18 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
 /** Generates a time. Half of the times fall into short bursts, so that transactions overlap. */
 function randomTime(): fc.Arbitrary<number> {
   const inBurst = fc.tuple(fc.nat(6), fc.nat(12)).map(([k, ms]) => readyMs + 250 * k + ms);
-  return fc.oneof(fc.integer({ min: readyMs, max: forMs }), inBurst);
+  return fc.oneof(fc.integer({ min: readyMs, max: faultPhaseMs }), inBurst);
 }
 
 function transactionSketch() {
   const step = fc.record({ shard: fc.nat(listShardCount - 1), isRead: fc.boolean() });
-  const common = {
+  const commonFields = {
     at: randomTime(),
     client: fc.nat(5),
     steps: fc.array(step, { minLength: 1, maxLength: 5 }),
   };
   const single = fc.record({
-    ...common,
+    ...commonFields,
     /** Makes the whole transaction read-only. */
     isReader: fc.boolean(),
     diesAfter: fc.option(fc.integer({ min: 1, max: 7 }), { freq: 4 }),
@@ -98,7 +98,7 @@ function transactionSketch() {
   });
   /** Several clients that request the same transaction at once, and do not crash. */
   const burst = fc.record({
-    ...common,
+    ...commonFields,
     isReader: fc.constant(false),
     diesAfter: fc.constant(null),
     askers: fc.integer({ min: 3, max: 5 }),
@@ -108,7 +108,7 @@ function transactionSketch() {
 
 /** A final read of all lists in one transaction. */
 const lastRead: GroupLoadItem = {
-  at: forMs + quietMs / 2,
+  at: faultPhaseMs + recoveryMs / 2,
   client: 9,
   command: { steps: allReads } satisfies TransactionRequest,
 };
@@ -151,7 +151,7 @@ function initialMoves(groups: readonly string[]): GroupLoadItem[] {
   });
 }
 
-function move() {
+function moveSketch() {
   const shard = fc.nat(listShardCount - 1);
   return fc.record({ at: randomTime(), shard, from: fc.nat(2), to: fc.nat(2) });
 }

@@ -64,8 +64,8 @@ export interface GroupFolder {
 }
 
 /** Returns the folder of a group's server, given the folder of the first group. */
-export function groupFolder(folder: string, number: number): string {
-  return number === 1 ? folder : join(folder, 'groups', String(number));
+export function groupFolder(folder: string, groupNumber: number): string {
+  return groupNumber === 1 ? folder : join(folder, 'groups', String(groupNumber));
 }
 
 /**
@@ -80,15 +80,18 @@ export function inspectGroups(
     // Errors about the folder itself are reported when the first group is inspected.
     if (['ENOENT', 'ENOTDIR'].includes(listError?.code ?? '')) return done(undefined, []);
     if (listError) return done(listError, []);
-    const numbers = names.map(Number).filter((number) => number >= 2 && number <= groupNumberMax);
+    const groupNumbers = names
+      .map(Number)
+      .filter((groupNumber) => groupNumber >= 2 && groupNumber <= groupNumberMax);
     const groups: GroupFolder[] = [];
     const inspectNext = (): void => {
-      const number = numbers.sort((a, b) => a - b).shift();
-      if (number === undefined) return done(undefined, groups);
-      const subfolder = groupFolder(folder, number);
+      const groupNumber = groupNumbers.sort((a, b) => a - b).shift();
+      if (groupNumber === undefined) return done(undefined, groups);
+      const subfolder = groupFolder(folder, groupNumber);
       inspectFolder(subfolder, (error, content) => {
         if (error !== undefined) return done(error, []);
-        if (content.type === 'founded') groups.push({ number, folder: subfolder, content });
+        if (content.type === 'founded')
+          groups.push({ number: groupNumber, folder: subfolder, content });
         inspectNext();
       });
     };

@@ -130,16 +130,16 @@ class NodeKvServer implements KvServer {
     this.#groups = [...hosted.values()];
     this.#activeGroups = [...hosted.values()];
     this.#dropRemovedGroups(hosted);
-    const to = (group: string) => connections.connectionTo(group);
+    const connectionTo = (group: string) => connections.connectionTo(group);
     const openAt = (group: string, servers: readonly string[]) =>
       connections.openAt(group, () => servers);
-    const names = { firstGroup: firstGroup(options.cluster), ownGroup: options.cluster };
-    const shardsAdmin = new ShardsAdmin({ ...names, plan, connectionTo: to, openAt, clock });
+    const groupNames = { firstGroup: firstGroup(options.cluster), ownGroup: options.cluster };
+    const shardsAdmin = new ShardsAdmin({ ...groupNames, plan, connectionTo, openAt, clock });
     const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !hosted.has(name));
-    this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo: to, clock });
+    this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
     const [activeGroups, remoteMemory] = [this.#activeGroups, this.#remoteMemory];
     this.#redisServer = this.#createRedisServer(
-      processPort({ groups: activeGroups, connectionTo: to, shardsAdmin, remoteMemory, clock }),
+      processPort({ groups: activeGroups, connectionTo, shardsAdmin, remoteMemory, clock }),
     );
     this.#reconciler = this.#createReconciler(shardsAdmin, plan);
   }
@@ -180,12 +180,12 @@ class NodeKvServer implements KvServer {
     });
   }
 
-  transfer(connectionTo: ServerId | undefined, done: AdminCallback): void {
+  transfer(targetId: ServerId | undefined, done: AdminCallback): void {
     const ledGroups = this.#groups.filter(({ actor }) => actor.isLeader);
     const targets = ledGroups.length === 0 ? this.#groups.slice(0, 1) : ledGroups;
     forEachConcurrently(
       targets,
-      (group, onTransferred) => group.adminCommands.transfer(connectionTo, onTransferred),
+      (group, onTransferred) => group.adminCommands.transfer(targetId, onTransferred),
       done,
     );
   }
@@ -223,9 +223,11 @@ class NodeKvServer implements KvServer {
   }
 
   onRemoval(listener: () => void): void {
-    let remaining = this.#groups.length;
+    let remainingCount = this.#groups.length;
     for (const { actor } of this.#groups) {
-      actor.events$.subscribe(({ type }) => type === 'removed' && --remaining === 0 && listener());
+      actor.events$.subscribe(
+        ({ type }) => type === 'removed' && --remainingCount === 0 && listener(),
+      );
     }
   }
 
@@ -322,8 +324,8 @@ function redisAddressOf({
   redisPort,
 }: KvServerOptions): string {
   const isWildcard = redisHost === '0.0.0.0' || redisHost === '::';
-  const ownOptions = isWildcard ? parseAddress(servers[id] ?? '') : undefined;
-  const { host } = ownOptions ?? { host: redisHost };
+  const raftAddress = isWildcard ? parseAddress(servers[id] ?? '') : undefined;
+  const { host } = raftAddress ?? { host: redisHost };
   return `${host.includes(':') ? `[${host}]` : host}:${redisPort}`;
 }
 
@@ -336,12 +338,12 @@ function forEachConcurrently<T>(
   run: (item: T, done: (error?: Error) => void) => void,
   done: (error: Error | undefined) => void,
 ): void {
-  let remaining = items.length;
+  let remainingCount = items.length;
   let firstError: Error | undefined;
   for (const item of items) {
     run(item, (error) => {
       firstError ??= error;
-      if (--remaining === 0) done(firstError);
+      if (--remainingCount === 0) done(firstError);
     });
   }
 }

@@ -42,17 +42,17 @@ export class JobEndWatcher {
 
   #watch(job: string): WatchedJob {
     const listeners = new Set<() => void>();
-    let cancel = (): void => {};
+    let cancelTimer = (): void => {};
     const notify = (): void => {
       for (const listener of listeners) listener();
     };
     const unwatch = watchState(jobAt(this.#connection, job), ({ status }) => {
       if (status === 'active') return;
-      cancel();
-      cancel = this.#clock.schedule(graceMs, notify);
+      cancelTimer();
+      cancelTimer = this.#clock.schedule(graceMs, notify);
     });
     const stop = (): void => {
-      cancel();
+      cancelTimer();
       unwatch();
     };
     const watched = { listeners, stop };

@@ -106,18 +106,18 @@ async function sendWithRetry(
 function pause(
   { clock = systemClock(), signal }: Pick<WorkerOptions, 'clock' | 'signal'>,
   ms: number,
-  subscribe: (end: () => void) => void = () => {},
+  subscribe: (endWait: () => void) => void = () => {},
 ): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();
-    const end = () => {
+    const endWait = () => {
       cancel();
-      signal?.removeEventListener('abort', end);
+      signal?.removeEventListener('abort', endWait);
       resolve();
     };
-    const cancel = clock.schedule(ms, end);
-    signal?.addEventListener('abort', end, { once: true });
-    subscribe(end);
+    const cancel = clock.schedule(ms, endWait);
+    signal?.addEventListener('abort', endWait, { once: true });
+    subscribe(endWait);
   });
 }
 
@@ -138,9 +138,9 @@ export async function waitForState<T extends AnyStateMachine>(
   { ms, ...options }: Pick<WorkerOptions, 'clock' | 'signal'> & { readonly ms: number },
 ): Promise<void> {
   let stop = () => {};
-  await pause(options, ms, (end) => {
+  await pause(options, ms, (endWait) => {
     stop = watchState(logic, (snapshot) => {
-      if (predicate(snapshot)) end();
+      if (predicate(snapshot)) endWait();
     });
   });
   stop();

@@ -30,7 +30,7 @@ export class Grant extends Lease {
  * has stopped.
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
-  return new Acquisition(logic, options).untilGranted();
+  return new Acquisition(logic, options).waitUntilGranted();
 }
 
 /** Acquires a permit if one is free, and otherwise resolves with undefined. */
@@ -58,13 +58,13 @@ class Acquisition {
   readonly #logic: SemaphoreLogic;
   readonly #client: RecipeClient;
   readonly #holder: string;
-  readonly #times: ReturnType<typeof validateLeaseTimes>;
+  readonly #leaseTimes: ReturnType<typeof validateLeaseTimes>;
 
   constructor(logic: SemaphoreLogic, options: AcquireOptions) {
     this.#logic = logic;
     this.#client = new RecipeClient(options);
     this.#holder = options.holder ?? 'anonymous';
-    this.#times = validateLeaseTimes(options);
+    this.#leaseTimes = validateLeaseTimes(options);
   }
 
   async tryOnce(): Promise<Grant | undefined> {
@@ -72,7 +72,7 @@ class Acquisition {
     return result instanceof Grant ? result : undefined;
   }
 
-  untilGranted(): Promise<Grant> {
+  waitUntilGranted(): Promise<Grant> {
     return this.#releaseOnError(async () => {
       for (;;) {
         const result = await this.#sendAcquire(true);
@@ -84,14 +84,16 @@ class Acquisition {
 
   async #sendAcquire(mayWait: boolean): Promise<Grant | QueuedClaim> {
     const { claim } = this.#client;
-    const { leaseMs, validForMs } = this.#times;
+    const { leaseMs, validForMs } = this.#leaseTimes;
     const event = { type: 'acquire', claim, holder: this.#holder, leaseMs, mayWait } as const;
     const { snapshot, sentMs } = await this.#client.executeWithRetry(this.#logic, event, {
       validForMs,
     });
     const { holders, lastToken } = snapshot.context;
-    const held = holders.find((holder) => holder.claim === claim);
-    return held === undefined ? { sentMs, lastToken } : this.#createGrant(held.token, sentMs);
+    const ownGrant = holders.find((holder) => holder.claim === claim);
+    return ownGrant === undefined
+      ? { sentMs, lastToken }
+      : this.#createGrant(ownGrant.token, sentMs);
   }
 
   /**
@@ -100,7 +102,7 @@ class Acquisition {
    */
   async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
     const { clock, claim } = this.#client;
-    const { leaseMs, validForMs } = this.#times;
+    const { leaseMs, validForMs } = this.#leaseTimes;
     const timeoutMs = sentMs + leaseMs / 3 - clock.monotonicMs();
     // Accept only a token above `lastToken`, because a lagging server may still show an earlier,
     // expired grant of this claim.
@@ -117,10 +119,10 @@ class Acquisition {
 
   #createGrant(token: number, sentMs: number): Grant {
     const { clock, claim } = this.#client;
-    const { leaseMs } = this.#times;
+    const { leaseMs } = this.#leaseTimes;
     const logic = this.#logic;
     return new Grant(token, {
-      ...this.#times,
+      ...this.#leaseTimes,
       clock,
       sentMs,
       renew: async (timeoutMs) => {

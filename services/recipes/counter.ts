@@ -11,10 +11,12 @@ export const counter = setup({
     context: {} as { readonly value: number },
     events: {} as { readonly type: 'add'; readonly by: number },
   },
-  actions: { add: assign(({ context, event: { by } }) => ({ value: sum(context.value, by) })) },
+  actions: {
+    add: assign(({ context, event: { by } }) => ({ value: checkedSum(context.value, by) })),
+  },
 }).createMachine({ id: 'counter', context: { value: 0 }, on: { add: { actions: 'add' } } });
 
-function sum(value: number, by: number): number {
+function checkedSum(value: number, by: number): number {
   if (!Number.isSafeInteger(by)) throw new RangeError(`add: ${by} is not an integer`);
   const total = value + by;
   if (Number.isSafeInteger(total)) return total;

@@ -33,7 +33,7 @@ export async function lead<T>(
   for (;;) {
     const grant = await acquire(logic, options);
     const isAborted = options.signal?.aborted === true;
-    const outcome = isAborted ? undefined : await runTerm(grant, work, options.signal);
+    const outcome = isAborted ? undefined : await runAsLeader(grant, work, options.signal);
     await grant.release();
     if (outcome === undefined) throw options.signal!.reason;
     if (outcome.type === 'done') return outcome.value;
@@ -47,16 +47,16 @@ export function leaderOf({ context }: SnapshotFrom<Semaphore>) {
   return leader === undefined ? undefined : { name: leader.holder, token: leader.token };
 }
 
-type TermOutcome<T> =
+type LeadershipOutcome<T> =
   | { readonly type: 'done'; readonly value: T }
   | { readonly type: 'failed'; readonly error: unknown }
   | { readonly type: 'lost' };
 
-async function runTerm<T>(
+async function runAsLeader<T>(
   grant: Grant,
   work: (leaderContext: Office) => Promise<T> | T,
   callerSignal: AbortSignal | undefined,
-): Promise<TermOutcome<T>> {
+): Promise<LeadershipOutcome<T>> {
   const signal =
     callerSignal === undefined ? grant.signal : AbortSignal.any([grant.signal, callerSignal]);
   try {

@@ -99,8 +99,8 @@ export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
       succeedsWithoutConflict(send({ type: 'set', key, value, version })),
     async update(key, change) {
       for (;;) {
-        const { value: before, version = 0 } = (await entry(key)) ?? {};
-        const value = change(before);
+        const { value: currentValue, version = 0 } = (await entry(key)) ?? {};
+        const value = change(currentValue);
         const event: MapEvent =
           value === undefined
             ? { type: 'delete', key, version }

@@ -109,8 +109,8 @@ function pushItem(context: QueueContext, { value }: EventOf<'push'>): Partial<Qu
   if (ready.length + taken.length >= itemsMax) {
     throw new Error(`the queue has ${itemsMax} items already: try again later, or use more queues`);
   }
-  const number = lastNumber + 1;
-  return { lastNumber: number, ready: [...ready, { number, value, attempts: 0 }] };
+  const itemNumber = lastNumber + 1;
+  return { lastNumber: itemNumber, ready: [...ready, { number: itemNumber, value, attempts: 0 }] };
 }
 
 function takeItem(context: QueueContext, event: EventOf<'take'>): Partial<QueueContext> {
@@ -128,9 +128,9 @@ function takeItem(context: QueueContext, event: EventOf<'take'>): Partial<QueueC
 
 function renewItem(context: QueueContext, { token, ...event }: EventOf<'renew'>) {
   const claim = createClaim(event);
-  const isRenewed = (item: TakenItem) => item.claim === claim.claim && item.token === token;
+  const matchesRenewal = (item: TakenItem) => item.claim === claim.claim && item.token === token;
   return {
-    taken: context.taken.map((item) => (isRenewed(item) ? extendClaim(item, claim) : item)),
+    taken: context.taken.map((item) => (matchesRenewal(item) ? extendClaim(item, claim) : item)),
   };
 }
 

@@ -74,16 +74,16 @@ const pollIntervalMs = 10_000;
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {
   const client = new RecipeClient(options);
-  const times = validateLeaseTimes(options);
+  const leaseTimes = validateLeaseTimes(options);
   const { claim } = client;
-  const { leaseMs, validForMs } = times;
+  const { leaseMs, validForMs } = leaseTimes;
   try {
     for (;;) {
       const event = { type: 'take', claim, leaseMs } as const;
       const { snapshot, sentMs } = await client.executeWithRetry(logic, event, { validForMs });
       const item = snapshot.context.taken.find((held) => held.claim === claim);
       if (item !== undefined)
-        return createTaken(logic, item, { ...times, clock: client.clock, sentMs });
+        return createTaken(logic, item, { ...leaseTimes, clock: client.clock, sentMs });
       const { lastNumber, lastToken } = snapshot.context;
       await client.watch(logic, pollIntervalMs, ({ context }) => {
         const isCurrent = context.lastNumber > lastNumber || context.lastToken >= lastToken;

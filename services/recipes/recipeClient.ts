@@ -63,13 +63,13 @@ export class RecipeClient {
 
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const end = () => {
+      const endWait = () => {
         cancel();
-        this.signal?.removeEventListener('abort', end);
+        this.signal?.removeEventListener('abort', endWait);
         resolve();
       };
-      const cancel = this.clock.schedule(ms, end);
-      this.signal?.addEventListener('abort', end, { once: true });
+      const cancel = this.clock.schedule(ms, endWait);
+      this.signal?.addEventListener('abort', endWait, { once: true });
     });
   }
 
@@ -85,19 +85,19 @@ export class RecipeClient {
     if (this.signal?.aborted === true) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const actor = createActor(logic);
-      const end = (value: T | undefined) => {
+      const endWait = (value: T | undefined) => {
         cancel();
         this.signal?.removeEventListener('abort', abort);
         actor.stop();
         resolve(value);
       };
-      const abort = () => end(undefined);
+      const abort = () => endWait(undefined);
       const cancel = this.clock.schedule(timeoutMs, abort);
       this.signal?.addEventListener('abort', abort, { once: true });
       actor.subscribe({
         next: (snapshot) => {
           const value = select(snapshot as SnapshotFrom<M>);
-          if (value !== undefined) end(value);
+          if (value !== undefined) endWait(value);
         },
         // Ignore a failure of the watching actor: the timeout still ends the wait.
         error: () => {},
@@ -112,7 +112,14 @@ export class RecipeClient {
  * could succeed.
  */
 function isRetryable(error: unknown): boolean {
-  return error instanceof RaftError && error.outcome !== 'done' && !permanent.has(error.code);
+  return (
+    error instanceof RaftError && error.outcome !== 'done' && !permanentErrorCodes.has(error.code)
+  );
 }
 
-const permanent = new Set(['RAFT_STOPPED', 'RAFT_TOO_LARGE', 'RAFT_WRONG_CLUSTER', 'RAFT_VERSION']);
+const permanentErrorCodes = new Set([
+  'RAFT_STOPPED',
+  'RAFT_TOO_LARGE',
+  'RAFT_WRONG_CLUSTER',
+  'RAFT_VERSION',
+]);

@@ -93,7 +93,7 @@ class CronRunner {
   readonly #work: Work;
   readonly #options: RunCronOptions;
   readonly #client: RecipeClient;
-  readonly #times: ReturnType<typeof validateLeaseTimes>;
+  readonly #leaseTimes: ReturnType<typeof validateLeaseTimes>;
   #claimCount = 0;
 
   constructor(logic: CronLogic, work: Work, options: RunCronOptions) {
@@ -101,7 +101,7 @@ class CronRunner {
     this.#work = work;
     this.#options = options;
     this.#client = new RecipeClient(options);
-    this.#times = validateLeaseTimes(options);
+    this.#leaseTimes = validateLeaseTimes(options);
   }
 
   async run(): Promise<void> {
@@ -118,7 +118,7 @@ class CronRunner {
     const tickMs = this.#nextTick(context);
     const waitMs = tickMs - clock.wallMs();
     if (waitMs > 0) return this.#waitForChange(context, Math.min(waitMs, sleepMsMax));
-    return this.#claim(context, tickMs);
+    return this.#claimTick(context, tickMs);
   }
 
   #nextTick({ lastMs, owedMs }: CronContext): number {
@@ -131,27 +131,27 @@ class CronRunner {
   /** Returns the new context once the job changes, or the old one after the timeout. */
   async #waitForChange(context: CronContext, timeoutMs: number): Promise<CronContext> {
     const { lastToken, owedMs } = context;
-    const changed = await this.#client.watch(this.#logic, timeoutMs, ({ context: current }) =>
+    const newContext = await this.#client.watch(this.#logic, timeoutMs, ({ context: current }) =>
       current.lastToken > lastToken ||
       (current.lastToken === lastToken && current.owedMs !== owedMs)
         ? current
         : undefined,
     );
-    return changed ?? context;
+    return newContext ?? context;
   }
 
   async #waitForRunEnd({ token }: CronRun): Promise<CronContext> {
-    const { leaseMs } = this.#times;
-    const changed = await this.#client.watch(this.#logic, leaseMs, ({ context: current }) => {
+    const { leaseMs } = this.#leaseTimes;
+    const newContext = await this.#client.watch(this.#logic, leaseMs, ({ context: current }) => {
       const isOver =
         current.lastToken > token || (current.lastToken === token && current.run === undefined);
       return isOver ? current : undefined;
     });
     // If the watch timed out, fetch the current state by sending a no-op event through the log.
-    return changed ?? this.#refresh();
+    return newContext ?? this.#fetchContext();
   }
 
-  async #refresh(): Promise<CronContext> {
+  async #fetchContext(): Promise<CronContext> {
     const { snapshot } = await this.#client.executeWithRetry(this.#logic, { type: 'look' });
     return snapshot.context;
   }
@@ -165,9 +165,9 @@ class CronRunner {
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
   }
 
-  async #claim(previous: CronContext, tickMs: number): Promise<CronContext> {
+  async #claimTick(previous: CronContext, tickMs: number): Promise<CronContext> {
     const { runner = 'anonymous', delivery } = this.#options;
-    const { leaseMs, validForMs } = this.#times;
+    const { leaseMs, validForMs } = this.#leaseTimes;
     // Use a new claim id for each run, so that a delayed earlier claim is not mistaken for this
     // one.
     const claim = `${this.#client.claim}.${++this.#claimCount}`;
@@ -175,8 +175,12 @@ class CronRunner {
     const mayRepeat = delivery === 'atLeastOnce';
     const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
     const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
-    const retry = { validForMs, isUninterruptible: true };
-    const { snapshot, sentMs } = await this.#client.executeWithRetry(this.#logic, event, retry);
+    const retryOptions = { validForMs, isUninterruptible: true };
+    const { snapshot, sentMs } = await this.#client.executeWithRetry(
+      this.#logic,
+      event,
+      retryOptions,
+    );
     const { context } = snapshot;
     if (context.run?.claim === claim) return this.#runOrDecline(context, sentMs);
     const isRefused = context.run === undefined && context.lastToken === previous.lastToken;
@@ -187,13 +191,13 @@ class CronRunner {
   /** Runs the claimed tick, or declines it if the signal aborted meanwhile. */
   async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
-    if (this.#client.signal?.aborted !== true) return this.#execute(run, sentMs);
+    if (this.#client.signal?.aborted !== true) return this.#runWork(run, sentMs);
     const { claim, token } = run;
     await this.#logic.execute({ type: 'decline', claim, token }).catch(() => {});
     return context;
   }
 
-  async #execute(run: CronRun, sentMs: number): Promise<CronContext> {
+  async #runWork(run: CronRun, sentMs: number): Promise<CronContext> {
     const lease = this.#createLease(run, sentMs);
     const { signal: callerSignal } = this.#client;
     const signal =
@@ -206,14 +210,14 @@ class CronRunner {
       throw error;
     }
     await lease.release();
-    return this.#refresh();
+    return this.#fetchContext();
   }
 
   #createLease({ claim, token }: CronRun, sentMs: number): Lease {
     const logic = this.#logic;
-    const { leaseMs } = this.#times;
+    const { leaseMs } = this.#leaseTimes;
     return new Lease({
-      ...this.#times,
+      ...this.#leaseTimes,
       clock: this.#client.clock,
       sentMs,
       renew: async (timeoutMs) => {

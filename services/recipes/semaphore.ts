@@ -131,8 +131,8 @@ function renewGrant(
   { token, ...event }: EventOf<'renew'>,
 ): Partial<SemaphoreContext> {
   const claim = createClaim(event);
-  const isRenewed = (client: Holder) => client.claim === claim.claim && client.token === token;
-  const extend = (held: Holder) => (isRenewed(held) ? extendClaim(held, claim) : held);
+  const matchesRenewal = (client: Holder) => client.claim === claim.claim && client.token === token;
+  const extend = (held: Holder) => (matchesRenewal(held) ? extendClaim(held, claim) : held);
   return { holders: context.holders.map(extend) };
 }
 
@@ -158,13 +158,13 @@ function dropExpired(context: SemaphoreContext): SemaphoreContext {
 }
 
 function grantFreePermits(context: SemaphoreContext, permits: number): SemaphoreContext {
-  const free = Math.max(0, permits - context.holders.length);
-  const granted = context.waiters
-    .slice(0, free)
+  const freePermitCount = Math.max(0, permits - context.holders.length);
+  const newHolders = context.waiters
+    .slice(0, freePermitCount)
     .map((client, index) => ({ ...client, token: context.lastToken + 1 + index }));
   return {
-    lastToken: context.lastToken + granted.length,
-    holders: [...context.holders, ...granted],
-    waiters: context.waiters.slice(granted.length),
+    lastToken: context.lastToken + newHolders.length,
+    holders: [...context.holders, ...newHolders],
+    waiters: context.waiters.slice(newHolders.length),
   };
 }

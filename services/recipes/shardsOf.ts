@@ -16,23 +16,26 @@ export interface ShardController {
    * one is no longer retained or does not exist yet.
    */
   query(): Promise<ShardConfiguration>;
-  query(number: number): Promise<ShardConfiguration | undefined>;
+  query(configurationNumber: number): Promise<ShardConfiguration | undefined>;
 }
 
 /** Creates a client for the shard controller instance that the actor logic `logic` refers to. */
 export function shardsOf(logic: ReplicatedLogic<ReturnType<typeof shards>>): ShardController {
-  const change = async (event: ShardsEvent) => (await logic.execute(event)).snapshot.context.latest;
+  const changeConfiguration = async (event: ShardsEvent) =>
+    (await logic.execute(event)).snapshot.context.latest;
   async function query(): Promise<ShardConfiguration>;
-  async function query(number: number): Promise<ShardConfiguration | undefined>;
-  async function query(number?: number): Promise<ShardConfiguration | undefined> {
+  async function query(configurationNumber: number): Promise<ShardConfiguration | undefined>;
+  async function query(configurationNumber?: number): Promise<ShardConfiguration | undefined> {
     const { latest, earlier } = (await logic.read()).context;
-    if (number === undefined) return latest;
-    return [...earlier, latest].find((configuration) => configuration.number === number);
+    if (configurationNumber === undefined) return latest;
+    return [...earlier, latest].find(
+      (configuration) => configuration.number === configurationNumber,
+    );
   }
   return {
     query,
-    join: (groups) => change({ type: 'join', groups }),
-    leave: (...groups) => change({ type: 'leave', groups }),
-    move: (group, first, last = first) => change({ type: 'move', first, last, group }),
+    join: (groups) => changeConfiguration({ type: 'join', groups }),
+    leave: (...groups) => changeConfiguration({ type: 'leave', groups }),
+    move: (group, first, last = first) => changeConfiguration({ type: 'move', first, last, group }),
   };
 }

@@ -33,12 +33,12 @@ export interface FailureCause {
 export function markFailed(instance: Instance, { event, error, activity }: FailureCause): Instance {
   const { timers, activities } = instance;
   const { error: _, ...state } = parseState(instance.text);
-  const toRerun =
+  const activitiesToRerun =
     activity !== undefined && error instanceof UnhandledActivityError ? [activity] : [];
   const failure: InstanceFailure = {
-    ...(toRerun.length > 0 ? {} : { event: pack(event, 'event') }),
+    ...(activitiesToRerun.length > 0 ? {} : { event: pack(event, 'event') }),
     timers,
-    activities: [...activities, ...toRerun],
+    activities: [...activities, ...activitiesToRerun],
   };
   const text = JSON.stringify({ ...state, status: 'error' });
   const reason = packError(error instanceof UnhandledActivityError ? error.cause : error);
@@ -59,14 +59,14 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
       `${address} has no event or activity to retry; forget() it and start a new instance`,
     );
   }
-  let number = lastNumber;
+  let activityNumber = lastNumber;
   const activities = failure.activities.map((activity) => {
     const { claim: _, ...unclaimed } = activity;
-    return { ...unclaimed, number: ++number };
+    return { ...unclaimed, number: ++activityNumber };
   });
   const text = JSON.stringify({ ...parseState(instance.text), status: 'active' });
   const restored = { ...instance, text, timers, activities, failure: undefined, reason: undefined };
-  return { instance: restored, event, lastNumber: number };
+  return { instance: restored, event, lastNumber: activityNumber };
 }
 
 export function inactiveInstanceError({ address, failure, reason }: Instance): Error {

@@ -43,8 +43,8 @@ export class HostedMachine {
   readonly #scope: AnyActorScope;
   readonly #determinismCheck = new DeterminismCheck();
   #emitted: EventObject[] = [];
-  #timers: TimerCommand[] = [];
-  #started: StartedActivity[] = [];
+  #timerCommands: TimerCommand[] = [];
+  #startedActivities: StartedActivity[] = [];
   readonly #activityFunctions: ReadonlyMap<string, ActivityWork>;
   readonly #invocationIds: ReadonlySet<string>;
 
@@ -90,7 +90,8 @@ export class HostedMachine {
     const before = resolveSnapshot(this.#machine, state);
     return this.#step(context, () => {
       const after = this.#machine.transition(before, event, this.#scope);
-      const hasEffects = this.#emitted.length + this.#timers.length + this.#started.length > 0;
+      const hasEffects =
+        this.#emitted.length + this.#timerCommands.length + this.#startedActivities.length > 0;
       return after === before && !hasEffects ? undefined : (after as AnyMachineSnapshot);
     });
   }
@@ -111,8 +112,8 @@ export class HostedMachine {
 
   #step(context: StepContext, run: () => AnyMachineSnapshot | undefined): StepResult | undefined {
     this.#emitted = [];
-    this.#timers = [];
-    this.#started = [];
+    this.#timerCommands = [];
+    this.#startedActivities = [];
     let invocations: readonly string[] = [];
     // Pack the snapshot within the step, because packing calls the context's getters, which are
     // user code.
@@ -128,11 +129,11 @@ export class HostedMachine {
     );
     if (state === undefined) return undefined;
     // Keep the last invocation of each id, and drop those whose state was exited in the same step.
-    const started = this.#started.filter(
+    const started = this.#startedActivities.filter(
       ({ id }, index, all) =>
         invocations.includes(id) && !all.slice(index + 1).some((later) => later.id === id),
     );
-    return { state, emitted: this.#emitted, timers: this.#timers, invocations, started };
+    return { state, emitted: this.#emitted, timers: this.#timerCommands, invocations, started };
   }
 
   #areTrapsEnabled({ isSimulated }: StepContext): boolean {
@@ -154,16 +155,16 @@ export class HostedMachine {
       case builtInActionTypes.stopChild:
         return;
       case builtInActionTypes.spawnChild:
-        return this.#invoke(actionParams);
+        return this.#recordInvocation(actionParams);
       case builtInActionTypes.emit:
         return this.#emit(actionParams.event);
       case builtInActionTypes.raise:
         return this.#armTimer(actionParams);
       case builtInActionTypes.cancel:
-        this.#timers.push({ type: 'cancel', id: actionParams.sendId });
+        this.#timerCommands.push({ type: 'cancel', id: actionParams.sendId });
         return;
       default:
-        throw new Error(`action ${type} would happen on every server; ${emitInstead}`);
+        throw new Error(`action ${type} would happen on every server; ${sideEffectRemedy}`);
     }
   }
 
@@ -175,12 +176,12 @@ export class HostedMachine {
     this.#emitted.push(event as EventObject);
   }
 
-  #invoke({ id = '', src: source, input }: BuiltInActionParams): void {
+  #recordInvocation({ id = '', src: source, input }: BuiltInActionParams): void {
     if (!this.#activityFunctions.has(source) || !this.#invocationIds.has(id)) {
       throw new Error(`child actor ${id} would run on every server; invoke an activity()`);
     }
     const packed = input === undefined ? {} : { input: pack(input, `the input of ${id}`) };
-    this.#started.push({ id, source, ...packed });
+    this.#startedActivities.push({ id, source, ...packed });
   }
 
   /**
@@ -194,11 +195,11 @@ export class HostedMachine {
       throw new Error(`a delay of ${delay} ms exceeds the limit of ${delayMsMax}`);
     const delayMs = Math.max(0, Math.ceil(delay));
     const packed = pack(event, `the event of timer ${id ?? event.type}`);
-    this.#timers.push({ type: 'arm', id, delayMs, event: packed });
+    this.#timerCommands.push({ type: 'arm', id, delayMs, event: packed });
   }
 }
 
-const emitInstead = 'emit() an event, and run the side effect in a listener';
+const sideEffectRemedy = 'emit() an event, and run the side effect in a listener';
 
 /** Copies a machine, with a fresh initial context per instance and a limit on microsteps. */
 function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
@@ -263,9 +264,9 @@ class DeterminismCheck {
     // Copy the input for the second run first, because the first run may mutate it.
     const repeat = prepareRepeat();
     const first = step();
-    const repeated = repeat();
-    if (serializeResult(first) !== serializeResult(repeated))
-      throw new NotDeterministic(describeDifference(first, repeated), determinismRemedy);
+    const secondResult = repeat();
+    if (serializeResult(first) !== serializeResult(secondResult))
+      throw new NotDeterministic(describeDifference(first, secondResult), determinismRemedy);
     this.#checkedKinds.add(kind);
     return first;
   }

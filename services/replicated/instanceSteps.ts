@@ -110,7 +110,7 @@ export class InstanceViews {
       throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
     }
     const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
-    const unfit = this.#countUnfit(instances, upgrade);
+    const unfit = this.#countIncompatible(instances, upgrade);
     return { unfit, version, ...(next === undefined ? {} : { next }) };
   }
 
@@ -123,14 +123,14 @@ export class InstanceViews {
     // Skip the check while the log uses version 1 of the step semantics. Servers of this package's
     // first release do not make this check, and all servers must reach the same result.
     if (rules === 1) return;
-    const changed = function* () {
+    const changedInstances = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
     };
-    const problem = upgradeProblem(upgrade, this.#countUnfit(changed(), upgrade));
+    const problem = upgradeProblem(upgrade, this.#countIncompatible(changedInstances(), upgrade));
     if (problem !== undefined) throw new Error(problem);
   }
 
-  #countUnfit(instances: Iterable<Instance>, upgrade: number) {
+  #countIncompatible(instances: Iterable<Instance>, upgrade: number) {
     const release = this.#releases.get(upgrade);
     return countIncompatible(instances, release, this.stepContext(this.logTimeMs, 0));
   }
@@ -187,7 +187,7 @@ export class InstanceSteps extends InstanceViews {
   send(command: InstanceCommand, index: number, logTimeMs: number): InstanceView {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
-    this.fireDue(logTimeMs, limits.firedPerCommandMax);
+    this.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     const { machine, key } = resolveAddress(command, release.machines);
     const event = unpackEvent(command);
     const address = addressOf(machine.name, key);
@@ -245,13 +245,13 @@ export class InstanceSteps extends InstanceViews {
    * Fires up to `firedMax` due timers. Timers armed meanwhile wait for the next entry, so that a
    * timer that re-arms itself cannot starve the others.
    */
-  fireDue(logTimeMs: number, firedMax: number): void {
+  fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
     for (let fired = 0; fired < firedMax; fired++) {
       const due = this.store.earliestTimer();
       if (due === undefined || due.timer.dueMs > logTimeMs || due.timer.number > lastNumber) return;
-      this.#fire(due.instance, due.timer, logTimeMs);
+      this.#fireTimer(due.instance, due.timer, logTimeMs);
     }
   }
 
@@ -283,11 +283,11 @@ export class InstanceSteps extends InstanceViews {
       const instance = this.store.get(address);
       // An earlier timer may have cancelled this one or removed the instance.
       const timer = instance?.timers.find((other) => other.number === number);
-      if (timer !== undefined) this.#fire(instance!, timer, logTimeMs);
+      if (timer !== undefined) this.#fireTimer(instance!, timer, logTimeMs);
     }
   }
 
-  #fire(instance: Instance, timer: Timer, logTimeMs: number): void {
+  #fireTimer(instance: Instance, timer: Timer, logTimeMs: number): void {
     if (timer.event === undefined) return this.#expire(instance);
     const event = unpack(timer.event, 'event') as EventObject;
     const timers = removeTimer(instance.timers, timer);
@@ -309,8 +309,8 @@ export class InstanceSteps extends InstanceViews {
     const initial = machine.begin(key, stepContext);
     const { lastNumber } = this.store;
     const { state } = initial;
-    const empty: Draft = { state, timers: [], activities: [], emitted: [], lastNumber };
-    const initialDraft = this.#applyStep(empty, initial, stepContext);
+    const emptyDraft: Draft = { state, timers: [], activities: [], emitted: [], lastNumber };
+    const initialDraft = this.#applyStep(emptyDraft, initial, stepContext);
     // A machine whose initial state is final receives no event.
     const isActive = state.status === 'active';
     // Pass the initial state through JSON and back, so that it is treated like every later state.
@@ -420,8 +420,8 @@ function applyStep(draft: Draft, result: StepResult, options: DraftOptions): Dra
   if (state.status !== 'active') {
     const number = draft.lastNumber + 1;
     const dueMs = options.at + options.finalKeptMs;
-    const removal: Timer = { id: undefined, dueMs, number, event: undefined };
-    return { state, emitted, timers: [removal], activities: [], lastNumber: number };
+    const removalTimer: Timer = { id: undefined, dueMs, number, event: undefined };
+    return { state, emitted, timers: [removalTimer], activities: [], lastNumber: number };
   }
   const { timers, lastNumber } = applyTimerCommands(draft, result.timers, options);
   if (timers.length > limits.timersPerInstanceMax) {
@@ -434,15 +434,16 @@ function applyStep(draft: Draft, result: StepResult, options: DraftOptions): Dra
 /** Keeps the activities whose states are still active, and numbers the newly started ones. */
 function nextActivities(
   before: readonly Activity[],
-  { invocations, started: begun }: StepResult,
+  { invocations, started: startedActivities }: StepResult,
   previousNumber: number,
 ): Pick<Draft, 'activities' | 'lastNumber'> {
   if (invocations.length === 0) return { activities: [], lastNumber: previousNumber };
   let lastNumber = previousNumber;
   const activities = before.filter(
-    ({ id }) => invocations.includes(id) && !begun.some((activity) => activity.id === id),
+    ({ id }) =>
+      invocations.includes(id) && !startedActivities.some((activity) => activity.id === id),
   );
-  for (const started of begun) activities.push({ ...started, number: ++lastNumber });
+  for (const started of startedActivities) activities.push({ ...started, number: ++lastNumber });
   if (activities.length > limits.activitiesPerInstanceMax) {
     const { activitiesPerInstanceMax: max } = limits;
     throw new Error(`an instance has ${activities.length} activities; the limit is ${max}`);

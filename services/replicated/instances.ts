@@ -75,7 +75,7 @@ type InstancesStateMachine = StateMachine<
 export class Instances implements InstancesStateMachine, Watchable {
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
-  readonly #changes: ChangeFeed;
+  readonly #changeFeed: ChangeFeed;
   readonly #digests = new RecentDigests();
   #onFailure: (failed: FailedInstance) => void = () => {};
   /** True while applying entries that this server may have applied before it restarted. */
@@ -88,7 +88,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     this.#steps = new InstanceSteps(options, (instance) => {
       if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
     });
-    this.#changes = new ChangeFeed(this.#steps);
+    this.#changeFeed = new ChangeFeed(this.#steps);
   }
 
   apply(command: InstanceCommand | SystemCommand, entry: AppliedEntry): InstanceResult {
@@ -113,13 +113,13 @@ export class Instances implements InstancesStateMachine, Watchable {
     const { upgrade, page } = query as Partial<UpgradeQuery>;
     if (upgrade !== undefined) return this.#steps.checkUpgrade({ upgrade, page: page! }) as never;
     const address = this.#addressOf(query);
-    if (query.watch === true) return this.#changes.read(address, validateAfter(query));
+    if (query.watch === true) return this.#changeFeed.read(address, validateAfter(query));
     const instance = this.#steps.store.get(address);
     return instance === undefined ? undefined : this.#steps.viewOf(instance);
   }
 
   tick(logTimeMs: number): void {
-    this.#steps.fireDue(logTimeMs, limits.firedPerTickMax);
+    this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
     this.#leaderTasks?.runner.reconcile();
   }
 
@@ -185,15 +185,15 @@ export class Instances implements InstancesStateMachine, Watchable {
 
   watch(query: InstanceQuery, respond: (changes: InstanceChanges) => void) {
     if (query.watch !== true) throw new Error('only a query with watch: true can be watched');
-    return this.#changes.waitForChange(this.#addressOf(query), validateAfter(query), respond);
+    return this.#changeFeed.waitForChange(this.#addressOf(query), validateAfter(query), respond);
   }
 
   observe(machine: string, key: string, listener: (update: InstanceUpdate) => void) {
     const address = this.#addressOf({ machine, key });
     listener(this.#steps.updateOf(address));
     return this.#steps.watchers.add(address, (_, update) => {
-      const tagged = { ...update(), ...this.#steps.releaseTag };
-      listener(this.#isReplaying ? withoutEvents(tagged) : tagged);
+      const taggedUpdate = { ...update(), ...this.#steps.releaseTag };
+      listener(this.#isReplaying ? withoutEvents(taggedUpdate) : taggedUpdate);
     });
   }
 
@@ -217,11 +217,14 @@ export class Instances implements InstancesStateMachine, Watchable {
     command: SystemCommand,
     { index, term, at: logTimeMs }: AppliedEntry,
   ): Partial<InstanceView> | undefined {
-    this.#steps.fireDue(logTimeMs, limits.firedPerCommandMax);
+    this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     switch (command.duty) {
       case 'claim': {
-        const granted = claimActivities(this.#steps.store, command.numbers, { term, token: index });
-        for (const pending of granted) this.#startClaimed(pending);
+        const claimedActivities = claimActivities(this.#steps.store, command.numbers, {
+          term,
+          token: index,
+        });
+        for (const pending of claimedActivities) this.#startClaimed(pending);
         return undefined;
       }
       case 'settle':

@@ -43,12 +43,12 @@ const encoder = new TextEncoder();
  * is longer than usual.
  */
 export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {
-  return { [Symbol.iterator]: () => chunks(view) };
+  return { [Symbol.iterator]: () => snapshotChunks(view) };
 }
 
-function* chunks(view: FrozenInstanceStore): Generator<Uint8Array> {
+function* snapshotChunks(view: FrozenInstanceStore): Generator<Uint8Array> {
   let chunk = '';
-  for (const line of lines(view)) {
+  for (const line of snapshotLines(view)) {
     chunk += line;
     if (chunk.length < chunkLength) continue;
     yield encoder.encode(chunk);
@@ -57,7 +57,7 @@ function* chunks(view: FrozenInstanceStore): Generator<Uint8Array> {
   yield encoder.encode(chunk);
 }
 
-function* lines(store: FrozenInstanceStore): Generator<string> {
+function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
   const { table, version, lastNumber, ...releaseAndRules } = store;
   const { size } = table;
   const release = encodeRelease(releaseAndRules);

@@ -114,8 +114,8 @@ export function migrateState(
     ...(error === undefined ? {} : { error: unpack(error, 'error') }),
   };
   const run = () => packMigrated(migrate(old, from));
-  const isTrapped = areTrapsEnabled(traps, stepContext.isSimulated);
-  return withStepContext(stepContext, isTrapped ? () => withTraps(run) : run);
+  const shouldUseTraps = areTrapsEnabled(traps, stepContext.isSimulated);
+  return withStepContext(stepContext, shouldUseTraps ? () => withTraps(run) : run);
 }
 
 function packMigrated(migrated: OldInstance): PackedState {

@@ -126,7 +126,7 @@ export interface Replicated<Ms extends MachinesByName>
 const finalKeptMsDefault = 60 * 60 * 1_000;
 const compareEveryMsDefault = 10_000;
 
-const releasesOf = new WeakMap<Replicated<any>, Releases>();
+const releasesByFactory = new WeakMap<Replicated<any>, Releases>();
 
 /**
  * Turns statecharts into a replicated state machine. Validates each machine and creates a throwaway
@@ -155,7 +155,7 @@ export function replicate<Ms extends MachinesByName>(
     await upgradeLog(connection, newest.version, callOptions);
   };
   const replicated = Object.assign(create as unknown as Replicated<Ms>, { actor, upgrade });
-  releasesOf.set(replicated, releases);
+  releasesByFactory.set(replicated, releases);
   return replicated;
 }
 
@@ -166,20 +166,26 @@ function createRelease<Ms extends MachinesByName>(
   const { version = 1, traps, migrate } = options;
   assertIntegerInRange('version', version, 1, versionsMax - 1);
   const entries = Object.entries(machines);
-  const badlyNamed = entries.find(([name]) => name === '' || name.includes('/'));
-  if (badlyNamed !== undefined)
-    throw new RangeError(`${badlyNamed[0]}: a machine name must be non-empty and have no slash`);
+  const badlyNamedEntry = entries.find(([name]) => name === '' || name.includes('/'));
+  if (badlyNamedEntry !== undefined)
+    throw new RangeError(
+      `${badlyNamedEntry[0]}: a machine name must be non-empty and have no slash`,
+    );
   const inputs: Readonly<Record<string, ((key: string) => unknown) | undefined>> =
     options.input ?? {};
   const hosted = new Map<string, HostedMachine>();
   const findings = entries.flatMap(([name, machine]) => {
     const staticFindings = validateMachine(name, machine);
     if (staticFindings.length > 0) return staticFindings;
-    const host = (input: (key: string) => unknown) =>
+    const hostWithInput = (input: (key: string) => unknown) =>
       new HostedMachine({ name, machine, input, traps });
-    const hostedMachine = host(inputs[name] ?? ((key) => ({ key })));
+    const hostedMachine = hostWithInput(inputs[name] ?? ((key) => ({ key })));
     hosted.set(name, hostedMachine);
-    return dryRun(hostedMachine, machine.id, inputs[name] === undefined ? host : undefined);
+    return dryRun(
+      hostedMachine,
+      machine.id,
+      inputs[name] === undefined ? hostWithInput : undefined,
+    );
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   return { version, machines: hosted, migrate, traps };
@@ -194,7 +200,7 @@ function earlierReleases(
   before: Replicated<any> | undefined,
 ): readonly MachineRelease[] {
   if (before === undefined) return [];
-  const releases = releasesOf.get(before)!;
+  const releases = releasesByFactory.get(before)!;
   const { version, machines } = releases.newest;
   if (version >= newest.version) {
     throw new RangeError(`version: ${newest.version} must be higher than ${version}`);
@@ -228,13 +234,17 @@ function dryRun(hosted: HostedMachine, rootId: string, withInput?: HostWithInput
   try {
     hosted.begin('a key', { at: now(), seed: 0 });
   } catch (error) {
-    const finding = diagnose(error, hosted.name, withInput);
+    const finding = diagnoseStartupError(error, hosted.name, withInput);
     if (finding) return [{ machine: hosted.name, state: `${rootId}, at startup`, ...finding }];
   }
   return [];
 }
 
-function diagnose(error: unknown, name: string, hostWithInput: HostWithInput | undefined) {
+function diagnoseStartupError(
+  error: unknown,
+  name: string,
+  hostWithInput: HostWithInput | undefined,
+) {
   if (error instanceof NotPackable || error instanceof NotDeterministic) {
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');

@@ -150,20 +150,23 @@ class InstanceProxy {
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
       execute: async (event: EventObject, callOptions?: CallOptions) => {
         const result = await this.#execute(pack(event, 'event'), callOptions);
-        return { index: result.index, snapshot: this.#fromServer(result.snapshot, result) };
+        return { index: result.index, snapshot: this.#resolveServerState(result.snapshot, result) };
       },
       retry: async (callOptions?: CallOptions) => {
         const result = await this.#executeOperatorCommand('retry', callOptions);
-        return { index: result.index, snapshot: this.#fromServer(result.snapshot, result) };
+        return { index: result.index, snapshot: this.#resolveServerState(result.snapshot, result) };
       },
       forget: async (callOptions?: CallOptions) => {
         await this.#executeOperatorCommand('forget', callOptions);
       },
       read: async (callOptions?: ReadOptions) => {
-        const view = await this.#options.connection.query(this.#query() as never, callOptions);
+        const view = await this.#options.connection.query(
+          this.#instanceQuery() as never,
+          callOptions,
+        );
         return view === undefined
           ? this.#resolve(this.#initialState())
-          : this.#fromServer(view.snapshot, view);
+          : this.#resolveServerState(view.snapshot, view);
       },
     };
   }
@@ -173,17 +176,17 @@ class InstanceProxy {
     event: InternalEvent | EventObject,
     scope: AnyActorScope,
   ): AnyMachineSnapshot {
-    const internal = event as InternalEvent;
-    switch (internal.type) {
+    const internalEvent = event as InternalEvent;
+    switch (internalEvent.type) {
       case 'xstate.replicated.updated':
-        return this.#applyUpdate(snapshot, internal.update, scope);
+        return this.#applyUpdate(snapshot, internalEvent.update, scope);
       case 'xstate.replicated.refused':
-        emitLater(scope, { ...internal, type: '@rejected' });
+        emitLater(scope, { ...internalEvent, type: '@rejected' });
         return snapshot;
       case 'xstate.replicated.lost':
         this.#unsubscribe(scope.self);
         suppressUnhandledError(scope.self);
-        return { ...snapshot, status: 'error', error: internal.error } as never;
+        return { ...snapshot, status: 'error', error: internalEvent.error } as never;
       case 'xstate.stop':
         this.#unsubscribe(scope.self);
         return { ...snapshot, status: 'stopped' } as never;
@@ -203,7 +206,7 @@ class InstanceProxy {
     for (const event of emitted) emitLater(scope, event);
     if (rejected !== undefined) emitLater(scope, { ...rejected, type: '@rejected' });
     const after =
-      state === undefined ? this.#removedSnapshot(before) : this.#fromServer(state, update);
+      state === undefined ? this.#removedSnapshot(before) : this.#resolveServerState(state, update);
     if (after.status !== 'active') this.#unsubscribe(scope.self);
     if (after.status === 'error') suppressUnhandledError(scope.self);
     return after;
@@ -249,7 +252,10 @@ class InstanceProxy {
     callOptions?: CallOptions,
   ): Promise<InstanceResult> {
     const { connection } = this.#options;
-    const result = await connection.execute({ duty, ...this.#query() } as never, callOptions);
+    const result = await connection.execute(
+      { duty, ...this.#instanceQuery() } as never,
+      callOptions,
+    );
     this.#versionMin = result.version;
     return result;
   }
@@ -257,7 +263,7 @@ class InstanceProxy {
   #start(self: ActorSelf): void {
     this.#unsubscribe(self);
     const { connection } = this.#options;
-    const follower: Subscriber = {
+    const subscriber: Subscriber = {
       onUpdate: (update) => {
         // Ignore older updates: a lagging server may still report a failure that `retry` or
         // `forget` has already resolved.
@@ -268,7 +274,7 @@ class InstanceProxy {
     };
     this.#subscriptions.set(
       self,
-      subscribeToInstance(connection, this.#query(), this.#clock, follower),
+      subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber),
     );
   }
 
@@ -277,17 +283,17 @@ class InstanceProxy {
     this.#subscriptions.delete(self);
   }
 
-  #query() {
+  #instanceQuery() {
     const { hosted, key } = this.#options;
     return { machine: hosted.name, key };
   }
 
   /** Returns the locally known state, or else the machine's initial state. */
   #initialSnapshot(): AnyMachineSnapshot {
-    const local = localStateOf(this.#options.connection, this.#query());
+    const local = localStateOf(this.#options.connection, this.#instanceQuery());
     return local?.state === undefined
       ? this.#resolve(this.#initialState())
-      : withoutError(this.#fromServer(local.state, local));
+      : withoutError(this.#resolveServerState(local.state, local));
   }
 
   #initialState(): PackedState {
@@ -296,10 +302,12 @@ class InstanceProxy {
   }
 
   /** Resolves a state from a server, migrating it if the log is at an older version. */
-  #fromServer(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
+  #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
-    const versioned = { address: addressOf(hosted.name, key), state, from };
-    return this.#resolve(migrateState(release, versioned, { at: this.#clock.wallMs(), seed: 0 }));
+    const versionedState = { address: addressOf(hosted.name, key), state, from };
+    return this.#resolve(
+      migrateState(release, versionedState, { at: this.#clock.wallMs(), seed: 0 }),
+    );
   }
 
   #resolve(state: PackedState): AnyMachineSnapshot {

@@ -13,7 +13,7 @@ export class StateChecks {
   readonly #leaderContext: Office<SystemCommand>;
   readonly #digests: RecentDigests;
   readonly #intervalMs: number;
-  #cancel: Cancel | undefined;
+  #cancelTimer: Cancel | undefined;
   /**
    * The last digest that this leader proposed. It is not proposed again while the state is
    * unchanged.
@@ -32,8 +32,8 @@ export class StateChecks {
    * each command.
    */
   schedule(): void {
-    this.#cancel ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
-      this.#cancel = undefined;
+    this.#cancelTimer ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
+      this.#cancelTimer = undefined;
       const { lastIndex: index } = this.#digests;
       const latest = this.#digests.get(index);
       const digest = latest && formatDigest(latest);
@@ -44,7 +44,7 @@ export class StateChecks {
   }
 
   stop(): void {
-    this.#cancel?.();
+    this.#cancelTimer?.();
   }
 }
 
@@ -71,13 +71,13 @@ export function assertSameDigest(
  */
 export class RecentDigests {
   readonly #indexes: Float64Array;
-  readonly #halves: Int32Array;
+  readonly #digestHalves: Int32Array;
   #lastIndex = 0;
 
   /** `size` is the number of log indexes to remember. */
   constructor(size = 4_096) {
     this.#indexes = new Float64Array(size);
-    this.#halves = new Int32Array(2 * size);
+    this.#digestHalves = new Int32Array(2 * size);
   }
 
   /** The index of the latest command; 0 before the first. */
@@ -88,8 +88,8 @@ export class RecentDigests {
   record(index: number, { low, high }: StateDigest): void {
     const slot = index % this.#indexes.length;
     this.#indexes[slot] = index;
-    this.#halves[2 * slot] = low;
-    this.#halves[2 * slot + 1] = high;
+    this.#digestHalves[2 * slot] = low;
+    this.#digestHalves[2 * slot + 1] = high;
     this.#lastIndex = index;
   }
 
@@ -100,7 +100,7 @@ export class RecentDigests {
   get(index: number): StateDigest | undefined {
     const slot = index % this.#indexes.length;
     if (index === 0 || this.#indexes[slot] !== index) return undefined;
-    return { low: this.#halves[2 * slot]!, high: this.#halves[2 * slot + 1]! };
+    return { low: this.#digestHalves[2 * slot]!, high: this.#digestHalves[2 * slot + 1]! };
   }
 
   clear(): void {

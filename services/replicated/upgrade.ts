@@ -44,8 +44,8 @@ export async function upgrade(
     const query: UpgradeQuery = { upgrade: release, page };
     const response: UpgradeCheckResult = await checkPages(connection, query, callOptions);
     since ??= response.version;
-    for (const [label, count] of Object.entries(response.unfit)) {
-      counts[label] = (counts[label] ?? 0) + count;
+    for (const [machineAndState, count] of Object.entries(response.unfit)) {
+      counts[machineAndState] = (counts[machineAndState] ?? 0) + count;
     }
     page = response.next;
   }
@@ -82,19 +82,19 @@ export function countIncompatible(
       );
     }
     if (isResolvable.get(cacheKey) === true) continue;
-    const label = `${machine} in ${JSON.stringify(state.value)}`;
-    counts[label] = (counts[label] ?? 0) + 1;
+    const machineAndState = `${machine} in ${JSON.stringify(state.value)}`;
+    counts[machineAndState] = (counts[machineAndState] ?? 0) + 1;
   }
   return counts;
 }
 
 function tryMigrate(
   release: MachineRelease,
-  versioned: Parameters<typeof migrateState>[1],
+  versionedState: Parameters<typeof migrateState>[1],
   stepContext: StepContext,
 ): PackedState | undefined {
   try {
-    return migrateState(release, versioned, stepContext);
+    return migrateState(release, versionedState, stepContext);
   } catch {
     return undefined;
   }
@@ -105,7 +105,9 @@ export function upgradeProblem(version: number, counts: IncompatibleCounts): str
   const entries = Object.entries(counts);
   if (entries.length === 0) return undefined;
   const total = entries.reduce((sum, [, count]) => sum + count, 0);
-  const breakdown = entries.map(([label, count]) => `${count} of ${label}`).join(', ');
+  const breakdown = entries
+    .map(([machineAndState, count]) => `${count} of ${machineAndState}`)
+    .join(', ');
   const remedy = 'keep these states in the machine, or `migrate` them to others';
   const summary = `${total} instance${total === 1 ? '' : 's'}: ${breakdown}`;
   return `version ${version} does not have the states of ${summary}; ${remedy}`;

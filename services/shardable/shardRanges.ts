@@ -83,10 +83,10 @@ export function countShardsByGroup(ranges: readonly ShardRange[]): ReadonlyMap<s
 export function balanceShards(
   ranges: readonly ShardRange[],
   groups: readonly string[],
-  count: number,
+  shardCount: number,
 ): readonly ShardRange[] {
   if (groups.length === 0) return [];
-  const quotas = shardQuotas(countShardsByGroup(ranges), groups, count);
+  const quotas = shardQuotas(countShardsByGroup(ranges), groups, shardCount);
   const kept: ShardRange[] = [];
   for (const range of ranges) {
     const { first, group } = range;
@@ -95,7 +95,7 @@ export function balanceShards(
     kept.push({ first, last: first + keptCount - 1, group });
     quotas.set(group, quotas.get(group)! - keptCount);
   }
-  return coalesceRanges([...kept, ...fillGaps(gapsBetween(kept, count), quotas)]);
+  return coalesceRanges([...kept, ...fillGaps(gapsBetween(kept, shardCount), quotas)]);
 }
 
 export function reassignRange(
@@ -112,10 +112,10 @@ export function reassignRange(
 function shardQuotas(
   counts: ReadonlyMap<string, number>,
   groups: readonly string[],
-  count: number,
+  shardCount: number,
 ): Map<string, number> {
-  const baseQuota = Math.floor(count / groups.length);
-  const remainder = count % groups.length;
+  const baseQuota = Math.floor(shardCount / groups.length);
+  const remainder = shardCount % groups.length;
   const countOf = (group: string) => counts.get(group) ?? 0;
   const byCount = groups.toSorted((a, b) => countOf(b) - countOf(a) || (a < b ? -1 : 1));
   return new Map(
@@ -124,14 +124,17 @@ function shardQuotas(
 }
 
 /** Returns the shards that no range covers, as pairs of first and last shard. */
-function gapsBetween(ranges: readonly ShardRange[], count: number): readonly [number, number][] {
+function gapsBetween(
+  ranges: readonly ShardRange[],
+  shardCount: number,
+): readonly [number, number][] {
   const gaps: [number, number][] = [];
-  let next = 0;
+  let nextShard = 0;
   for (const { first, last } of ranges) {
-    if (next < first) gaps.push([next, first - 1]);
-    next = last + 1;
+    if (nextShard < first) gaps.push([nextShard, first - 1]);
+    nextShard = last + 1;
   }
-  if (next < count) gaps.push([next, count - 1]);
+  if (nextShard < shardCount) gaps.push([nextShard, shardCount - 1]);
   return gaps;
 }
 

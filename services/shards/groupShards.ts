@@ -28,7 +28,7 @@ export interface ShardPlannerOptions {
  */
 export class ShardPlanner {
   readonly #options: ShardPlannerOptions;
-  #hosted: HostedMachine | undefined;
+  #controller: HostedMachine | undefined;
 
   constructor(options: ShardPlannerOptions) {
     this.#options = options;
@@ -38,8 +38,8 @@ export class ShardPlanner {
     const validationError = validatePlanEvent(event);
     if (validationError !== undefined) return rejected(validationError);
     const { group } = this.#options;
-    const before = currentPlan.number === 0 ? this.#initialConfiguration(event) : currentPlan;
-    const planner = before?.planner;
+    const previousPlan = currentPlan.number === 0 ? this.#initialConfiguration(event) : currentPlan;
+    const planner = previousPlan?.planner;
     if (planner === undefined) return rejected('this group is not the planner and knows no plan');
     const successor = successorOf(planner, event, currentPlan);
     if (planner === group && successor !== undefined) {
@@ -48,25 +48,30 @@ export class ShardPlanner {
     const nextPlanner = successor ?? planner;
     if (nextPlanner !== group)
       return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
-    const base = successor === undefined ? before! : withNewPlanner(currentPlan, group);
+    const base = successor === undefined ? previousPlan! : withNewPlanner(currentPlan, group);
     return this.#step(base, event, at);
   }
 
-  #step(before: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
+  #step(previousPlan: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
     // The machine is created lazily, because most groups are never the planner.
-    this.#hosted ??= new HostedMachine({
+    this.#controller ??= new HostedMachine({
       name: 'shards',
       machine: shards(this.#options.shardCount),
       input: () => undefined,
       traps: false,
     });
     try {
-      const stepped = this.#hosted.step(stateOf(before), withoutFirstGroup(event, before), {
-        at,
-        seed: 0,
-      });
-      if (stepped === undefined) return rejected(`${event.type}: not allowed in the current state`);
-      const { latest } = stepped.state.context as unknown as ShardsContext;
+      const stepResult = this.#controller.step(
+        stateOf(previousPlan),
+        withoutFirstGroup(event, previousPlan),
+        {
+          at,
+          seed: 0,
+        },
+      );
+      if (stepResult === undefined)
+        return rejected(`${event.type}: not allowed in the current state`);
+      const { latest } = stepResult.state.context as unknown as ShardsContext;
       return { verdict: 'planned', configuration: latest };
     } catch (error) {
       return rejected((error as Error).message);
@@ -192,11 +197,11 @@ export class GroupShards {
     switch (command.order) {
       case 'plan': {
         const verdict = this.#planner.plan(command.event, this.#table.plan, at);
-        if (verdict.verdict === 'planned') this.#table.follow(verdict.configuration);
+        if (verdict.verdict === 'planned') this.#table.adoptPlanIfNewer(verdict.configuration);
         return verdict;
       }
       case 'follow':
-        this.#table.follow(command.configuration);
+        this.#table.adoptPlanIfNewer(command.configuration);
         return 'followed';
       case 'announce':
         return this.#announce(command);

@@ -88,7 +88,7 @@ function* successors(world: PlannedWorld, moves: Moves, tableClass: typeof Shard
 /** Installs a new plan in the first group, which is the planner. */
 function withPlan(world: PlannedWorld, plan: ShardConfiguration, tableClass: typeof ShardTable) {
   return afterEntry(world, 0, tableClass, ({ table }) => {
-    table.follow(plan);
+    table.adoptPlanIfNewer(plan);
     return { plans: [...world.plans, plan] };
   });
 }
@@ -101,7 +101,7 @@ function deliverPlan(
   tableClass: typeof ShardTable,
 ) {
   return afterEntry(world, groupIndex, tableClass, ({ table }) => {
-    table.follow(plan);
+    table.adoptPlanIfNewer(plan);
     const { owned, open, plan: knownPlan } = table;
     const isValidReport = plan.seeking !== undefined && knownPlan.number === plan.number;
     return isValidReport ? { reports: world.reports.with(groupIndex, { owned, open }) } : {};

@@ -46,7 +46,7 @@ const shrinkageMax = 2;
 export type FitShards = (shards: Shards, bytesMax: number) => number;
 
 export class MoveWindow {
-  readonly #fit: FitShards | undefined;
+  readonly #fitShards: FitShards | undefined;
   readonly #limits: SizeLimits;
   /**
    * The allowed total size of all moves in flight: in bytes, or in shards if their sizes are
@@ -63,7 +63,7 @@ export class MoveWindow {
 
   /** `fit` measures shards in bytes. Without it, the size of a move is its number of shards. */
   constructor(fit: FitShards | undefined) {
-    this.#fit = fit;
+    this.#fitShards = fit;
     this.#limits = fit === undefined ? countLimits : byteLimits;
     this.#window = this.#limits.initial;
   }
@@ -75,8 +75,8 @@ export class MoveWindow {
   /** Returns the prefix of the range that fits into one move: at least one shard. */
   nextRange({ first, last }: Shards): Shards {
     const max = Math.floor(Math.min(this.#window, this.#limits.max));
-    const end = this.#fit?.({ first, last }, max) ?? first + max - 1;
-    return { first, last: Math.min(last, Math.max(first, end)) };
+    const lastFittingShard = this.#fitShards?.({ first, last }, max) ?? first + max - 1;
+    return { first, last: Math.min(last, Math.max(first, lastFittingShard)) };
   }
 
   /** Records that the destination committed an entry and responded after `ms`. */
@@ -100,7 +100,7 @@ export class MoveWindow {
     // move. Leave it unchanged if the time budget has no room for one.
     if (this.#window >= max && headroom >= 1 && headroom < (concurrency + 1) / concurrency) return;
     const factor = Math.min(growthMax, Math.max(1 / shrinkageMax, headroom));
-    const next = this.#window * (1 + (factor - 1) / concurrency);
-    this.#window = Math.min(movesMax * max, Math.max(min, next));
+    const nextWindow = this.#window * (1 + (factor - 1) / concurrency);
+    this.#window = Math.min(movesMax * max, Math.max(min, nextWindow));
   }
 }

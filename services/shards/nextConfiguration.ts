@@ -57,7 +57,7 @@ export type ShardsEvent =
 export const groupsMax = 100;
 
 type EventOf<T extends ShardsEvent['type']> = Extract<ShardsEvent, { type: T }>;
-type Change = Partial<ShardConfiguration>;
+type ConfigurationChange = Partial<ShardConfiguration>;
 
 /** Returns the next configuration. Throws if the event is invalid or would change nothing. */
 export function nextConfiguration(
@@ -78,7 +78,11 @@ function isNonEmpty(value: unknown): boolean {
   return value !== undefined && (typeof value !== 'object' || Object.keys(value!).length > 0);
 }
 
-function changeFor(latest: ShardConfiguration, event: ShardsEvent, shardCount: number): Change {
+function changeFor(
+  latest: ShardConfiguration,
+  event: ShardsEvent,
+  shardCount: number,
+): ConfigurationChange {
   switch (event.type) {
     case 'join':
       return applyJoin(latest, event, shardCount);
@@ -99,7 +103,11 @@ function changeFor(latest: ShardConfiguration, event: ShardsEvent, shardCount: n
   }
 }
 
-function applyJoin(latest: ShardConfiguration, event: EventOf<'join'>, shardCount: number): Change {
+function applyJoin(
+  latest: ShardConfiguration,
+  event: EventOf<'join'>,
+  shardCount: number,
+): ConfigurationChange {
   const names = Object.keys(event.groups);
   if (names.length === 0) throw new TypeError('join: name a group at least');
   const duplicate = names.find((name) => Object.hasOwn(latest.groups, name));
@@ -111,14 +119,18 @@ function applyJoin(latest: ShardConfiguration, event: EventOf<'join'>, shardCoun
   const groups = { ...latest.groups, ...event.groups };
   const allNames = Object.keys(groups);
   if (allNames.length > groupsMax) throw new RangeError(`there may be at most ${groupsMax} groups`);
-  const leaving = except(latest.leaving, names);
+  const leaving = withoutGroups(latest.leaving, names);
   return { groups, leaving, ranges: balanceShards(latest.ranges, allNames, shardCount) };
 }
 
-function applyLeave(latest: ShardConfiguration, event: EventOf<'leave'>, count: number): Change {
+function applyLeave(
+  latest: ShardConfiguration,
+  event: EventOf<'leave'>,
+  shardCount: number,
+): ConfigurationChange {
   assertKnownGroups('leave', event.groups, latest.groups);
   const { planner } = latest;
-  const groups = except(latest.groups, event.groups);
+  const groups = withoutGroups(latest.groups, event.groups);
   const [successor] = Object.keys(groups);
   const isPlannerLeaving = planner !== undefined && event.groups.includes(planner);
   if (isPlannerLeaving && successor === undefined) {
@@ -131,16 +143,23 @@ function applyLeave(latest: ShardConfiguration, event: EventOf<'leave'>, count: 
   const leaving = Object.fromEntries(
     [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
   );
-  const ranges = balanceShards(latest.ranges, Object.keys(groups), count);
+  const ranges = balanceShards(latest.ranges, Object.keys(groups), shardCount);
   return { groups, leaving, ranges, ...(isPlannerLeaving ? handOver(latest, successor!) : {}) };
 }
 
 /** Hands the planner role to a successor, which knows every configuration so far. */
-function handOver({ planner, takeovers = [], number }: ShardConfiguration, next: string): Change {
-  return { planner: next, passedOnBy: planner, takeovers: [...takeovers, number] };
+function handOver(
+  { planner, takeovers = [], number }: ShardConfiguration,
+  successor: string,
+): ConfigurationChange {
+  return { planner: successor, passedOnBy: planner, takeovers: [...takeovers, number] };
 }
 
-function applyMove(latest: ShardConfiguration, event: EventOf<'move'>, shardCount: number): Change {
+function applyMove(
+  latest: ShardConfiguration,
+  event: EventOf<'move'>,
+  shardCount: number,
+): ConfigurationChange {
   const { first, last, group } = event;
   assertKnownGroups('move', [group], latest.groups);
   const isRange = [first, last].every(Number.isSafeInteger) && 0 <= first && first <= last;
@@ -154,7 +173,7 @@ function applyMove(latest: ShardConfiguration, event: EventOf<'move'>, shardCoun
   return { ranges: reassignRange(latest.ranges, { first, last, group }) };
 }
 
-function applyLocate(latest: ShardConfiguration, event: EventOf<'locate'>): Change {
+function applyLocate(latest: ShardConfiguration, event: EventOf<'locate'>): ConfigurationChange {
   const members = { ...latest.leaving, ...latest.groups };
   assertKnownGroups('locate', Object.keys(event.groups), members);
   const isChanged = Object.entries(event.groups).some(
@@ -168,21 +187,25 @@ function applyLocate(latest: ShardConfiguration, event: EventOf<'locate'>): Chan
   return { groups: withNewAddresses(latest.groups), leaving: withNewAddresses(latest.leaving) };
 }
 
-function applyLose(latest: ShardConfiguration, event: EventOf<'lose'>, shardCount: number): Change {
+function applyLose(
+  latest: ShardConfiguration,
+  event: EventOf<'lose'>,
+  shardCount: number,
+): ConfigurationChange {
   assertKnownGroups('lose', event.groups, { ...latest.leaving, ...latest.groups });
-  const groups = except(latest.groups, event.groups);
+  const groups = withoutGroups(latest.groups, event.groups);
   const names = Object.keys(groups);
   if (names.length === 0) throw new Error('lose: no group would be left');
   return {
     groups,
-    leaving: except(latest.leaving, event.groups),
+    leaving: withoutGroups(latest.leaving, event.groups),
     lost: { ...latest.lost, ...addressesIn(latest, event.groups) },
     seeking: latest.number + 1,
     ranges: balanceShards(latest.ranges, names, shardCount),
   };
 }
 
-function applyFound(latest: ShardConfiguration, event: EventOf<'found'>): Change {
+function applyFound(latest: ShardConfiguration, event: EventOf<'found'>): ConfigurationChange {
   const { seeking, groups, leaving } = latest;
   if (seeking === undefined || seeking !== event.seeking)
     throw new Error('found: no such recovery is in progress');
@@ -196,7 +219,7 @@ function applyFound(latest: ShardConfiguration, event: EventOf<'found'>): Change
   };
 }
 
-function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Change {
+function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): ConfigurationChange {
   assertKnownGroups('emptied', event.groups, latest.leaving ?? {});
   const incarnations = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
   const { anew } = latest;
@@ -204,7 +227,7 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
   // the same name must not inherit those shards.
   const ranges = anew?.ranges.filter(({ group }) => !event.groups.includes(group));
   return {
-    leaving: except(latest.leaving, event.groups),
+    leaving: withoutGroups(latest.leaving, event.groups),
     emptied: { ...latest.emptied, ...Object.fromEntries(incarnations) },
     anew: ranges === undefined ? undefined : { ...anew!, ranges },
   };
@@ -214,25 +237,29 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
  * Applies a `learn` event: adds the groups of the missed configuration that the new planner did not
  * know. Later queries reveal which shards they own.
  */
-function applyLearn(latest: ShardConfiguration, event: EventOf<'learn'>, count: number): Change {
-  const { configuration: missed } = event;
+function applyLearn(
+  latest: ShardConfiguration,
+  event: EventOf<'learn'>,
+  shardCount: number,
+): ConfigurationChange {
+  const { configuration: missedPlan } = event;
   const { takeovers = [], groups, leaving, lost } = latest;
-  const takeoverIndex = missed.takeovers?.length ?? 0;
+  const takeoverIndex = missedPlan.takeovers?.length ?? 0;
   const lastKnownNumber = takeovers[takeoverIndex];
-  if (lastKnownNumber === undefined || lastKnownNumber >= missed.number)
+  if (lastKnownNumber === undefined || lastKnownNumber >= missedPlan.number)
     throw new Error('learn: the configuration is already known');
   const isNew = ([name]: readonly [string, unknown]) =>
     !isMember(latest, name) && !isGroupLost(latest, name);
   const onlyNew = (candidates: ShardGroups = {}) =>
     Object.fromEntries(Object.entries(candidates).filter(isNew));
-  const allGroups = { ...groups, ...onlyNew(missed.groups) };
+  const allGroups = { ...groups, ...onlyNew(missedPlan.groups) };
   return {
     groups: allGroups,
-    leaving: { ...leaving, ...onlyNew(missed.leaving) },
-    lost: { ...lost, ...missed.lost },
-    emptied: { ...latest.emptied, ...missed.emptied },
-    takeovers: takeovers.with(takeoverIndex, missed.number),
-    ranges: balanceShards(latest.ranges, Object.keys(allGroups), count),
+    leaving: { ...leaving, ...onlyNew(missedPlan.leaving) },
+    lost: { ...lost, ...missedPlan.lost },
+    emptied: { ...latest.emptied, ...missedPlan.emptied },
+    takeovers: takeovers.with(takeoverIndex, missedPlan.number),
+    ranges: balanceShards(latest.ranges, Object.keys(allGroups), shardCount),
   };
 }
 
@@ -240,7 +267,7 @@ function addressesIn(latest: ShardConfiguration, names: readonly string[]): Shar
   return Object.fromEntries(names.map((name) => [name, addressesOf(latest, name)]));
 }
 
-function except(groups: ShardGroups = {}, names: readonly string[]): ShardGroups {
+function withoutGroups(groups: ShardGroups = {}, names: readonly string[]): ShardGroups {
   return Object.fromEntries(Object.entries(groups).filter(([name]) => !names.includes(name)));
 }
 
@@ -261,13 +288,13 @@ function recoverOwners(
   plan: ShardConfiguration,
   reports: Readonly<Record<string, Pick<ShardStatus, 'owned' | 'open'>>>,
 ): readonly ShardRange[] {
-  let missing = plan.ranges;
+  let missingRanges = plan.ranges;
   const sentToLost: (ShardRange & { readonly at: number })[] = [];
   for (const [group, { owned, open }] of Object.entries(reports)) {
-    const toLost = open.filter(({ to }) => isGroupLost(plan, to));
-    for (const shards of toLost.reduce(subtractRange, owned))
-      missing = subtractRange(missing, shards);
-    for (const { first, last, at } of toLost) sentToLost.push({ first, last, group, at });
+    const movesToLost = open.filter(({ to }) => isGroupLost(plan, to));
+    for (const shards of movesToLost.reduce(subtractRange, owned))
+      missingRanges = subtractRange(missingRanges, shards);
+    for (const { first, last, at } of movesToLost) sentToLost.push({ first, last, group, at });
   }
   const recovered: ShardRange[] = [];
   // Several groups may have sent the same shard to a lost group. The one that sent it last has the
@@ -275,9 +302,9 @@ function recoverOwners(
   for (const { at: _, ...range } of sentToLost.sort((a, b) => b.at - a.at)) {
     pushAll(
       recovered,
-      clipRanges(missing, range).map((shards) => ({ ...shards, group: range.group })),
+      clipRanges(missingRanges, range).map((shards) => ({ ...shards, group: range.group })),
     );
-    missing = subtractRange(missing, range);
+    missingRanges = subtractRange(missingRanges, range);
   }
-  return coalesceRanges([...recovered, ...missing]);
+  return coalesceRanges([...recovered, ...missingRanges]);
 }

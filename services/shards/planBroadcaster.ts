@@ -40,7 +40,7 @@ export class PlanBroadcaster<C> {
   readonly #options: PlanBroadcasterOptions<C>;
   #plan: ShardConfiguration | undefined;
   /** Each group's latest response to the current plan. Undefined if it did not respond. */
-  readonly #responses = new Map<string, ShardStatus | undefined>();
+  readonly #statusByGroup = new Map<string, ShardStatus | undefined>();
   readonly #timers = new Set<Cancel>();
   #isAwaitingResponses = true;
   #isPollScheduled = false;
@@ -59,7 +59,7 @@ export class PlanBroadcaster<C> {
   get isBroadcastComplete(): boolean {
     return (
       !this.#isAwaitingResponses ||
-      this.#otherMembers().every((group) => this.#responses.has(group))
+      this.#otherMembers().every((group) => this.#statusByGroup.has(group))
     );
   }
 
@@ -70,7 +70,7 @@ export class PlanBroadcaster<C> {
     this.#cancelTimers();
     const { group } = this.#options;
     this.#plan = plan.planner === group || plan.passedOnBy === group ? plan : undefined;
-    this.#responses.clear();
+    this.#statusByGroup.clear();
     this.#pollMs = pollMinMs;
     this.#isAwaitingResponses = this.#plan !== undefined;
     if (this.#plan === undefined) return;
@@ -114,8 +114,8 @@ export class PlanBroadcaster<C> {
     const plan = this.#plan;
     this.#options.exchange.sendPlan(group, (status) => {
       if (this.#isStopped || this.#plan !== plan) return;
-      const isNewResponse = status !== undefined || !this.#responses.has(group);
-      if (isNewResponse) this.#responses.set(group, status);
+      const isNewResponse = status !== undefined || !this.#statusByGroup.has(group);
+      if (isNewResponse) this.#statusByGroup.set(group, status);
       if (status === undefined) {
         this.#schedule(backoffMs, () =>
           this.#sendPlan(group, Math.min(2 * backoffMs, backoffMaxMs)),
@@ -144,7 +144,9 @@ export class PlanBroadcaster<C> {
     const { planner, seeking, leaving = {} } = this.#plan!;
     const needsReports = seeking !== undefined || Object.keys(leaving).length > 0;
     if (planner !== group || !needsReports || this.#isPollScheduled) return;
-    const reports = this.#otherMembers().map((name) => [name, this.#responses.get(name)] as const);
+    const reports = this.#otherMembers().map(
+      (name) => [name, this.#statusByGroup.get(name)] as const,
+    );
     if (reports.some(([, report]) => report === undefined)) return;
     const statuses = new Map([
       [group, status()],
@@ -157,7 +159,7 @@ export class PlanBroadcaster<C> {
     this.#schedule(this.#pollMs, () => {
       this.#pollMs = Math.min(1.5 * this.#pollMs, pollMaxMs);
       this.#isPollScheduled = false;
-      for (const [name] of reports) this.#responses.delete(name);
+      for (const [name] of reports) this.#statusByGroup.delete(name);
       for (const [name] of reports) this.#sendPlan(name, backoffMinMs);
       this.#evaluateReports();
     });
@@ -165,8 +167,8 @@ export class PlanBroadcaster<C> {
 }
 
 function recoveryEvent(statuses: ReadonlyMap<string, ShardStatus>, seeking: number): ShardsEvent {
-  const has = [...statuses].map(([name, { owned, open }]) => [name, { owned, open }]);
-  return { type: 'found', seeking, has: Object.fromEntries(has) };
+  const shardsByGroup = [...statuses].map(([name, { owned, open }]) => [name, { owned, open }]);
+  return { type: 'found', seeking, has: Object.fromEntries(shardsByGroup) };
 }
 
 /** Returns an `emptied` event for the leaving groups that have no shards and none in flight. */

@@ -42,7 +42,7 @@ export class Rebalancer<C> {
   readonly #streams = new Map<string, MoveStream<C>>();
   readonly #windows = new Map<string, MoveWindow>();
   /** Ranges whose `begin` command is proposed but not yet applied. */
-  readonly #proposed = new Set<Shards>();
+  readonly #proposedRanges = new Set<Shards>();
 
   constructor(options: RebalancerOptions<C>) {
     this.#options = options;
@@ -73,7 +73,7 @@ export class Rebalancer<C> {
         streamIndex < moveWindow.concurrency
           ? this.#shardsToMove().find(({ group }) => group === destination)
           : undefined;
-      const proposed = this.#proposed;
+      const proposed = this.#proposedRanges;
       const options = { ...this.#options, destination, moveWindow, nextShards, proposed, onEnded };
       this.#streams.set(streamKey, new MoveStream(options));
     }
@@ -100,10 +100,12 @@ export class Rebalancer<C> {
     const { owned, open, plan } = status();
     if (plan.seeking !== undefined || !mayBegin()) return [];
     const assignedElsewhere = plan.ranges.filter((range) => range.group !== group);
-    const misplaced = owned.flatMap((ownedRange) => clipRanges(assignedElsewhere, ownedRange));
-    return [...open, ...this.#proposed].reduce<readonly ShardRange[]>(
+    const misplacedShards = owned.flatMap((ownedRange) =>
+      clipRanges(assignedElsewhere, ownedRange),
+    );
+    return [...open, ...this.#proposedRanges].reduce<readonly ShardRange[]>(
       (remaining, shards) => subtractRange(remaining, shards),
-      misplaced,
+      misplacedShards,
     );
   }
 }
@@ -130,7 +132,7 @@ class MoveStream<C> {
   readonly #options: MoveStreamOptions<C>;
   readonly #actor: Actor<typeof rebalanceMachine>;
   /** The move in flight, with its start time and the commit latency of its `begin` entry. */
-  #inFlight: MoveInFlight | undefined;
+  #moveInFlight: MoveInFlight | undefined;
   #backoffMs = backoffMinMs;
   #cancelBackoff: Cancel | undefined;
   #isStopped = false;
@@ -143,8 +145,8 @@ class MoveStream<C> {
     this.#actor = createActor(
       rebalanceMachine.provide({
         actions: {
-          ask: deferred(() => this.#probe()),
-          begin: deferred(() => this.#begin()),
+          ask: deferred(() => this.#probeDestination()),
+          begin: deferred(() => this.#beginMove()),
           rest: () => {
             this.#cancelBackoff = clock.schedule(this.#backoffMs, () => this.#send('wake'));
             this.#backoffMs = Math.min(2 * this.#backoffMs, backoffMaxMs);
@@ -157,7 +159,7 @@ class MoveStream<C> {
   }
 
   reconcile(): void {
-    const inFlight = this.#inFlight;
+    const inFlight = this.#moveInFlight;
     if (inFlight === undefined) return;
     const { owned, open } = this.#options.status();
     if (open.some((move) => overlap(move, inFlight.shards))) return;
@@ -169,13 +171,13 @@ class MoveStream<C> {
    * this move is still being committed.
    */
   onDecided(shards: Shards, isTaken: boolean): void {
-    const inFlight = this.#inFlight;
+    const inFlight = this.#moveInFlight;
     if (inFlight === undefined || !overlap(inFlight.shards, shards)) return;
     this.#finishMove(inFlight, isTaken);
   }
 
   #finishMove({ startMs, commitMs }: MoveInFlight, isTaken: boolean): void {
-    this.#inFlight = undefined;
+    this.#moveInFlight = undefined;
     if (!isTaken) return this.#send('refused');
     const { moveWindow, office } = this.#options;
     moveWindow.recordMove(office.clock.monotonicMs() - startMs, commitMs);
@@ -189,7 +191,7 @@ class MoveStream<C> {
     this.#actor.stop();
   }
 
-  #probe(): void {
+  #probeDestination(): void {
     const { exchange, destination, moveWindow, office } = this.#options;
     const sentMs = office.clock.monotonicMs();
     exchange.sendPlan(destination, (status) => {
@@ -199,19 +201,19 @@ class MoveStream<C> {
     });
   }
 
-  #begin(): void {
+  #beginMove(): void {
     const { nextShards, destination: to, moveWindow } = this.#options;
     const { office, codec, proposed, status } = this.#options;
-    const misplaced = nextShards();
-    if (misplaced === undefined) return this.#send('nothingDue');
-    const shards = moveWindow.nextRange(misplaced);
+    const misplacedShards = nextShards();
+    if (misplacedShards === undefined) return this.#send('nothingDue');
+    const shards = moveWindow.nextRange(misplacedShards);
     proposed.add(shards);
     const sentMs = office.clock.monotonicMs();
     office.propose(codec.order({ order: 'begin', ...shards, to }), () => {
       proposed.delete(shards);
       const isOpen = status().open.some((move) => overlap(move, shards) && move.to === to);
       const startMs = office.clock.monotonicMs();
-      if (isOpen) this.#inFlight = { shards, startMs, commitMs: startMs - sentMs };
+      if (isOpen) this.#moveInFlight = { shards, startMs, commitMs: startMs - sentMs };
       this.#send(isOpen ? 'begun' : 'notBegun');
     });
   }

@@ -5,7 +5,7 @@
  */
 import type { ShardOrderOf, ShardVerdict } from './shardOrder.js';
 
-interface Source {
+interface SourceState {
   /**
    * The source group's incarnation number: how many times it has left the plan and been drained of
    * shards. A later incarnation may be a new group with the same name.
@@ -37,7 +37,7 @@ export interface PackedArrivals {
 }
 
 export class ShardArrivals {
-  readonly #sources = new Map<string, Source>();
+  readonly #sources = new Map<string, SourceState>();
 
   constructor(packed: readonly PackedArrivals[]) {
     for (const { group, life = 0, floor, decided, staged } of packed) {
@@ -84,7 +84,7 @@ export class ShardArrivals {
    */
   decide(
     command: ShardOrderOf<'decide'>,
-    take: (pieces: Iterable<Uint8Array>) => boolean,
+    tryInstall: (pieces: Iterable<Uint8Array>) => boolean,
   ): ShardVerdict {
     const { move, attempt, pieces, bytes } = command;
     const source = this.#sourceOf(command);
@@ -95,7 +95,7 @@ export class ShardArrivals {
     const stagedChunks =
       staged?.attempt === attempt ? staged.pieces : new Map<number, Uint8Array>();
     if (stagedChunks.size !== pieces - 1) return { verdict: 'incomplete' };
-    const verdict = take([...stagedChunks.values(), bytes]) ? 'taken' : 'refused';
+    const verdict = tryInstall([...stagedChunks.values(), bytes]) ? 'taken' : 'refused';
     source.decided.set(move, verdict);
     source.staged.delete(move);
     return { verdict };
@@ -109,7 +109,12 @@ export class ShardArrivals {
    * Returns the state for the source group, after advancing its low watermark. Returns undefined if
    * the move has ended or is from an earlier incarnation.
    */
-  #sourceOf({ from, life = 0, move, floor }: ShardOrderOf<'stage' | 'decide'>): Source | undefined {
+  #sourceOf({
+    from,
+    life = 0,
+    move,
+    floor,
+  }: ShardOrderOf<'stage' | 'decide'>): SourceState | undefined {
     const existing = this.#sources.get(from);
     if (existing !== undefined && life < existing.life) return undefined;
     const isSameIncarnation = existing !== undefined && life === existing.life;
@@ -122,7 +127,7 @@ export class ShardArrivals {
   }
 }
 
-function advanceLowWatermark(source: Source, floor: number): void {
+function advanceLowWatermark(source: SourceState, floor: number): void {
   source.floor = floor;
   for (const moves of [source.decided, source.staged]) {
     for (const move of moves.keys()) if (move < floor) moves.delete(move);

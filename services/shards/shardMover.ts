@@ -49,9 +49,9 @@ const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) 
 /** The statechart, shared by all moves because calling `provide` costs more than running it. */
 const machine = moveMachine.provide({
   actions: {
-    stage: (step) => transferOf(step).stage(step.context.pieces),
-    askToDecide: (step) => transferOf(step).decide(step.context.pieces),
-    end: (step) => transferOf(step).end(step.context.isTaken),
+    stage: (step) => transferOf(step).stageChunk(step.context.pieces),
+    askToDecide: (step) => transferOf(step).requestDecision(step.context.pieces),
+    end: (step) => transferOf(step).endMove(step.context.isTaken),
     rest: (step) => transferOf(step).backOff(),
   },
 });
@@ -94,7 +94,7 @@ class Transfer<C> {
   readonly #options: ShardMoverOptions<C>;
   readonly #move: OpenMove;
   readonly #actor: Actor<typeof moveMachine>;
-  #attempt = 0;
+  #attemptCount = 0;
   /** The cursor at which the next chunk starts. */
   #cursor: Uint8Array | undefined;
   /** The last chunk, which is sent with the request to accept or reject the move. */
@@ -110,16 +110,16 @@ class Transfer<C> {
     this.#actor.start();
   }
 
-  stage(chunkIndex: number): void {
-    this.#defer(() => this.#stage(chunkIndex));
+  stageChunk(chunkIndex: number): void {
+    this.#defer(() => this.#stageChunk(chunkIndex));
   }
 
-  decide(chunkCount: number): void {
-    this.#defer(() => this.#decide(chunkCount));
+  requestDecision(chunkCount: number): void {
+    this.#defer(() => this.#requestDecision(chunkCount));
   }
 
-  end(isTaken: boolean): void {
-    this.#defer(() => this.#end(isTaken));
+  endMove(isTaken: boolean): void {
+    this.#defer(() => this.#proposeEnd(isTaken));
     this.#options.onDecided(this.#move, isTaken);
   }
 
@@ -155,20 +155,20 @@ class Transfer<C> {
    */
   #awaitTransactions(startMs: number): void {
     const { clock } = this.#options.office;
-    if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#end(false);
+    if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#proposeEnd(false);
     this.#cancelTimer = clock.schedule(lockPollMs, () => {
       if (this.#options.isLocked(this.#move)) this.#awaitTransactions(startMs);
-      else this.#stage(0);
+      else this.#stageChunk(0);
     });
   }
 
-  #stage(chunkIndex: number): void {
+  #stageChunk(chunkIndex: number): void {
     const { machine, office, isLocked } = this.#options;
     if (chunkIndex === 0 && isLocked(this.#move)) {
       return this.#awaitTransactions(office.clock.monotonicMs());
     }
     if (chunkIndex === 0) {
-      this.#attempt++;
+      this.#attemptCount++;
       this.#cursor = undefined;
     }
     const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax);
@@ -184,7 +184,7 @@ class Transfer<C> {
     this.#sendEvent({ type: 'last' });
   }
 
-  #decide(chunkCount: number): void {
+  #requestDecision(chunkCount: number): void {
     const { first, last } = this.#move;
     this.#sendToDestination({
       order: 'decide',
@@ -196,7 +196,7 @@ class Transfer<C> {
     });
   }
 
-  #end(isTaken: boolean): void {
+  #proposeEnd(isTaken: boolean): void {
     const { move } = this.#move;
     const { office, codec } = this.#options;
     office.propose(codec.order({ order: 'end', move, isTaken }), (isApplied) => {
@@ -206,7 +206,7 @@ class Transfer<C> {
 
   #moveIdentity() {
     const { office, group: from, table } = this.#options;
-    const attempt = office.term * attemptsPerTerm + this.#attempt;
+    const attempt = office.term * attemptsPerTerm + this.#attemptCount;
     const { floor, plan } = table();
     const life = plan.emptied?.[from];
     return { from, move: this.#move.move, floor, attempt, ...(life === undefined ? {} : { life }) };

@@ -55,9 +55,9 @@ export class ShardTable {
   /** The name of this group. */
   readonly #group: string;
   /** The owned shards, including migrating ones, as sorted and coalesced ranges. */
-  #owned: readonly Shards[];
+  #ownedRanges: readonly Shards[];
   /** The outgoing moves, oldest first. */
-  #open: readonly OpenMove[];
+  #openMoves: readonly OpenMove[];
   readonly #arrivals: ShardArrivals;
   /** The last known owners of the shards that this group does not own. */
   #redirectHints: readonly ShardRange[];
@@ -71,8 +71,8 @@ export class ShardTable {
   constructor(holder: ShardHolder, packed: PackedShardTable, group = '') {
     this.#holder = holder;
     this.#group = group;
-    this.#owned = packed.owned;
-    this.#open = packed.open;
+    this.#ownedRanges = packed.owned;
+    this.#openMoves = packed.open;
     this.#redirectHints = packed.gone;
     this.#nextMove = packed.nextMove;
     this.#arrivals = new ShardArrivals(packed.sources);
@@ -83,27 +83,27 @@ export class ShardTable {
 
   pack(): PackedShardTable {
     const [owned, gone, nextMove, plan] = [
-      this.#owned,
+      this.#ownedRanges,
       this.#redirectHints,
       this.#nextMove,
       this.#plan,
     ];
     const sources = this.#arrivals.pack();
     const planFields = plan.number === 0 ? {} : { plan, anew: this.#recoveryNumber };
-    return { owned, open: this.#open, gone, nextMove, sources, ...planFields };
+    return { owned, open: this.#openMoves, gone, nextMove, sources, ...planFields };
   }
 
   get owned(): readonly Shards[] {
-    return this.#owned;
+    return this.#ownedRanges;
   }
 
   get open(): readonly OpenMove[] {
-    return this.#open;
+    return this.#openMoves;
   }
 
   /** Low watermark: all of this group's moves with lower ids have ended. */
   get floor(): number {
-    return this.#open[0]?.move ?? this.#nextMove;
+    return this.#openMoves[0]?.move ?? this.#nextMove;
   }
 
   get plan(): ShardConfiguration {
@@ -119,8 +119,8 @@ export class ShardTable {
 
   /** Returns a redirect if the shard is migrating or not owned, or undefined if it is served. */
   redirectFor(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
-    if (!this.isExcluded && rangeContaining(this.#owned, shard) !== undefined) {
-      const move = rangeContaining(this.#open, shard);
+    if (!this.isExcluded && rangeContaining(this.#ownedRanges, shard) !== undefined) {
+      const move = rangeContaining(this.#openMoves, shard);
       return move === undefined ? undefined : { why: 'busy', to: move.to };
     }
     const ranges = this.isExcluded ? this.#plan.ranges : this.#redirectHints;
@@ -131,32 +131,32 @@ export class ShardTable {
   apply(command: MoveCommand, index: number, at = 0): ShardVerdict {
     switch (command.order) {
       case 'begin':
-        return this.#begin(command, index, at);
+        return this.#beginMove(command, index, at);
       case 'stage':
         return isGroupLost(this.#plan, command.from)
           ? { verdict: 'over' }
           : this.#arrivals.stage(command);
       case 'decide':
-        return this.#decide(command, index);
+        return this.#decideMove(command, index);
       default:
-        return this.#end(command);
+        return this.#endMove(command);
     }
   }
 
   /** Adopts a plan if it supersedes the current one. */
-  follow(plan: ShardConfiguration): void {
+  adoptPlanIfNewer(plan: ShardConfiguration): void {
     if (!supersedes(plan, this.#plan)) return;
-    const before = this.#plan;
+    const previousPlan = this.#plan;
     this.#plan = plan;
     this.#isExcluded = isExcludedBy(plan, this.#group);
     if (plan.anew !== undefined && plan.anew.number > this.#recoveryNumber)
       this.#applyRecovery(plan.anew);
     for (const group of Object.keys(plan.lost ?? {})) this.#arrivals.forget(group);
     if (plan.ranges.length === 0) return;
-    const unowned = this.#owned.reduce<readonly ShardRange[]>(subtractRange, plan.ranges);
+    const unowned = this.#ownedRanges.reduce<readonly ShardRange[]>(subtractRange, plan.ranges);
     this.#redirectHints = computeRedirectHints(unowned, {
       previousHints: this.#redirectHints,
-      previousPlan: before,
+      previousPlan,
       plan,
       group: this.#group,
     });
@@ -171,41 +171,46 @@ export class ShardTable {
     const recovered: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
       .map(({ first, last }) => ({ first, last }));
-    for (const move of this.#open.filter(({ to }) => isGroupLost(this.#plan, to))) {
-      this.#open = this.#open.filter((other) => other !== move);
+    for (const move of this.#openMoves.filter(({ to }) => isGroupLost(this.#plan, to))) {
+      this.#openMoves = this.#openMoves.filter((other) => other !== move);
       const { first, last } = move;
-      const elsewhere = recovered.reduce<readonly Shards[]>(subtractRange, [{ first, last }]);
-      for (const shards of elsewhere) this.#drop(shards);
+      const assignedElsewhere = recovered.reduce<readonly Shards[]>(subtractRange, [
+        { first, last },
+      ]);
+      for (const shards of assignedElsewhere) this.#dropShards(shards);
     }
-    this.#owned = coalesceRanges([...recovered.reduce(subtractRange, this.#owned), ...recovered]);
+    this.#ownedRanges = coalesceRanges([
+      ...recovered.reduce(subtractRange, this.#ownedRanges),
+      ...recovered,
+    ]);
   }
 
-  #drop(shards: Shards): void {
+  #dropShards(shards: Shards): void {
     this.#holder.drop(shards);
-    this.#owned = subtractRange(this.#owned, shards);
+    this.#ownedRanges = subtractRange(this.#ownedRanges, shards);
   }
 
-  #begin({ first, last, to }: ShardOrderOf<'begin'>, index: number, at: number): ShardVerdict {
+  #beginMove({ first, last, to }: ShardOrderOf<'begin'>, index: number, at: number): ShardVerdict {
     const shards = { first, last };
     const reject = (problem: string): ShardVerdict => ({
       verdict: 'notBegun',
       reason: `shards ${first} to ${last} ${problem}`,
     });
-    const conflictingMove = this.#open.find((move) => overlap(move, shards));
+    const conflictingMove = this.#openMoves.find((move) => overlap(move, shards));
     if (conflictingMove !== undefined) return reject(`are already moving to ${conflictingMove.to}`);
-    const isOwned = this.#owned.some((ownedRange) => isWithin(shards, ownedRange));
+    const isOwned = this.#ownedRanges.some((ownedRange) => isWithin(shards, ownedRange));
     if (!isOwned || this.isExcluded || first > last)
       return reject('are not all owned by this group');
     const { number, groups, seeking } = this.#plan;
     if (number > 0 && !Object.hasOwn(groups, to))
       return reject(`cannot go to ${to}: no such group`);
     if (seeking !== undefined) return reject('cannot move during recovery from a lost group');
-    this.#open = [...this.#open, { move: index, at, to, first, last }];
+    this.#openMoves = [...this.#openMoves, { move: index, at, to, first, last }];
     this.#nextMove = index + 1;
     return { verdict: 'begun', move: index };
   }
 
-  #decide(command: ShardOrderOf<'decide'>, index: number): ShardVerdict {
+  #decideMove(command: ShardOrderOf<'decide'>, index: number): ShardVerdict {
     const { number, groups, seeking } = this.#plan;
     if (isGroupLost(this.#plan, command.from)) return { verdict: 'over' };
     // Reject the shards if this group is leaving, because they would have to move again. Also
@@ -214,24 +219,24 @@ export class ShardTable {
     return this.#arrivals.decide(command, (chunks) => {
       // This group may still own the arriving shards, if it sent them away earlier and that move
       // has not ended yet.
-      if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command)))
+      if (!mayAccept || this.#ownedRanges.some((ownedRange) => overlap(ownedRange, command)))
         return false;
       for (const chunk of chunks) this.#holder.take(chunk, index);
       const { first, last } = command;
-      this.#owned = coalesceRanges([...this.#owned, { first, last }]);
+      this.#ownedRanges = coalesceRanges([...this.#ownedRanges, { first, last }]);
       this.#redirectHints = subtractRange(this.#redirectHints, command);
       return true;
     });
   }
 
-  #end({ move, isTaken }: ShardOrderOf<'end'>): ShardVerdict {
-    const open = this.#open.find((other) => other.move === move);
+  #endMove({ move, isTaken }: ShardOrderOf<'end'>): ShardVerdict {
+    const open = this.#openMoves.find((other) => other.move === move);
     // A move to a lost group stays open until recovery has determined the shards' owner.
     if (open === undefined || isGroupLost(this.#plan, open.to)) return { verdict: 'ended' };
-    this.#open = this.#open.filter((other) => other !== open);
+    this.#openMoves = this.#openMoves.filter((other) => other !== open);
     if (!isTaken) return { verdict: 'ended' };
     const { first, last, to } = open;
-    this.#drop({ first, last });
+    this.#dropShards({ first, last });
     this.#redirectHints = reassignRange(this.#redirectHints, { first, last, group: to });
     return { verdict: 'ended' };
   }
@@ -263,8 +268,8 @@ function computeRedirectHints(
   let hints: ShardRange[] = shards.map((range) =>
     isOtherMember(range.group) ? range : { ...range, group: plan.planner ?? '' },
   );
-  for (const older of [previousPlan.ranges, previousHints]) {
-    const reachable = older.filter((range) => isOtherMember(range.group));
+  for (const olderRanges of [previousPlan.ranges, previousHints]) {
+    const reachable = olderRanges.filter((range) => isOtherMember(range.group));
     hints = hints.flatMap((range) => overlayRanges(range, reachable));
   }
   return coalesceRanges(hints.filter((range) => range.group !== '' && range.group !== group));

@@ -57,7 +57,7 @@ import { PlanExchange, type ShardNeighbours } from './planExchange.js';
 import { Rebalancer } from './rebalancer.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
-import { ShardedRestoring, withTable } from './shardedSnapshot.js';
+import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 import { ShardMover } from './shardMover.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
@@ -163,7 +163,7 @@ class Sharded<C, R, Q, A> {
   readonly #machine: Shardable<C, R, Q, A>;
   readonly #options: ShardedOptions<C, R>;
   readonly #codec: ShardCodec<C, R>;
-  #shards: GroupShards;
+  #metadata: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
   /**
    * True if the group owns every shard and none is migrating or locked. Requests then take a fast
@@ -175,13 +175,13 @@ class Sharded<C, R, Q, A> {
    * Tracks when each shard last changed. Undefined while `#servesAllShards` is true, because no
    * read spans several groups then.
    */
-  #changes: ShardChanges | undefined;
+  #shardChanges: ShardChanges | undefined;
 
   constructor(machine: Shardable<C, R, Q, A>, options: ShardedOptions<C, R>) {
     this.#machine = machine;
     this.#options = options;
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
-    this.#shards = this.#createMetadata();
+    this.#metadata = this.#createMetadata();
     this.#servesAllShards = options.isFirst;
     this.#transactions = new ShardTransactions<C, R>({
       ...options,
@@ -191,13 +191,13 @@ class Sharded<C, R, Q, A> {
         tick: (at) => machine.tick?.(at),
         onlyReads: (command) => machine.onlyReads?.(command) === true,
         apply: (command, entry) =>
-          this.#run(command, entry, this.#changes && machine.shardsOf(command)),
+          this.#applyAndTrack(command, entry, this.#shardChanges && machine.shardsOf(command)),
       },
       codec: this.#codec.transactions,
       redirectFor: (shard) => this.#ownershipRedirect(shard),
-      incarnation: () => this.#shards.table.plan.emptied?.[options.group],
+      incarnation: () => this.#metadata.table.plan.emptied?.[options.group],
     });
-    machine.whenAged?.((shards) => this.#changes?.markRangeChanged(shards));
+    machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
   }
 
   /**
@@ -211,10 +211,10 @@ class Sharded<C, R, Q, A> {
       apply: (command, entry) => this.#apply(command, entry),
       query: (query) => this.#query(query),
       tick: (at, index) => {
-        if (index !== undefined) this.#changes?.beginEntry(index);
+        if (index !== undefined) this.#shardChanges?.beginEntry(index);
         machine.tick?.(at, index);
       },
-      snapshot: () => withTable(this.#pack(), machine.snapshot()),
+      snapshot: () => withMetadata(this.#packMetadata(), machine.snapshot()),
       restore: (chunks) => {
         const restoring = this.#beginRestore();
         for (const chunk of chunks) restoring.push(chunk);
@@ -222,8 +222,8 @@ class Sharded<C, R, Q, A> {
       },
       beginRestore: () => this.#beginRestore(),
       lead: (office) => {
-        const leave = machine.lead?.(office);
-        const [codec, shards] = [this.#codec, () => this.#shards];
+        const stopLeading = machine.lead?.(office);
+        const [codec, shards] = [this.#codec, () => this.#metadata];
         const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
         const options = { ...this.#options, office, machine, codec, shards, isLocked };
         const leader = new ShardLeader(options);
@@ -233,10 +233,10 @@ class Sharded<C, R, Q, A> {
           this.#leader = undefined;
           leader.stop();
           stopRecovery();
-          leave?.();
+          stopLeading?.();
         };
       },
-      shardStatus: () => this.#shards.status,
+      shardStatus: () => this.#metadata.status,
     };
   }
 
@@ -248,7 +248,7 @@ class Sharded<C, R, Q, A> {
       // marked them when they left.
       take: (chunk, index) => machine.take(chunk, index),
       drop: (shards) => {
-        this.#changes?.markRangeChanged(shards);
+        this.#shardChanges?.markRangeChanged(shards);
         machine.drop(shards);
       },
     };
@@ -256,26 +256,28 @@ class Sharded<C, R, Q, A> {
   }
 
   /** Returns the metadata for a snapshot, or undefined while it is in its initial state. */
-  #pack(): PackedGroupShards | undefined {
+  #packMetadata(): PackedGroupShards | undefined {
     const transactions = this.#transactions.pack();
-    if (this.#shards.isPristine && transactions === undefined) return undefined;
-    return { ...this.#shards.pack(), ...(transactions && { transactions }) };
+    if (this.#metadata.isPristine && transactions === undefined) return undefined;
+    return { ...this.#metadata.pack(), ...(transactions && { transactions }) };
   }
 
   #apply(command: C, entry: AppliedEntry): R {
-    this.#changes?.beginEntry(entry.index);
+    this.#shardChanges?.beginEntry(entry.index);
     const controlCommand = this.#codec.readOrder(command);
     if (controlCommand === undefined) {
       const result = this.#transactions.apply(command, entry);
       if (result === undefined) {
-        return this.#serveOrRedirect(command, false, (shards) => this.#run(command, entry, shards));
+        return this.#serveOrRedirect(command, false, (shards) =>
+          this.#applyAndTrack(command, entry, shards),
+        );
       }
       this.#updateFastPath();
       return result;
     }
     this.#machine.tick?.(entry.at);
     const result =
-      this.#rejectLockedMove(controlCommand, entry) ?? this.#shards.apply(controlCommand, entry);
+      this.#rejectLockedMove(controlCommand, entry) ?? this.#metadata.apply(controlCommand, entry);
     this.#onMetadataChanged();
     return this.#codec.answer(result);
   }
@@ -292,9 +294,14 @@ class Sharded<C, R, Q, A> {
   }
 
   /** Applies a command and marks its `shards` as changed, unless `shards` is undefined. */
-  #run(command: C, entry: AppliedEntry, shards: readonly number[] | 'all' | undefined): R {
+  #applyAndTrack(
+    command: C,
+    entry: AppliedEntry,
+    shards: readonly number[] | 'all' | undefined,
+  ): R {
     const machine = this.#machine;
-    if (shards !== undefined && !machine.onlyReads?.(command)) this.#changes?.markChanged(shards);
+    if (shards !== undefined && !machine.onlyReads?.(command))
+      this.#shardChanges?.markChanged(shards);
     return machine.apply(command, entry);
   }
 
@@ -309,13 +316,15 @@ class Sharded<C, R, Q, A> {
       return this.#serveOrRedirect(query, true, () => this.#machine.query?.(query) as A);
     }
     const transactions = this.#transactions.lockHolders;
-    const status = this.#shards.status;
+    const status = this.#metadata.status;
     const fullStatus = transactions.length === 0 ? status : { ...status, transactions };
     return this.#codec.answer(fullStatus) as unknown as A;
   }
 
   #isUnchanged(reading: ShardReading): boolean {
-    return this.#changes?.isUnchanged(reading) === true && !this.#redirectFor(reading.shards, true);
+    return (
+      this.#shardChanges?.isUnchanged(reading) === true && !this.#redirectFor(reading.shards, true)
+    );
   }
 
   /** Calls `run` if this group can serve the request now, and redirects it otherwise. */
@@ -333,7 +342,7 @@ class Sharded<C, R, Q, A> {
   }
 
   #redirectFor(shards: readonly number[] | 'all', isQuery: boolean): ShardObjection | undefined {
-    const { table } = this.#shards;
+    const { table } = this.#metadata;
     const conflict = this.#transactions.lockConflict(shards, isQuery);
     if (conflict !== undefined) return conflict;
     if (shards === 'all') {
@@ -350,30 +359,30 @@ class Sharded<C, R, Q, A> {
 
   /** Returns a redirect if the shard is migrating or owned by another group. */
   #ownershipRedirect(shard: number): ShardObjection | undefined {
-    const redirect = this.#shards.table.redirectFor(shard);
+    const redirect = this.#metadata.table.redirectFor(shard);
     return redirect && { ...redirect, shard };
   }
 
   #onMetadataChanged(): void {
-    const { plan } = this.#shards.table;
+    const { plan } = this.#metadata.table;
     this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
     this.#updateFastPath();
     this.#leader?.reconcile();
   }
 
   #updateFastPath(): void {
-    const { owned, open, isExcluded } = this.#shards.table;
+    const { owned, open, isExcluded } = this.#metadata.table;
     const ownsAllShards = owned[0]?.first === 0 && owned[0].last === this.#machine.shardCount - 1;
     const hasLocks = this.#transactions.locks.size > 0;
     this.#servesAllShards = ownsAllShards && open.length === 0 && !isExcluded && !hasLocks;
-    if (this.#servesAllShards) this.#changes = undefined;
-    else this.#changes ??= new ShardChanges(this.#machine.shardCount);
+    if (this.#servesAllShards) this.#shardChanges = undefined;
+    else this.#shardChanges ??= new ShardChanges(this.#machine.shardCount);
   }
 
   #beginRestore(): IncrementalRestore {
-    return new ShardedRestoring(this.#machine, (packed) => {
-      this.#shards = this.#createMetadata(packed);
-      this.#changes = undefined;
+    return new ShardedRestore(this.#machine, (packed) => {
+      this.#metadata = this.#createMetadata(packed);
+      this.#shardChanges = undefined;
       this.#transactions.restore(packed?.transactions);
       this.#onMetadataChanged();
     });

@@ -55,26 +55,26 @@ export class ShardedClient<C, R, Q = never, A = never> {
   readonly #codec: ShardCodec<C, R>;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #probe: LivenessProbe<C, R>;
+  readonly #livenessProbe: LivenessProbe<C, R>;
   /** The routing table: the last known owner of each shard. */
-  readonly #owners = new Map<number, string>();
+  readonly #ownerByShard = new Map<number, string>();
 
   constructor(options: ShardedClientOptions<C, Q>) {
     this.#options = options;
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
     this.#clock = options.clock ?? systemClock();
     this.#timeoutMs = options.timeoutMs ?? timeoutMsDefault;
-    this.#probe = new LivenessProbe((...args) => this.#sendCommand(...args), this.#clock);
+    this.#livenessProbe = new LivenessProbe((...args) => this.#sendCommand(...args), this.#clock);
   }
 
   /** Executes a command in the group that owns its shards. */
   execute(command: C): Promise<R> {
-    return this.#route(command, (group) => group.execute(command) as Promise<R>);
+    return this.#sendToOwner(command, (group) => group.execute(command) as Promise<R>);
   }
 
   /** Runs a linearizable query. */
   query(query: Q): Promise<A> {
-    return this.#route(query, (group) => group.query(query) as Promise<A>);
+    return this.#sendToOwner(query, (group) => group.query(query) as Promise<A>);
   }
 
   /**
@@ -85,7 +85,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
    */
   async transaction(commands: readonly C[]): Promise<readonly R[]> {
     if (commands.length === 0) return [];
-    if (this.#owners.size === 0) await this.#refreshOwners();
+    if (this.#ownerByShard.size === 0) await this.#refreshOwners();
     let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
     const options: TransactOptions<C, R> = {
       parts: () => {
@@ -96,7 +96,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
         }));
       },
       onRedirect: (redirect) => this.#applyRedirect(redirect),
-      probe: this.#probe,
+      probe: this.#livenessProbe,
       clock: this.#clock,
       timeoutMs: this.#timeoutMs,
     };
@@ -117,8 +117,8 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   /** Moves shards from the one group that owns them to group `to`. Resolves when they arrive. */
   async move(shards: Shards & { readonly to: string }): Promise<void> {
-    if (this.#owners.size === 0) await this.#refreshOwners();
-    const from = this.#owners.get(shards.first) ?? shards.to;
+    if (this.#ownerByShard.size === 0) await this.#refreshOwners();
+    const from = this.#ownerByShard.get(shards.first) ?? shards.to;
     await moveShards(this.#connectionOf(from), shards, { codec: this.#codec, clock: this.#clock });
     this.#setOwner(shards, shards.to);
   }
@@ -153,7 +153,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   #groupOf(request: C | Q): string {
     const shards = this.#options.machine.shardsOf(request);
     const [first = 0] = shards === 'all' ? [] : shards;
-    return this.#owners.get(first) ?? Object.keys(this.#options.groups)[0]!;
+    return this.#ownerByShard.get(first) ?? Object.keys(this.#options.groups)[0]!;
   }
 
   #connectionOf(group: string): ShardConnection<any> {
@@ -166,7 +166,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     if (why !== 'moved') return;
     // The redirect names no new owner, so reload the routing table.
     if (to === '') this.#refreshOwners().catch(() => {});
-    else this.#owners.set(shard, to);
+    else this.#ownerByShard.set(shard, to);
   }
 
   async #refreshOwners(): Promise<void> {
@@ -178,13 +178,16 @@ export class ShardedClient<C, R, Q = never, A = never> {
   }
 
   #setOwner({ first, last }: Shards, group: string): void {
-    for (let shard = first; shard <= last; shard++) this.#owners.set(shard, group);
+    for (let shard = first; shard <= last; shard++) this.#ownerByShard.set(shard, group);
   }
 
   /** Sends a request, following redirects and retrying while its shards are busy. */
-  async #route<T>(request: C | Q, send: (group: ShardConnection<any>) => Promise<T>): Promise<T> {
+  async #sendToOwner<T>(
+    request: C | Q,
+    send: (group: ShardConnection<any>) => Promise<T>,
+  ): Promise<T> {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    if (this.#owners.size === 0) await this.#refreshOwners();
+    if (this.#ownerByShard.size === 0) await this.#refreshOwners();
     for (;;) {
       try {
         return await send(this.#connectionOf(this.#groupOf(request)));

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { PackedGroupShards } from './groupShards.js';
-import { ShardedRestoring, withTable } from './shardedSnapshot.js';
+import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 
 const bytes = fc.uint8Array({ maxLength: 40 });
 const table = fc.array(bytes, { maxLength: 3 }).map(
@@ -22,9 +22,9 @@ const table = fc.array(bytes, { maxLength: 3 }).map(
 it('restores a snapshot split at any offsets, with staged chunks or without metadata', () => {
   const run = fc.property(fc.option(table), bytes, fc.integer({ min: 1, max: 50 }), (...args) => {
     const [packed, state, chunkBytes] = args;
-    const snapshot = Buffer.concat([...withTable(packed ?? undefined, [state])]);
+    const snapshot = Buffer.concat([...withMetadata(packed ?? undefined, [state])]);
     const restored: unknown[] = [];
-    const restoring = new ShardedRestoring(
+    const restoring = new ShardedRestore(
       { restore: (chunks) => void restored.push(Buffer.concat([...chunks])) },
       (restoredTable) => restored.push(restoredTable),
     );

@@ -20,7 +20,7 @@ interface BytesPlaceholder {
 }
 
 /** Prepends the metadata to a machine's snapshot, whose chunks are still produced lazily. */
-export function withTable(
+export function withMetadata(
   table: PackedGroupShards | undefined,
   state: Iterable<Uint8Array>,
 ): Iterable<Uint8Array> {
@@ -45,12 +45,12 @@ export function withTable(
   };
 }
 
-/** Restores a snapshot that {@link withTable} wrote. Its chunks may be split at any offset. */
-export class ShardedRestoring implements IncrementalRestore {
-  readonly #finish: (table?: PackedGroupShards) => void;
-  readonly #state: IncrementalRestore;
-  readonly #buffers = this.#readTable();
-  #table: PackedGroupShards | undefined;
+/** Restores a snapshot that {@link withMetadata} wrote. Its chunks may be split at any offset. */
+export class ShardedRestore implements IncrementalRestore {
+  readonly #onRestored: (table?: PackedGroupShards) => void;
+  readonly #machineRestore: IncrementalRestore;
+  readonly #buffers = this.#readMetadata();
+  #metadata: PackedGroupShards | undefined;
   /**
    * The metadata buffer that is being filled. Undefined once all remaining bytes belong to the
    * state machine's own snapshot.
@@ -60,8 +60,8 @@ export class ShardedRestoring implements IncrementalRestore {
 
   /** `finish` receives the metadata, if any, after the machine is restored. */
   constructor(machine: Restorable, finish: (table?: PackedGroupShards) => void) {
-    this.#finish = finish;
-    this.#state = machine.beginRestore?.() ?? bufferedRestoring(machine);
+    this.#onRestored = finish;
+    this.#machineRestore = machine.beginRestore?.() ?? bufferedRestore(machine);
   }
 
   push(chunk: Uint8Array): void {
@@ -75,33 +75,34 @@ export class ShardedRestoring implements IncrementalRestore {
       this.#buffer = this.#buffers.next().value;
       this.#filledBytes = 0;
     }
-    if (rest.length > 0) this.#state.push(rest);
+    if (rest.length > 0) this.#machineRestore.push(rest);
   }
 
   finish(): void {
     // A snapshot without metadata may be shorter than the metadata header. The bytes buffered so
     // far then belong to the machine.
-    if (this.#filledBytes > 0) this.#state.push(this.#buffer!.subarray(0, this.#filledBytes));
-    this.#state.finish();
-    this.#finish(this.#table);
+    if (this.#filledBytes > 0)
+      this.#machineRestore.push(this.#buffer!.subarray(0, this.#filledBytes));
+    this.#machineRestore.finish();
+    this.#onRestored(this.#metadata);
   }
 
   /**
    * Parses the metadata by yielding empty buffers. The caller fills each one with snapshot bytes
    * before it requests the next.
    */
-  *#readTable(): Generator<Uint8Array, undefined> {
+  *#readMetadata(): Generator<Uint8Array, undefined> {
     const header = new Uint8Array(headerBytes);
     yield header;
     if (magic.some((byte, offset) => byte !== header[offset])) {
-      this.#state.push(header);
+      this.#machineRestore.push(header);
       return;
     }
     const text = new Uint8Array(new DataView(header.buffer).getUint32(magic.length));
     yield text;
     const byteArrays: Uint8Array[] = [];
     const json = new TextDecoder().decode(text);
-    this.#table = JSON.parse(json, (_, value: unknown) => {
+    this.#metadata = JSON.parse(json, (_, value: unknown) => {
       const { '@bytes': length } = (value ?? {}) as Partial<BytesPlaceholder>;
       if (length === undefined) return value;
       return byteArrays[byteArrays.push(new Uint8Array(length)) - 1];
@@ -110,7 +111,7 @@ export class ShardedRestoring implements IncrementalRestore {
   }
 }
 
-function bufferedRestoring(machine: Restorable): IncrementalRestore {
+function bufferedRestore(machine: Restorable): IncrementalRestore {
   const chunks: Uint8Array[] = [];
   return {
     push: (chunk) => void chunks.push(chunk.slice()),

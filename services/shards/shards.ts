@@ -21,7 +21,7 @@ function setupFor(count: number) {
    * Computes the next configuration. An invalid event makes this action throw, so the event is
    * rejected and the state stays unchanged.
    */
-  const configure = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(
+  const assignNextPlan = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(
     ({ context: { latest, earlier }, event }) => ({
       latest: nextConfiguration(latest, event, count),
       earlier: [...earlier, latest].slice(-earlierConfigurationsMax),
@@ -34,14 +34,14 @@ function setupFor(count: number) {
       isSeeking: ({ context }) => context.latest.seeking !== undefined,
     },
     actions: {
-      join: configure,
-      leave: configure,
-      move: configure,
-      locate: configure,
-      lose: configure,
-      found: configure,
-      emptied: configure,
-      learn: configure,
+      join: assignNextPlan,
+      leave: assignNextPlan,
+      move: assignNextPlan,
+      locate: assignNextPlan,
+      lose: assignNextPlan,
+      found: assignNextPlan,
+      emptied: assignNextPlan,
+      learn: assignNextPlan,
     },
   });
 }

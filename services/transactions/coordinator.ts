@@ -177,8 +177,8 @@ export class Coordinator<C, R> {
     this.#cancelBackoff?.();
     const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#backoffCount++);
     this.#cancelBackoff = clock.schedule(delayMs, () => {
-      const isLate = clock.monotonicMs() - this.#startMs > lockTimeoutMs;
-      if (isLate) this.#sendEvent({ type: 'late' });
+      const isTimedOut = clock.monotonicMs() - this.#startMs > lockTimeoutMs;
+      if (isTimedOut) this.#sendEvent({ type: 'late' });
       this.#sendEvent({ type: 'wake' });
     });
   }

@@ -2,7 +2,7 @@
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from '../shards/groupShards.js';
 import { sharded } from '../shards/sharded.js';
-import { withTable } from '../shards/shardedSnapshot.js';
+import { withMetadata } from '../shards/shardedSnapshot.js';
 import { initialShardTable } from '../shards/shardTable.js';
 import { type PackedTransactions, Participant } from './participant.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
@@ -47,7 +47,7 @@ export function serializeGroup(machine: Pick<Group, 'snapshot'>): string {
 /** The initial state of a group that owns one shard. */
 export function initialGroupState(shard: number): string {
   const table = initialShardTable([{ first: shard, last: shard }]);
-  return serializeGroup({ snapshot: () => withTable(table, shardedTexts().snapshot()) });
+  return serializeGroup({ snapshot: () => withMetadata(table, shardedTexts().snapshot()) });
 }
 
 /** A stub: the participant built on it is only inspected. */

@@ -30,28 +30,28 @@ export class LivenessProbe<C, R> {
   }
 
   /** Calls `done` when all groups have responded, or with the name of an unresponsive one. */
-  check(groups: readonly string[], done: (unresponsiveGroup?: string) => void): void {
+  checkResponsive(groups: readonly string[], done: (unresponsiveGroup?: string) => void): void {
     const nowMs = this.#clock.monotonicMs();
-    const waiting = new Set(
+    const pendingGroups = new Set(
       groups.filter(
         (group) => nowMs - (this.#lastResponseMs.get(group) ?? -livenessTtlMs) >= livenessTtlMs,
       ),
     );
-    if (waiting.size === 0) return done();
+    if (pendingGroups.size === 0) return done();
     let isFinished = false;
     const finish = (unresponsiveGroup?: string) => {
       if (isFinished) return;
       isFinished = true;
-      cancel();
+      cancelTimeout();
       done(unresponsiveGroup);
     };
-    const cancel = this.#clock.schedule(probeTimeoutMs, () => finish([...waiting][0]));
-    for (const group of Array.from(waiting)) {
+    const cancelTimeout = this.#clock.schedule(probeTimeoutMs, () => finish([...pendingGroups][0]));
+    for (const group of Array.from(pendingGroups)) {
       // Probe with a no-op entry, which the group can commit only if it has a quorum.
       this.send(group, { order: 'run', commands: [] }, ({ verdict }) => {
         if (verdict !== 'decided') return finish(group);
-        waiting.delete(group);
-        if (waiting.size === 0) finish();
+        pendingGroups.delete(group);
+        if (pendingGroups.size === 0) finish();
       });
     }
   }

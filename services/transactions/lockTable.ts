@@ -101,7 +101,7 @@ export class LockTable<C, R> {
   }
 
   /** Unlocks the commands' shards. On commit, also runs the commands and returns their results. */
-  resolve(
+  commitOrAbort(
     commands: readonly C[],
     isCommitted: boolean,
     entry: AppliedEntry,

@@ -72,7 +72,7 @@ const recoveredOutcomesMax = 64;
 
 export class Participant<C, R> {
   readonly #host: ParticipantHost<C, R>;
-  readonly #open = new SequenceMap<TransactionRecord<C>>();
+  readonly #openTransactions = new SequenceMap<TransactionRecord<C>>();
   readonly #origins = new Map<string, OriginState<C, R>>();
   readonly #locks: LockTable<C, R>;
   /**
@@ -89,7 +89,7 @@ export class Participant<C, R> {
     this.#nextId = packed.next;
     this.#recoveredOutcomes = packed.closed;
     for (const open of packed.open) {
-      this.#open.set(open.transaction, open);
+      this.#openTransactions.set(open.transaction, open);
       const { transaction, at = 0, parts } = open;
       this.#locks.lock(parts[0]!.commands, { from: host.group, transaction, at });
     }
@@ -116,12 +116,12 @@ export class Participant<C, R> {
 
   /** The unfinished transactions whose first participant is this group, oldest first. */
   get open(): readonly TransactionRecord<C>[] {
-    return this.#open.all();
+    return this.#openTransactions.all();
   }
 
   /** The low watermark: every transaction that this group began with a lower id has finished. */
   get lowWatermark(): number {
-    return this.#open.all()[0]?.transaction ?? this.#nextId;
+    return this.#openTransactions.all()[0]?.transaction ?? this.#nextId;
   }
 
   get locks(): ReadonlyMap<number, ShardLock> {
@@ -168,7 +168,7 @@ export class Participant<C, R> {
     const failure = this.#locks.validate(ownPart.commands);
     if (failure !== undefined) return failure;
     const life = this.#host.incarnation();
-    this.#open.set(index, { transaction: index, life, at, parts });
+    this.#openTransactions.set(index, { transaction: index, life, at, parts });
     this.#nextId = index + 1;
     this.#locks.lock(ownPart.commands, { from: ownPart.group, transaction: index, at });
     return { verdict: 'begun', transaction: index, life, floor: this.lowWatermark };
@@ -216,7 +216,9 @@ export class Participant<C, R> {
       return { verdict: 'ended', answers: existing.answers };
     }
     const answers =
-      existing === undefined ? undefined : this.#locks.resolve(existing.commands, isDone, entry);
+      existing === undefined
+        ? undefined
+        : this.#locks.commitOrAbort(existing.commands, isDone, entry);
     // Record the outcome even if no prepare has arrived, so that a late prepare takes no locks.
     known.set(transaction, { state: isDone ? 'done' : 'undone', answers });
     return { verdict: 'ended', answers };
@@ -226,17 +228,19 @@ export class Participant<C, R> {
     { transaction, isDone, answers }: CommandOf<C, R, 'close'>,
     entry: AppliedEntry,
   ): ParticipantResult<R> {
-    const open = this.#open.take(transaction);
+    const open = this.#openTransactions.take(transaction);
     if (open === undefined) {
       const outcome = this.#recoveredOutcomes.find((record) => record.transaction === transaction);
       return { verdict: 'closed', isDone: outcome?.isDone, answers: outcome?.answers };
     }
     const { group, commands } = open.parts[0]!;
-    const ownResults = this.#locks.resolve(commands, isDone, entry);
+    const ownResults = this.#locks.commitOrAbort(commands, isDone, entry);
     const allResults = { ...answers, ...(ownResults === undefined ? {} : { [group]: ownResults }) };
     if (answers !== undefined) {
-      const closed = { transaction, isDone, answers: allResults };
-      this.#recoveredOutcomes = [...this.#recoveredOutcomes, closed].slice(-recoveredOutcomesMax);
+      const recoveredOutcome = { transaction, isDone, answers: allResults };
+      this.#recoveredOutcomes = [...this.#recoveredOutcomes, recoveredOutcome].slice(
+        -recoveredOutcomesMax,
+      );
     }
     return { verdict: 'closed', isDone, answers: allResults };
   }

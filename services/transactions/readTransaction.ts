@@ -78,7 +78,7 @@ type PhaseResponse = boolean | string;
 class ReadAttempt<Q, A, T> {
   readonly #options: ReadTransactionOptions<Q, A, T>;
   readonly #done: (outcome: ReadOutcome<T>) => void;
-  readonly #attempt: number;
+  readonly #attemptNumber: number;
 
   constructor(
     options: ReadTransactionOptions<Q, A, T>,
@@ -87,28 +87,32 @@ class ReadAttempt<Q, A, T> {
   ) {
     this.#options = options;
     this.#done = done;
-    this.#attempt = attempt;
+    this.#attemptNumber = attempt;
   }
 
   begin(): void {
     const options = this.#options;
     const parts = options.parts();
     const results: IndexedResult<A>[] = [];
-    const onResponse = this.#whenAll(parts.length, () => {
+    const onResponse = this.#collectResponses(parts.length, () => {
       this.#validate(parts, results, options.join(results.map(({ answer }) => answer)));
     });
     for (const [partIndex, part] of parts.entries()) {
-      options.readPart(part, this.#attempt === 1, (result) => {
+      options.readPart(part, this.#attemptNumber === 1, (result) => {
         if (typeof result === 'object') results[partIndex] = result;
         onResponse(result === 'silent' ? part.group : result !== 'elsewhere');
       });
     }
   }
 
-  #validate(parts: readonly ReadPart<Q>[], results: readonly IndexedResult<A>[], joined: T): void {
-    const isRepeated = this.#attempt > 1;
-    const onValidated = this.#whenAll(parts.length, () =>
-      this.#done({ type: 'read', whole: joined, isRepeated }),
+  #validate(
+    parts: readonly ReadPart<Q>[],
+    results: readonly IndexedResult<A>[],
+    joinedResult: T,
+  ): void {
+    const isRepeated = this.#attemptNumber > 1;
+    const onValidated = this.#collectResponses(parts.length, () =>
+      this.#done({ type: 'read', whole: joinedResult, isRepeated }),
     );
     for (const [partIndex, { group, shards }] of parts.entries()) {
       const { index } = results[partIndex]!;
@@ -119,7 +123,7 @@ class ReadAttempt<Q, A, T> {
   }
 
   /** Collects `count` responses. Calls `onSuccess` if all succeed; otherwise retries or fails. */
-  #whenAll(count: number, onSuccess: () => void): (response: PhaseResponse) => void {
+  #collectResponses(count: number, onSuccess: () => void): (response: PhaseResponse) => void {
     let pendingCount = count;
     let combined: PhaseResponse = true;
     return (response) => {
@@ -132,11 +136,11 @@ class ReadAttempt<Q, A, T> {
   }
 
   #retry(): void {
-    const attempt = this.#attempt;
-    const next = new ReadAttempt(this.#options, this.#done, attempt + 1);
+    const attempt = this.#attemptNumber;
+    const nextAttempt = new ReadAttempt(this.#options, this.#done, attempt + 1);
     if (attempt === attemptsMax) this.#done({ type: 'changing' });
     // The first attempt may have failed only because it read a stale replica, so retry at once.
-    else if (attempt === 1) next.begin();
-    else this.#options.clock.schedule(backoffMs(attempt), () => next.begin());
+    else if (attempt === 1) nextAttempt.begin();
+    else this.#options.clock.schedule(backoffMs(attempt), () => nextAttempt.begin());
   }
 }

@@ -20,7 +20,7 @@ type SendValidations = (
 export class ReadValidationBatcher {
   readonly #send: SendValidations;
   readonly #clock: Pick<Clock, 'defer'>;
-  #waiting = new Map<string, PendingValidation[]>();
+  #pendingByGroup = new Map<string, PendingValidation[]>();
 
   constructor(send: SendValidations, clock: Pick<Clock, 'defer'>) {
     this.#send = send;
@@ -29,15 +29,15 @@ export class ReadValidationBatcher {
 
   /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
   validate(group: string, reading: ShardReading, done: PendingValidation['onValidated']): void {
-    const waiting = this.#waiting.get(group);
+    const waiting = this.#pendingByGroup.get(group);
     if (waiting !== undefined) return void waiting.push({ reading, onValidated: done });
-    this.#waiting.set(group, [{ reading, onValidated: done }]);
-    if (this.#waiting.size === 1) this.#clock.defer(() => this.#flush());
+    this.#pendingByGroup.set(group, [{ reading, onValidated: done }]);
+    if (this.#pendingByGroup.size === 1) this.#clock.defer(() => this.#flush());
   }
 
   #flush(): void {
-    const waiting = this.#waiting;
-    this.#waiting = new Map();
+    const waiting = this.#pendingByGroup;
+    this.#pendingByGroup = new Map();
     for (const [group, validations] of waiting) {
       const readings = validations.map(({ reading }) => reading);
       this.#send(group, readings, (unchanged) => {

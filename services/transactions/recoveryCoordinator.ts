@@ -40,7 +40,7 @@ const takeoverFactor = 4;
  * An open transaction that is watched in case its coordinator stalls. `stop` cancels the takeover
  * timer or, after a takeover, stops the recovery coordinator.
  */
-interface Watched {
+interface WatchedTransaction {
   readonly id: number;
   readonly startMs: number;
   stop: Cancel;
@@ -57,7 +57,7 @@ const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', Participant
 
 export class RecoveryCoordinator<C, R> {
   readonly #options: RecoveryCoordinatorOptions<C, R>;
-  readonly #watched = new SequenceMap<Watched>();
+  readonly #watched = new SequenceMap<WatchedTransaction>();
   /** Moving average of the duration of transactions that needed no recovery, in ms. */
   #averageDurationMs = 0;
 
@@ -106,7 +106,12 @@ export class RecoveryCoordinator<C, R> {
       watched.isRecovering = true;
       watched.stop = () => coordinator.stop();
     });
-    const watched: Watched = { id, startMs: clock.monotonicMs(), stop, isRecovering: false };
+    const watched: WatchedTransaction = {
+      id,
+      startMs: clock.monotonicMs(),
+      stop,
+      isRecovering: false,
+    };
     this.#watched.set(id, watched);
   }
 

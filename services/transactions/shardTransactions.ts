@@ -34,7 +34,7 @@ export class ShardTransactions<C, R> {
   readonly #options: ShardTransactionsOptions<C, R>;
   #participant: Participant<C, R>;
   #recovery: RecoveryCoordinator<C, R> | undefined;
-  #isLost: (group: string) => boolean = () => false;
+  #isGroupLost: (group: string) => boolean = () => false;
 
   constructor(options: ShardTransactionsOptions<C, R>) {
     this.#options = options;
@@ -89,7 +89,7 @@ export class ShardTransactions<C, R> {
 
   /** Abandons the transactions begun by permanently lost groups, and stops contacting them. */
   abandonLostGroups(isLost: (group: string) => boolean): void {
-    this.#isLost = isLost;
+    this.#isGroupLost = isLost;
     this.#participant.abandonLostGroups(isLost);
   }
 
@@ -124,7 +124,7 @@ export class ShardTransactions<C, R> {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};
     const participant = () => this.#participant;
-    const isLost = (other: string) => this.#isLost(other);
+    const isLost = (other: string) => this.#isGroupLost(other);
     const options = { office, codec, neighbours, group, participant, isLost };
     const recovery = new RecoveryCoordinator(options);
     this.#recovery = recovery;

@@ -93,7 +93,7 @@ export function transact<C, R>(
   options: TransactOptions<C, R>,
   done: (outcome: TransactionOutcome<R>) => void,
 ): void {
-  new RetryLoop(options, done).begin();
+  new RetryLoop(options, done).startAttempt();
 }
 
 class RetryLoop<C, R> {
@@ -108,14 +108,14 @@ class RetryLoop<C, R> {
     this.#deadlineMs = options.clock.monotonicMs() + options.timeoutMs;
   }
 
-  begin(): void {
+  startAttempt(): void {
     const { probe, parts: partsOf } = this.#options;
     const parts = partsOf().toSorted((a, b) => (a.group < b.group ? -1 : 1));
     const [{ group, commands }, ...others] = parts as [TransactionPart<C>, ...TransactionPart<C>[]];
     const onResponse = (response: ParticipantResponse<R>) => this.#onFirstResponse(parts, response);
     if (others.length === 0) return probe.send(group, { order: 'run', commands }, onResponse);
     const otherGroups = others.map((part) => part.group);
-    probe.check(otherGroups, (unresponsiveGroup) => {
+    probe.checkResponsive(otherGroups, (unresponsiveGroup) => {
       if (unresponsiveGroup === undefined) probe.send(group, { order: 'begin', parts }, onResponse);
       else this.#retry(`group ${unresponsiveGroup} does not answer`);
     });
@@ -163,7 +163,7 @@ class RetryLoop<C, R> {
     const shouldGiveUp = !waitsForLocks || clock.monotonicMs() >= this.#deadlineMs;
     if (shouldGiveUp) return this.#finish({ type: 'notDone', reason });
     onSettledOrBlocked?.();
-    clock.schedule(Math.min(backoffMaxMs, 2 ** this.#retryCount++), () => this.begin());
+    clock.schedule(Math.min(backoffMaxMs, 2 ** this.#retryCount++), () => this.startAttempt());
   }
 
   #finish(outcome: TransactionOutcome<R>): void {
@@ -193,13 +193,14 @@ class RetryLoop<C, R> {
         if (returnsAtCommit === true) reportOnce(() => this.#done({ type: 'done', answers: {} }));
       },
       onFinished(result) {
-        cancel();
-        reportOnce(() => conclude(result));
+        cancelDeadline();
+        reportOnce(() => finishOrRetry(result));
         onSettledOrBlocked?.();
       },
     });
-    const conclude = (result: CoordinatorResult<R>) => this.#conclude(transaction, result);
-    const cancel = clock.schedule(this.#deadlineMs - clock.monotonicMs(), () => {
+    const finishOrRetry = (result: CoordinatorResult<R>) =>
+      this.#finishOrRetry(transaction, result);
+    const cancelDeadline = clock.schedule(this.#deadlineMs - clock.monotonicMs(), () => {
       coordinator.stop();
       const reason = 'not all groups have answered in time';
       reportOnce(() => this.#done({ type: 'unknown', reason }));
@@ -207,7 +208,7 @@ class RetryLoop<C, R> {
     });
   }
 
-  #conclude(
+  #finishOrRetry(
     { parts }: TransactionRecord<C>,
     { isCommitted, answers, abortReason }: CoordinatorResult<R>,
   ): void {

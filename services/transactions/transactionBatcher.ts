@@ -97,7 +97,7 @@ export class TransactionBatcher<C, R> {
     queue.cancelWait?.();
     queue.cancelWait = undefined;
     const { waiting } = queue;
-    const batch = waiting.splice(0, countFitting(waiting));
+    const batch = waiting.splice(0, nextBatchLength(waiting));
     const { clock } = batch[0]!.options;
     const startMs = clock.monotonicMs();
     queue.averageLength += (batch.length - queue.averageLength) / 4;
@@ -124,11 +124,11 @@ const hasBatchInFlight = ({
   readonly inFlight: readonly { readonly length: number }[];
 }) => inFlight.some(({ length }) => length >= batchModeLengthMin);
 
-function countFitting<C, R>(waiting: Batch<C, R>): number {
-  let bytes = 0;
+function nextBatchLength<C, R>(waiting: Batch<C, R>): number {
+  let byteCount = 0;
   const end = waiting.findIndex(({ options }, index) => {
-    bytes += options.size;
-    return index > 0 && (index === batchLengthMax || bytes > batchBytesMax);
+    byteCount += options.size;
+    return index > 0 && (index === batchLengthMax || byteCount > batchBytesMax);
   });
   return end < 0 ? waiting.length : end;
 }
@@ -165,8 +165,8 @@ function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void)
     { ...options, parts: () => batchParts, waitsForLocks: false, onSettledOrBlocked },
     (outcome) => {
       for (const [index, member] of batch.entries()) {
-        const isLate = options.clock.monotonicMs() >= member.deadlineMs;
-        if (outcome.type === 'unknown' || (outcome.type === 'notDone' && isLate)) {
+        const isPastDeadline = options.clock.monotonicMs() >= member.deadlineMs;
+        if (outcome.type === 'unknown' || (outcome.type === 'notDone' && isPastDeadline)) {
           member.done(outcome);
         } else if (outcome.type !== 'done') transactAlone(member);
         else {

@@ -33,12 +33,12 @@ export interface ClientPortOptions {
 
 export class ClientPort implements RequestPort {
   readonly #options: ClientPortOptions;
-  #server: number;
+  #serverNumber: number;
   #connection: SimulatedConnection | undefined;
 
   constructor(options: ClientPortOptions) {
     this.#options = options;
-    this.#server = options.client % options.servers;
+    this.#serverNumber = options.client % options.servers;
   }
 
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
@@ -61,7 +61,7 @@ export class ClientPort implements RequestPort {
   #connect(): SimulatedConnection {
     const { client, network, beside } = this.#options;
     const onEnded = () => this.#failOver(connection);
-    const connection = network.connect(client, this.#server, onEnded, beside);
+    const connection = network.connect(client, this.#serverNumber, onEnded, beside);
     return connection;
   }
 
@@ -69,7 +69,7 @@ export class ClientPort implements RequestPort {
     if (this.#connection !== connection) return;
     const { servers, moved } = this.#options;
     this.#connection = undefined;
-    this.#server = (this.#server + 1) % servers;
+    this.#serverNumber = (this.#serverNumber + 1) % servers;
     moved();
   }
 }

@@ -49,14 +49,20 @@ export class Clients<C, R> {
       if (client >= sessionClientsFrom) this.#sessions.stop(client);
       return;
     }
-    const called = this.#options.clock.nowMs;
+    const calledMs = this.#options.clock.nowMs;
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C | undefined;
-    const operation: Operation<C, R> = { client, kind, input, called, outcome: 'unknown' };
+    const operation: Operation<C, R> = {
+      client,
+      kind,
+      input,
+      called: calledMs,
+      outcome: 'unknown',
+    };
     this.history.push(operation);
     this.#options.tracer.requested(this.history.length - 1, operation);
     if (client >= sessionClientsFrom) return this.#requestInSession(operation, abortAfterMs);
-    const server = this.#pickServer(client, called);
+    const server = this.#pickServer(client, calledMs);
     if (server === undefined) this.#complete(operation, 'notDone');
     else if (command === undefined) this.#read(server, operation);
     else this.#propose(server, operation, command);
@@ -92,8 +98,8 @@ export class Clients<C, R> {
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;
     const leaders = servers.filter((server) => server.actor?.isLeader);
-    const drawn = draw(seed, purposes.client, client, at);
-    return drawn % 4 === 0 ? leaders[(drawn >>> 8) % leaders.length] : leaderOf(servers);
+    const randomBits = draw(seed, purposes.client, client, at);
+    return randomBits % 4 === 0 ? leaders[(randomBits >>> 8) % leaders.length] : leaderOf(servers);
   }
 
   #propose(server: SimulatedServer<C, R>, operation: Operation<C, R>, command: C): void {
@@ -109,22 +115,28 @@ export class Clients<C, R> {
   #onProposalSettled(
     server: SimulatedServer<C, R>,
     operation: Operation<C, R>,
-    names: readonly CommandId[],
+    commandIds: readonly CommandId[],
     outcome: EntryOutcome,
   ): void {
     if (!server.waiting.delete(operation)) return;
     const { type } = outcome;
     const index = type === 'done' ? outcome.index : undefined;
     const value = type === 'done' ? outcome.value : undefined;
-    const settled = type === 'notDone' || type === 'unknown' ? type : 'done';
-    this.#complete(operation, settled, value, index);
+    const outcomeType = type === 'notDone' || type === 'unknown' ? type : 'done';
+    this.#complete(operation, outcomeType, value, index);
     const { client } = operation;
-    this.#options.observer.client({ type: 'settled', client, names, index, outcome: settled });
+    this.#options.observer.client({
+      type: 'settled',
+      client,
+      names: commandIds,
+      index,
+      outcome: outcomeType,
+    });
   }
 
   #requestInSession(operation: Operation<C, R>, abortAfterMs: number | undefined): void {
     const { client, kind, input } = operation;
-    const knownIndices = this.#knownIndices();
+    const knownIndices = this.#highestIndices();
     this.#sessions.request(client, { kind, input, abortAfterMs }, (outcome, value, index) => {
       this.#complete(operation, outcome, value, index);
       // A query that threw has no index, so its freshness cannot be checked.
@@ -134,13 +146,13 @@ export class Clients<C, R> {
   }
 
   #read(server: SimulatedServer<C, R>, operation: Operation<C, R>): void {
-    const knownIndices = this.#knownIndices();
+    const knownIndices = this.#highestIndices();
     server.waiting.add(operation);
     const onReadReady = (rejection: string | undefined) => {
       if (!server.waiting.delete(operation)) return;
       if (rejection !== undefined) return this.#complete(operation, 'notDone');
       const query = jsonCodec.encode(operation.input);
-      const result = resultOf(() => server.actor!.stateMachine.query?.(query));
+      const result = tryQuery(() => server.actor!.stateMachine.query?.(query));
       this.#complete(operation, 'done', result);
       this.#reportRead(server, server.actor!.lastApplied, knownIndices);
     };
@@ -157,7 +169,7 @@ export class Clients<C, R> {
   }
 
   /** Returns the highest acknowledged and the highest committed index in the cluster. */
-  #knownIndices(): readonly [acknowledged: number, committed: number] {
+  #highestIndices(): readonly [acknowledged: number, committed: number] {
     let committed = 0;
     for (const { actor } of this.#options.servers) {
       committed = Math.max(committed, actor?.snapshot?.context.commitIndex ?? 0);
@@ -176,7 +188,7 @@ export class Clients<C, R> {
   }
 }
 
-function resultOf(query: () => unknown): unknown {
+function tryQuery(query: () => unknown): unknown {
   try {
     return query();
   } catch {

@@ -70,22 +70,22 @@ export class SessionClients {
   readonly #options: SessionClientsOptions;
   readonly #clock: Clock;
   readonly #clients: TrackedClient[] = [];
-  readonly #stopping = new Set<Operation>();
+  readonly #pendingShutdowns = new Set<Operation>();
 
   constructor(options: SessionClientsOptions) {
     this.#options = options;
     this.#clock = exactClock(options.clock);
   }
 
-  request(number: number, request: SessionRequest, done: OutcomeCallback): void {
+  request(clientNumber: number, request: SessionRequest, done: OutcomeCallback): void {
     const { kind, input, abortAfterMs } = request;
-    const client = (this.#clients[number] ??= this.#newClient(number));
+    const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
     const bytes = jsonCodec.encode(input);
     const commandIds: CommandId[] = [];
     client.commandIds.set(bytes, commandIds);
     const call = client.session.submit(kind, bytes, timeoutMs, (outcome) => {
       client.commandIds.delete(bytes);
-      if (kind === 'command') this.#reportSettled(number, commandIds, outcome);
+      if (kind === 'command') this.#reportSettled(clientNumber, commandIds, outcome);
       if (outcome.type === 'done') done('done', jsonCodec.decode(outcome.bytes), outcome.index);
       else done(outcome.type === 'threw' ? 'done' : outcome.type);
     });
@@ -94,38 +94,38 @@ export class SessionClients {
   }
 
   /** Stops a client, even one that has never sent a request. Idempotent. */
-  stop(number: number): void {
-    const client = (this.#clients[number] ??= this.#newClient(number));
+  stop(clientNumber: number): void {
+    const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
     const called = this.#options.clock.nowMs;
     const request = { kind: 'command', input: 'stop' } as const;
-    const stop: Operation = { client: number, ...request, called, outcome: 'unknown' };
-    this.#stopping.add(stop);
-    client.session.stop(() => this.#stopping.delete(stop));
+    const stop: Operation = { client: clientNumber, ...request, called, outcome: 'unknown' };
+    this.#pendingShutdowns.add(stop);
+    client.session.stop(() => this.#pendingShutdowns.delete(stop));
   }
 
   stopAll(): void {
     // `forEach` skips the holes of the sparse array.
-    this.#clients.forEach((_client, number) => {
-      this.stop(number);
+    this.#clients.forEach((_client, clientNumber) => {
+      this.stop(clientNumber);
     });
   }
 
   /** The client shutdowns that have not completed yet, each represented as an operation. */
   get stopping(): readonly Operation[] {
-    return [...this.#stopping];
+    return [...this.#pendingShutdowns];
   }
 
-  #newClient(number: number): TrackedClient {
+  #newClient(clientNumber: number): TrackedClient {
     const { clock, network, servers, observer, machine } = this.#options;
     const settings = { ...simulatedClientSettings, ...this.#options.settings };
     const commandIds = new Map<Uint8Array, CommandId[]>();
     const port = new ClientPort({
-      client: number,
+      client: clientNumber,
       servers,
       clock,
       network,
       sending: (request) => recordCommandId(commandIds.get(request.bytes), request),
-      moved: () => observer.client({ type: 'moved', client: number }),
+      moved: () => observer.client({ type: 'moved', client: clientNumber }),
     });
     return {
       session: new SessionClient({ port, clock: this.#clock, settings, machine }),

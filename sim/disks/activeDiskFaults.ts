@@ -40,22 +40,22 @@ export class ActiveDiskFaults {
   }
 
   /** Makes one class of operations fail. Calls `onRepaired` when the last such fault heals. */
-  fail(operation: DiskOperation, mattered: OnFaultEffect, onRepaired: () => void): Heal {
+  addFailure(operation: DiskOperation, mattered: OnFaultEffect, onRepaired: () => void): Heal {
     return addActiveFault(this.#failures, { operation, mattered }, onRepaired);
   }
 
-  stall(mattered: OnFaultEffect): Heal {
+  addStall(mattered: OnFaultEffect): Heal {
     return addFaultCallback(this.#stalls, mattered, () => {
-      for (const complete of this.#stalledSyncs.splice(0)) this.sync(complete);
+      for (const complete of this.#stalledSyncs.splice(0)) this.scheduleSync(complete);
     });
   }
 
-  slow(extraMs: number, mattered: OnFaultEffect): Heal {
+  addSlowdown(extraMs: number, mattered: OnFaultEffect): Heal {
     return addActiveFault(this.#slowdowns, { extraMs, mattered }, () => {});
   }
 
   /** Makes every operation that needs more space fail with ENOSPC. */
-  fill(disk: SectorDisk, mattered: OnFaultEffect): Heal {
+  makeDiskFull(disk: SectorDisk, mattered: OnFaultEffect): Heal {
     disk.capacityBytes = 0;
     disk.onFull = () => reportMattered(this.#fullDiskFaults);
     return addFaultCallback(this.#fullDiskFaults, mattered, () => {
@@ -64,7 +64,7 @@ export class ActiveDiskFaults {
   }
 
   /** Calls `complete` after the latency of an fsync, including stalls and slowdowns. */
-  sync(complete: () => void): void {
+  scheduleSync(complete: () => void): void {
     if (this.#stalls.size > 0) {
       reportMattered(this.#stalls);
       this.#stalledSyncs.push(complete);

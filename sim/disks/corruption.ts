@@ -15,17 +15,17 @@ export interface Overwrite {
 }
 
 /** Flips one bit from 0 to 1, so that the damage never looks like a torn write's zeros. */
-export function flipBit(image: DiskImage, drawn: number): Overwrite | undefined {
+export function flipBit(image: DiskImage, randomBits: number): Overwrite | undefined {
   const names = [...image.keys()].sort();
-  const file = names[drawn % names.length];
+  const file = names[randomBits % names.length];
   const bytes = image.get(file ?? '');
   if (file === undefined || bytes === undefined || bytes.length === 0) return undefined;
-  const start = (drawn >>> 4) % bytes.length;
+  const start = (randomBits >>> 4) % bytes.length;
   for (let n = 0; n < bytes.length; n++) {
     const offset = (start + n) % bytes.length;
     const byte = bytes[offset]!;
     if (byte === 0 || byte === 0xff) continue;
-    let bit = (drawn >>> 2) % 8;
+    let bit = (randomBits >>> 2) % 8;
     while ((byte & (1 << bit)) !== 0) bit = (bit + 1) % 8;
     return { file, offset, bytes: Uint8Array.of(byte | (1 << bit)) };
   }
@@ -33,29 +33,29 @@ export function flipBit(image: DiskImage, drawn: number): Overwrite | undefined 
 }
 
 /** Simulates a misdirected write: copies one used sector of the log over another. */
-export function misdirectSector(image: DiskImage, drawn: number): Overwrite | undefined {
+export function misdirectSector(image: DiskImage, randomBits: number): Overwrite | undefined {
   const sectors = segmentsIn(image).flatMap(({ file, bytes }) => sectorsOf(file, bytes));
   if (sectors.length < 2) return undefined;
-  const sourceIndex = drawn % sectors.length;
-  const distance = 1 + ((drawn >>> 8) % (sectors.length - 1));
+  const sourceIndex = randomBits % sectors.length;
+  const distance = 1 + ((randomBits >>> 8) % (sectors.length - 1));
   const { bytes } = sectors[sourceIndex]!;
   const { file, offset } = sectors[(sourceIndex + distance) % sectors.length]!;
   return { file, offset, bytes };
 }
 
 /** Returns the image without one of its files. */
-export function withoutFile(image: DiskImage, drawn: number): DiskImage | undefined {
-  const file = pickDetectableFile(image, drawn);
+export function withoutFile(image: DiskImage, randomBits: number): DiskImage | undefined {
+  const file = pickDetectableFile(image, randomBits);
   if (file === undefined) return undefined;
   return new Map([...image].filter(([name]) => name !== file));
 }
 
 /** Returns the image with one of its files truncated. */
-export function withTruncatedFile(image: DiskImage, drawn: number): DiskImage | undefined {
-  const file = pickDetectableFile(image, drawn);
+export function withTruncatedFile(image: DiskImage, randomBits: number): DiskImage | undefined {
+  const file = pickDetectableFile(image, randomBits);
   if (file === undefined) return undefined;
   const bytes = image.get(file)!;
-  const truncated = bytes.slice(0, (drawn >>> 8) % Math.max(1, bytes.length));
+  const truncated = bytes.slice(0, (randomBits >>> 8) % Math.max(1, bytes.length));
   return new Map([...image, [file, truncated]]);
 }
 
@@ -63,12 +63,14 @@ export function withTruncatedFile(image: DiskImage, drawn: number): DiskImage | 
  * Picks a file whose loss the server can detect: any file except the last log segment in use and
  * the spare segments after it.
  */
-function pickDetectableFile(image: DiskImage, drawn: number): string | undefined {
-  const used = segmentsIn(image).filter(({ bytes }) => bytes.subarray(sectorBytes).some(isNonZero));
-  const last = used.at(-1)?.number ?? 0;
+function pickDetectableFile(image: DiskImage, randomBits: number): string | undefined {
+  const usedSegments = segmentsIn(image).filter(({ bytes }) =>
+    bytes.subarray(sectorBytes).some(isNonZero),
+  );
+  const lastUsedNumber = usedSegments.at(-1)?.number ?? 0;
   const names = [...image.keys()].sort();
-  const candidates = names.filter((name) => (segmentNumber(name) ?? -1) < last);
-  return candidates[drawn % candidates.length];
+  const candidates = names.filter((name) => (segmentNumber(name) ?? -1) < lastUsedNumber);
+  return candidates[randomBits % candidates.length];
 }
 
 function segmentsIn(image: DiskImage) {

@@ -97,7 +97,7 @@ class SectorFile {
     return slice;
   }
 
-  put(offset: number, bytes: Uint8Array): void {
+  writeDurably(offset: number, bytes: Uint8Array): void {
     const end = offset + bytes.length;
     if (end > this.#image.length) {
       const larger = new Uint8Array(Math.max(end, 2 * this.#image.length));
@@ -109,9 +109,9 @@ class SectorFile {
   }
 
   makeDurable(writes: readonly VolatileWrite[]): void {
-    const covered = new Set(writes);
-    for (const { offset, bytes } of covered) this.put(offset, bytes);
-    this.volatile = this.volatile.filter((write) => !covered.has(write));
+    const syncedWrites = new Set(writes);
+    for (const { offset, bytes } of syncedWrites) this.writeDurably(offset, bytes);
+    this.volatile = this.volatile.filter((write) => !syncedWrites.has(write));
   }
 
   /**
@@ -119,11 +119,12 @@ class SectorFile {
    * surviving sector is written whole, so it includes all earlier writes to that sector.
    */
   crash(keep: (sector: number, write: number) => boolean): void {
-    const lastKept = new Map<number, number>();
+    const lastKeptWrite = new Map<number, number>();
     const parts = this.volatile.flatMap((write) => splitIntoSectors(write));
-    for (const { sector, write } of parts) if (keep(sector, write)) lastKept.set(sector, write);
+    for (const { sector, write } of parts)
+      if (keep(sector, write)) lastKeptWrite.set(sector, write);
     for (const { sector, write, offset, bytes } of parts)
-      if (write <= (lastKept.get(sector) ?? 0)) this.put(offset, bytes);
+      if (write <= (lastKeptWrite.get(sector) ?? 0)) this.writeDurably(offset, bytes);
     this.volatile = [];
   }
 }
@@ -153,7 +154,7 @@ export class SectorDisk implements Disk {
   /** Called when an operation fails with ENOSPC. */
   onFull: (() => void) | undefined;
   readonly #schedule: DiskSchedule;
-  readonly #fault: DiskFault;
+  readonly #injectedError: DiskFault;
   #files = new Map<string, SectorFile>();
   #pendingChanges = new Set<PendingChange>();
   #writeCount = 0;
@@ -171,7 +172,7 @@ export class SectorDisk implements Disk {
   ) {
     this.#schedule = schedule;
     this.place = place;
-    this.#fault = fault;
+    this.#injectedError = fault;
   }
 
   /**
@@ -201,7 +202,7 @@ export class SectorDisk implements Disk {
   }
 
   /** Kills the process and replaces all files with `image`, durably. */
-  putBack(image: DiskImage): void {
+  restoreImage(image: DiskImage): void {
     this.kill();
     this.#files.clear();
     for (const [name, bytes] of image)
@@ -210,7 +211,7 @@ export class SectorDisk implements Disk {
 
   /** Corrupts a file in place, to simulate bit rot or a misdirected write. */
   overwrite(name: string, offset: number, bytes: Uint8Array): void {
-    this.#files.get(name)?.put(offset, bytes);
+    this.#files.get(name)?.writeDurably(offset, bytes);
   }
 
   /** Truncates a fully synced file in place, which also affects its open readers. */
@@ -225,7 +226,7 @@ export class SectorDisk implements Disk {
   }
 
   prepare(done: Done<Release>): void {
-    this.#run('read', '', () => {
+    this.#scheduleOperation('read', '', () => {
       if (this.#lockToken !== undefined) return done(new StoreLocked(this.place), noRelease);
       const token = {};
       this.#lockToken = token;
@@ -237,7 +238,7 @@ export class SectorDisk implements Disk {
   }
 
   list(done: Done<readonly string[]>): void {
-    this.#run('read', '', () => done(undefined, [...this.#files.keys()].sort()));
+    this.#scheduleOperation('read', '', () => done(undefined, [...this.#files.keys()].sort()));
   }
 
   read(name: string, done: Done<Uint8Array>): void {
@@ -301,10 +302,10 @@ export class SectorDisk implements Disk {
         const number = ++this.#writeCount;
         const write = { number, offset, bytes: bytes.slice(), isCompleted: false };
         file.volatile.push(write);
-        this.#run('write', name, () => {
+        this.#scheduleOperation('write', name, () => {
           const growth = offset + write.bytes.length - file.length;
           const error =
-            this.#fault('write', name) ??
+            this.#injectedError('write', name) ??
             (this.#hasSpaceFor(growth) ? undefined : this.#error(name, 'ENOSPC'));
           if (error === undefined) write.isCompleted = true;
           else file.volatile = file.volatile.filter((other) => other !== write);
@@ -313,14 +314,14 @@ export class SectorDisk implements Disk {
       },
       sync: (done) => {
         if (!isValid()) return;
-        const covered = file.completedWrites;
-        this.#attempt('sync', name, done, undefined, () => {
-          file.makeDurable(covered);
+        const syncedWrites = file.completedWrites;
+        this.#scheduleFallible('sync', name, done, undefined, () => {
+          file.makeDurable(syncedWrites);
           done(undefined);
         });
       },
       close: (done) => {
-        if (isValid()) this.#run('read', name, () => done(undefined));
+        if (isValid()) this.#scheduleOperation('read', name, () => done(undefined));
       },
     };
   }
@@ -350,7 +351,7 @@ export class SectorDisk implements Disk {
       },
       abandon: (done) => {
         if (incarnation !== this.#incarnation) return;
-        this.#run('write', name, () => {
+        this.#scheduleOperation('write', name, () => {
           this.#files.delete(name);
           done();
         });
@@ -364,12 +365,12 @@ export class SectorDisk implements Disk {
       length: file.length,
       read: (offset, length, done) => {
         if (incarnation !== this.#incarnation) return;
-        this.#attempt('read', name, done, noBytes, () =>
+        this.#scheduleFallible('read', name, done, noBytes, () =>
           done(undefined, file.slice(offset, length)),
         );
       },
       close: (done) => {
-        if (incarnation === this.#incarnation) this.#run('read', name, done);
+        if (incarnation === this.#incarnation) this.#scheduleOperation('read', name, done);
       },
     };
   }
@@ -384,7 +385,7 @@ export class SectorDisk implements Disk {
   }
 
   /** Schedules an operation, which is dropped if the process dies first. */
-  #run(kind: DiskOperation, name: string, run: () => void): void {
+  #scheduleOperation(kind: DiskOperation, name: string, run: () => void): void {
     const incarnation = this.#incarnation;
     this.#schedule(kind, name, () => {
       if (incarnation === this.#incarnation) run();
@@ -392,15 +393,15 @@ export class SectorDisk implements Disk {
   }
 
   /** Schedules an operation that `fault` can make fail. */
-  #attempt<T>(
+  #scheduleFallible<T>(
     kind: DiskOperation,
     name: string,
     done: Done<T>,
     fallback: T,
     run: () => void,
   ): void {
-    this.#run(kind, name, () => {
-      const error = this.#fault(kind, name);
+    this.#scheduleOperation(kind, name, () => {
+      const error = this.#injectedError(kind, name);
       if (error === undefined) run();
       else done(error, fallback);
     });
@@ -408,7 +409,7 @@ export class SectorDisk implements Disk {
 
   /** Looks up a file and calls `done` with `toResult(file)`, or with ENOENT. */
   #withFile<T>(name: string, done: Done<T>, fallback: T, toResult: (file: SectorFile) => T): void {
-    this.#attempt('read', name, done, fallback, () => {
+    this.#scheduleFallible('read', name, done, fallback, () => {
       const file = this.#files.get(name);
       if (file === undefined) done(this.#error(name, 'ENOENT'), fallback);
       else done(undefined, toResult(file));
@@ -419,9 +420,9 @@ export class SectorDisk implements Disk {
   #changeFile<T>(kind: DiskOperation, name: string, done: Done<T>, apply: () => T | Error): void {
     const change = { file: name, number: ++this.#writeCount, apply };
     this.#pendingChanges.add(change);
-    this.#run(kind, name, () => {
+    this.#scheduleOperation(kind, name, () => {
       this.#pendingChanges.delete(change);
-      const outcome = this.#fault(kind, name) ?? apply();
+      const outcome = this.#injectedError(kind, name) ?? apply();
       if (outcome instanceof Error) done(outcome, noResult);
       else done(undefined, outcome);
     });

@@ -55,7 +55,7 @@ describe('a disk image', () => {
     log.write(0, bytes('old'), ignore);
     const image = disk.image();
     for (const later of ['one', 'two']) {
-      disk.putBack(image);
+      disk.restoreImage(image);
       expect(folder(disk)).toEqual({ log: 'old.....' });
       disk.open('log', (_error, file) => {
         file.write(0, bytes(later), ignore);
@@ -64,7 +64,7 @@ describe('a disk image', () => {
       disk.crash(() => false);
       expect(folder(disk)).toEqual({ log: `${later}.....` });
     }
-    disk.putBack(image);
+    disk.restoreImage(image);
     disk.crash(() => false);
     expect(folder(disk)).toEqual({ log: 'old.....' });
   });
@@ -72,7 +72,7 @@ describe('a disk image', () => {
   it('kills the process and releases its lock when restored', () => {
     const { disk, log } = diskWithLog();
     disk.prepare(ignore);
-    disk.putBack(new Map());
+    disk.restoreImage(new Map());
     log.write(0, bytes('lost'), () => expect.unreachable());
     expect(folder(disk)).toEqual({});
     const errors: unknown[] = [];
@@ -84,7 +84,7 @@ describe('a disk image', () => {
     const { disk, log } = diskWithLog();
     log.write(0, bytes('mine'), ignore);
     const other = new SectorDisk((_kind, _file, run) => run());
-    other.putBack(disk.image());
+    other.restoreImage(disk.image());
     expect(folder(other)).toEqual(folder(disk));
   });
 });

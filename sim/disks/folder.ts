@@ -61,7 +61,7 @@ export class DataFolder {
 
   /** Replaces the contents. No process may be running on the folder. */
   replace({ bootstrappedFor, damage, files }: FolderContents): void {
-    this.#disk.putBack(files);
+    this.#disk.restoreImage(files);
     this.#bootstrappedFor = bootstrappedFor;
     this.#damage = damage;
   }

@@ -42,7 +42,7 @@ export function watchLog(
  */
 export function recoverCopy(disk: SectorDisk): Recovered {
   const copy = new SectorDisk((_kind, _file, run) => run(), `a copy of ${disk.place}`);
-  copy.putBack(disk.image('durable'));
+  copy.restoreImage(disk.image('durable'));
   let result: Recovered | undefined;
   walStore({ disk: copy }).open((error, recovered) => {
     if (error !== undefined) throw error;
@@ -110,11 +110,11 @@ function watchFirstWrite(
   return {
     ...file,
     write: (offset, bytes, done) => {
-      const differing = hasBeenWritten
+      const changedByteCount = hasBeenWritten
         ? 0
         : bytes.filter((byte, n) => byte !== original[offset + n]).length;
       hasBeenWritten = true;
-      if (differing > 0) onTruncated(differing);
+      if (changedByteCount > 0) onTruncated(changedByteCount);
       file.write(offset, bytes, done);
     },
   };

@@ -51,7 +51,7 @@ function countNaively(servers: number, bounds: Partial<typeof defaultBounds>) {
   const stateSpace = new StateSpace(ids, steps, fingerprints);
   const first = bootstrappedState(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
   const reached = ids.map((id) => ({ server: steps.restart(id, first), sends: [] }));
-  const start = stateSpace.bounded(stateSpace.stateOf(reached, noHistory), {
+  const start = stateSpace.applyBounds(stateSpace.stateOf(reached, noHistory), {
     ...defaultBounds,
     ...bounds,
   });

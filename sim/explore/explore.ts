@@ -58,19 +58,21 @@ export class PrefixError extends Error {
  * `DropMessages` drops all messages in flight. A `#` starts a comment, and a leading number is
  * ignored.
  */
-function followPrefix(space: StateSpace, initial: ClusterState, lines: readonly string[]) {
+function applyPrefix(space: StateSpace, initial: ClusterState, lines: readonly string[]) {
   let state = initial;
   for (const [i, rawLine] of lines.entries()) {
     const line = rawLine.replace(/#.*/u, '').trim().replace(/^\d+ /u, '');
     if (line === '') continue;
     const location = `line ${i + 1} of the prefix, "${line}"`;
     state =
-      line === 'DropMessages' ? { ...state, messages: [] } : takeLine(space, state, line, location);
+      line === 'DropMessages'
+        ? { ...state, messages: [] }
+        : takeTracedAction(space, state, line, location);
   }
   return state;
 }
 
-function takeLine(space: StateSpace, state: ClusterState, line: string, location: string) {
+function takeTracedAction(space: StateSpace, state: ClusterState, line: string, location: string) {
   const enabled = space.actionsOf(state);
   const lines = enabled.map((action) => actionLine(space, state, action));
   const index = lines.includes(line)
@@ -78,8 +80,10 @@ function takeLine(space: StateSpace, state: ClusterState, line: string, location
     : lines.findIndex((candidate) => candidate.startsWith(line));
   if (index < 0) {
     // Leave out the duplicate and drop actions, because every `Receive` has one of each.
-    const listed = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other));
-    throw new PrefixError(`${location}: no such action is enabled; enabled: ${listed.join('; ')}`);
+    const listedActions = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other));
+    throw new PrefixError(
+      `${location}: no such action is enabled; enabled: ${listedActions.join('; ')}`,
+    );
   }
   const successor = space.successor(state, enabled[index]!);
   if ('state' in successor) return successor.state;
@@ -184,14 +188,14 @@ export function explore(options: ExploreOptions): Exploration {
   const search = new BreadthFirstSearch({ stateSpace, bounds, laws, nowMs, onDepth });
   const end = search.run(initial);
   const milliseconds = nowMs() - startMs;
-  const { counterexample: broken, states } = search;
+  const { counterexample, states } = search;
   return {
     end,
     cuts: Object.fromEntries(Object.entries(search.cuts).filter(([, count]) => count > 0)),
-    violation: broken && {
-      law: broken.law,
-      detail: broken.detail,
-      trace: traceOf(stateSpace, initial, broken.path),
+    violation: counterexample && {
+      law: counterexample.law,
+      detail: counterexample.detail,
+      trace: traceOf(stateSpace, initial, counterexample.path),
     },
     states,
     steps: search.steps,
@@ -217,7 +221,7 @@ function initialState(options: ExploreOptions, bounds: Bounds) {
   const servers = from === undefined ? newServers(steps, ids) : runningServers(steps, from);
   const history = historyFromSnapshots(servers.map(({ server }) => server.snapshot));
   const beforePrefix = stateSpace.stateOf(servers, history);
-  const initial = stateSpace.bounded(followPrefix(stateSpace, beforePrefix, prefix), bounds);
+  const initial = stateSpace.applyBounds(applyPrefix(stateSpace, beforePrefix, prefix), bounds);
   return { stateSpace, initial };
 }
 

@@ -67,7 +67,9 @@ describe('an explored server', () => {
           gate.releaseReady();
         } else perform([...stepper.step(event)]);
         const reached =
-          event.type === 'persisted' ? steps.persisted(server) : steps.step(server, event);
+          event.type === 'persisted'
+            ? steps.completeOldestWrite(server)
+            : steps.step(server, event);
         ({ server } = reached);
         expect(reached.sends).toEqual(sent);
         expect(server.snapshot.context).toEqual(stepper.snapshot.context);
@@ -87,7 +89,7 @@ describe('an explored server', () => {
         const event = nextEvent(server.snapshot);
         if (event.type !== 'persisted') ({ server } = steps.step(server, event));
       }
-      while (server.writes.length > 0) ({ server } = steps.persisted(server));
+      while (server.writes.length > 0) ({ server } = steps.completeOldestWrite(server));
       const { context } = server.snapshot;
       const { currentTerm, votedFor, log } = server.durable;
       expect([currentTerm, votedFor]).toEqual([context.currentTerm, context.votedFor]);
@@ -104,7 +106,7 @@ describe('an explored server', () => {
     const before = { ...server };
     const entries = appendEntries({ term: 3, prevIndex: 2, prevTerm: 1, terms: [3] });
     const { server: after } = steps.step(server, entries);
-    steps.persisted(after);
+    steps.completeOldestWrite(after);
     expect(server).toEqual(before);
     expect(termsOf(server.durable.log)).toEqual([1, 1, 2]);
     expect(after.writes).toHaveLength(2);

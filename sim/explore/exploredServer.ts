@@ -55,13 +55,13 @@ export type DiskSpeed = 'instant' | 'slow';
 export class ServerStepper {
   readonly #machine: typeof server;
   readonly #settings: Settings;
-  readonly #disk: DiskSpeed;
+  readonly #diskSpeed: DiskSpeed;
   #stepper: Stepper | undefined;
 
   constructor(machine: typeof server, settings: Settings, disk: DiskSpeed) {
     this.#machine = machine;
     this.#settings = settings;
-    this.#disk = disk;
+    this.#diskSpeed = disk;
   }
 
   /** Models the Restart action of raft.tla: keeps the durable state, and resets everything else. */
@@ -107,11 +107,11 @@ export class ServerStepper {
   /** Processes an event. A failed assertion of the statechart propagates to the caller. */
   step(before: ExploredServer, event: ServerEvent): ServerStepResult {
     const result = this.#transition(before, event);
-    if (this.#disk === 'slow') return result;
+    if (this.#diskSpeed === 'slow') return result;
     let { server: after } = result;
     const sends = [...result.sends];
     while (after.writes.length > 0) {
-      const next = this.persisted(after);
+      const next = this.completeOldestWrite(after);
       pushAll(sends, next.sends);
       after = next.server;
     }
@@ -119,7 +119,7 @@ export class ServerStepper {
   }
 
   /** Makes the oldest pending write durable, and releases the messages that waited for it. */
-  persisted(before: ExploredServer): ServerStepResult {
+  completeOldestWrite(before: ExploredServer): ServerStepResult {
     const [write, ...writes] = before.writes;
     const { number, lastIndex } = write!;
     const durable = applyWrite(before.durable, write!);

@@ -1,7 +1,7 @@
 /** Tests that what the facts omit does not affect a server's behaviour. */
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/bootstrap.js';
-import { changeTo, settled } from '../../machines/change.js';
+import { changeTo, settledConfiguration } from '../../machines/change.js';
 import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
 import { server as productionMachine } from '../../machines/server.js';
@@ -39,7 +39,7 @@ function sampleStates(disk: 'instant' | 'slow') {
   const first = bootstrappedState(firstEntry(Object.fromEntries(ids.map((id) => [id, '']))));
   const reached = ids.map((id) => ({ server: steps.restart(id, first), sends: [] }));
   const bounds = { ...defaultBounds, requests: 3, crashes: 2, stepDowns: 1, messages: 12 };
-  const start = stateSpace.bounded(stateSpace.stateOf(reached, noHistory), bounds);
+  const start = stateSpace.applyBounds(stateSpace.stateOf(reached, noHistory), bounds);
   for (let walk = 0, random = 1; walk < walks; walk++) {
     let state = start;
     for (let step = 0; step < stepsPerWalk; step++) {
@@ -81,7 +81,7 @@ function outcomes(steps: ServerStepper, server: ExploredServer, envelopes: reado
     ...sampled.map((message) => outcomeOf(() => steps.step(server, message))),
     ...timers.map((type) => outcomeOf(() => steps.step(server, { type, atMs: 0 }))),
     outcomeOf(restart),
-    ...(server.writes.length === 0 ? [] : [outcomeOf(() => steps.persisted(server))]),
+    ...(server.writes.length === 0 ? [] : [outcomeOf(() => steps.completeOldestWrite(server))]),
   ];
 }
 
@@ -116,9 +116,13 @@ describe('servers with different configurations at the same log index', () => {
     const members = configuration.members.map((member) => ({ ...member, address: member.id }));
     const smaller = changeTo(configuration, ['S1', 'S2'], members);
     const other = changeTo(configuration, ['S1', 'S3'], members);
-    const factTexts = [configuration, smaller, other, settled(smaller), settled(other)].map(
-      factsWith,
-    );
+    const factTexts = [
+      configuration,
+      smaller,
+      other,
+      settledConfiguration(smaller),
+      settledConfiguration(other),
+    ].map(factsWith);
     expect(new Set(factTexts).size).toBe(factTexts.length);
   });
 });

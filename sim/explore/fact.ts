@@ -39,11 +39,11 @@ export function factsOfServer(server: ExploredServer): Fact[] {
     facts.push({ text: 'was refused by', subject, object });
   pushAll(facts, [...factsOfMembers(context), ...leaderFacts(context, durableNumber)]);
   if (writes.length === 0 && waiting.length === 0) return facts;
-  const unsaved = Math.max(0, context.voteNumber - durableNumber);
+  const unsyncedWriteCount = Math.max(0, context.voteNumber - durableNumber);
   facts.push(
     { text: `has saved term ${durable.currentTerm}, log ${termsText(durable.log)}`, subject },
     {
-      text: `has saved all but ${unsaved} writes of its vote, which is for`,
+      text: `has saved all but ${unsyncedWriteCount} writes of its vote, which is for`,
       subject,
       object: durable.votedFor,
     },
@@ -126,16 +126,16 @@ function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
 function leaderFacts({ id: subject, leadership }: ServerContext, durableNumber: number): Fact[] {
   if (leadership === undefined) return [];
   const { noOpIndex, noOpWrite, durableIndex, progress } = leadership;
-  const unsaved = Math.max(0, noOpWrite - durableNumber);
+  const unsyncedWriteCount = Math.max(0, noOpWrite - durableNumber);
   const leaderFact = {
-    text: `leads from ${noOpIndex}, less ${unsaved}, saved to ${durableIndex}`,
+    text: `leads from ${noOpIndex}, less ${unsyncedWriteCount}, saved to ${durableIndex}`,
     subject,
   };
   const followers = Object.entries(progress).map(([object, follower]) => {
     const { state, matchIndex, nextIndex, isProbed, inFlight } = follower;
-    const window = inFlight.map((sent) => sent.lastIndex).join(' ');
+    const inFlightIndexes = inFlight.map((sent) => sent.lastIndex).join(' ');
     return {
-      text: `${state} ${matchIndex} ${nextIndex} ${isProbed} ${window}`,
+      text: `${state} ${matchIndex} ${nextIndex} ${isProbed} ${inFlightIndexes}`,
       subject,
       object,
     };

@@ -34,8 +34,8 @@ export class Fingerprints {
     this.#ids = ids;
     const orders = symmetry ? permutationsOf(ids) : [ids];
     this.#permutations = orders.map((order) => {
-      const numbers = order.map((id, i): [ServerId | undefined, number] => [id, i + 1]);
-      return new Map([...numbers, [undefined, 0]]);
+      const positionById = order.map((id, i): [ServerId | undefined, number] => [id, i + 1]);
+      return new Map([...positionById, [undefined, 0]]);
     });
     this.width = 2 * this.#permutations.length;
   }
@@ -46,8 +46,8 @@ export class Fingerprints {
     for (const { text, subject, object } of facts) {
       const high = textHash(text, 0x9e3779b9);
       const low = textHash(text, 0x85ebca6b);
-      for (const [i, numbers] of this.#permutations.entries()) {
-        const serverPair = 8 * numbers.get(subject)! + numbers.get(object)! + 1;
+      for (const [i, positionById] of this.#permutations.entries()) {
+        const serverPair = 8 * positionById.get(subject)! + positionById.get(object)! + 1;
         sums[2 * i]! += mixBits(high ^ Math.imul(serverPair, 0x27d4eb2f));
         sums[2 * i + 1]! += mixBits(low ^ Math.imul(serverPair, 0x165667b1));
       }
@@ -60,26 +60,26 @@ export class Fingerprints {
    * signatureOf}). `signatures` is in the order of the server ids.
    */
   permutationsFor(signatures: readonly number[]): readonly number[] {
-    let order = 0;
+    let rankKey = 0;
     const ranks = signatures.map((signature) => {
       let rank = 0;
       for (const other of signatures) if (other < signature) rank++;
-      order = 8 * order + rank;
+      rankKey = 8 * rankKey + rank;
       return rank;
     });
-    let permutations = this.#permutationCache.get(order);
+    let permutations = this.#permutationCache.get(rankKey);
     if (permutations === undefined) {
       const all = [...this.#permutations.keys()];
       permutations =
         all.length === 1 ? all : all.filter((permutation) => this.#sortsRanks(ranks, permutation));
-      this.#permutationCache.set(order, permutations);
+      this.#permutationCache.set(rankKey, permutations);
     }
     return permutations;
   }
 
   #sortsRanks(ranks: readonly number[], permutation: number): boolean {
-    const numbers = this.#permutations[permutation]!;
-    const ranked = ranks.map((rank, i) => ({ rank, number: numbers.get(this.#ids[i])! }));
+    const positionById = this.#permutations[permutation]!;
+    const ranked = ranks.map((rank, i) => ({ rank, number: positionById.get(this.#ids[i])! }));
     ranked.sort((a, b) => a.number - b.number);
     return ranked.every(({ rank }, i) => i === 0 || ranked[i - 1]!.rank <= rank);
   }

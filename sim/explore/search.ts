@@ -45,7 +45,7 @@ export class StateTable {
       slot = (slot + 1) & mask;
     }
     const stateId = this.#size++;
-    if (4 * this.#size > this.#states.length) this.#states = doubled(this.#states);
+    if (4 * this.#size > this.#states.length) this.#states = withDoubledLength(this.#states);
     this.#states.set([high, low, parent, action], 4 * stateId);
     this.#slots[slot] = stateId + 1;
     if (2 * this.#size > this.#slots.length) this.#rehash();
@@ -82,7 +82,7 @@ export class StateTable {
   }
 }
 
-function doubled(array: Int32Array): Int32Array {
+function withDoubledLength(array: Int32Array): Int32Array {
   const larger = new Int32Array(2 * array.length);
   larger.set(array);
   return larger;
@@ -96,10 +96,10 @@ class Frontier {
   #words = new Int32Array(1_024);
   #end = 0;
   #size = 0;
-  readonly #servers: number;
+  readonly #serverCount: number;
 
   constructor(servers: number) {
-    this.#servers = servers;
+    this.#serverCount = servers;
   }
 
   get size(): number {
@@ -113,9 +113,9 @@ class Frontier {
   push(stateId: number, { servers, messages, history }: ClusterState): void {
     const end = this.#end + 3 + servers.length + messages.length;
     if (end > this.#words.length) {
-      const longer = new Int32Array(Math.max(end, 2 * this.#words.length));
-      longer.set(this.#words);
-      this.#words = longer;
+      const grownWords = new Int32Array(Math.max(end, 2 * this.#words.length));
+      grownWords.set(this.#words);
+      this.#words = grownWords;
     }
     let offset = this.#end;
     this.#words[offset++] = stateId;
@@ -133,7 +133,7 @@ class Frontier {
       const stateId = words[offset]!;
       const history = words[offset + 1]!;
       const serversStart = offset + 3;
-      const messagesStart = serversStart + this.#servers;
+      const messagesStart = serversStart + this.#serverCount;
       offset = messagesStart + words[serversStart - 1]!;
       const servers = [...words.subarray(serversStart, messagesStart)];
       yield {
@@ -174,10 +174,14 @@ const clockCheckInterval = 256;
 export class BreadthFirstSearch {
   readonly #options: SearchOptions;
   readonly #visited = new StateTable();
-  readonly #cuts: Record<PruningBound, number> = { newTerms: 0, newEntries: 0, messages: 0 };
+  readonly #prunedCounts: Record<PruningBound, number> = {
+    newTerms: 0,
+    newEntries: 0,
+    messages: 0,
+  };
   readonly #deadlineMs: number;
   #counterexample: Counterexample | undefined;
-  #steps = 0;
+  #stepCount = 0;
   #depth = 0;
   #frontierBytes = 0;
 
@@ -191,7 +195,7 @@ export class BreadthFirstSearch {
   }
 
   get steps(): number {
-    return this.#steps;
+    return this.#stepCount;
   }
 
   /** The greatest depth reached, in actions. */
@@ -201,7 +205,7 @@ export class BreadthFirstSearch {
 
   /** For each bound, how many successor states were skipped because they exceeded it. */
   get cuts(): Readonly<Record<PruningBound, number>> {
-    return this.#cuts;
+    return this.#prunedCounts;
   }
 
   get counterexample(): Counterexample | undefined {
@@ -221,30 +225,30 @@ export class BreadthFirstSearch {
   run(initial: ClusterState): SearchEnd {
     const { bounds, stateSpace } = this.#options;
     let frontier = new Frontier(stateSpace.ids.length);
-    const newId = this.#add(initial, noState, 0);
+    const newId = this.#addVisited(initial, noState, 0);
     this.#checkInvariants(initial, newId);
     frontier.push(newId, initial);
     while (this.#counterexample === undefined) {
       if (this.#depth >= bounds.depth) return 'depth';
-      const next = new Frontier(stateSpace.ids.length);
-      const end = this.#expand(frontier, next);
-      this.#frontierBytes = Math.max(this.#frontierBytes, frontier.bytes + next.bytes);
+      const nextFrontier = new Frontier(stateSpace.ids.length);
+      const end = this.#expand(frontier, nextFrontier);
+      this.#frontierBytes = Math.max(this.#frontierBytes, frontier.bytes + nextFrontier.bytes);
       if (this.#counterexample !== undefined) break;
-      if (next.size === 0) return end ?? 'exhausted';
+      if (nextFrontier.size === 0) return end ?? 'exhausted';
       this.#depth++;
       this.#options.onDepth({ depth: this.#depth, states: this.#visited.size });
       if (end !== undefined) return end;
-      frontier = next;
+      frontier = nextFrontier;
     }
     this.#depth = this.#counterexample.path.length;
     return 'broken';
   }
 
-  #expand(frontier: Frontier, next: Frontier): SearchEnd | undefined {
+  #expand(frontier: Frontier, nextFrontier: Frontier): SearchEnd | undefined {
     const { bounds, nowMs } = this.#options;
     let sinceClockCheck = 0;
     for (const { stateId, state } of frontier.entries()) {
-      this.#expandState(state, stateId, next);
+      this.#expandState(state, stateId, nextFrontier);
       if (this.#counterexample !== undefined) return undefined;
       if (this.#visited.size >= bounds.states) return 'states';
       if (++sinceClockCheck < clockCheckInterval) continue;
@@ -255,13 +259,13 @@ export class BreadthFirstSearch {
   }
 
   /** Takes every enabled action of `state`, and adds the new successors to `next`. */
-  #expandState(state: ClusterState, stateId: number, next: Frontier): void {
+  #expandState(state: ClusterState, stateId: number, nextFrontier: Frontier): void {
     const { stateSpace } = this.#options;
     for (const action of stateSpace.actionsOf(state)) {
-      this.#steps++;
+      this.#stepCount++;
       const successor = stateSpace.successor(state, action);
       if ('cut' in successor) {
-        this.#cuts[successor.cut]++;
+        this.#prunedCounts[successor.cut]++;
         continue;
       }
       if ('broken' in successor) {
@@ -272,15 +276,15 @@ export class BreadthFirstSearch {
         return;
       }
       const { state: after } = successor;
-      const newId = this.#add(after, stateId, action);
+      const newId = this.#addVisited(after, stateId, action);
       if (newId === noState) continue;
       this.#checkInvariants(after, newId);
       if (this.#counterexample !== undefined) return;
-      next.push(newId, after);
+      nextFrontier.push(newId, after);
     }
   }
 
-  #add(state: ClusterState, parent: number, action: number): number {
+  #addVisited(state: ClusterState, parent: number, action: number): number {
     const { high, low } = this.#options.stateSpace.fingerprintOf(state);
     return this.#visited.add(high, low, parent, action);
   }

@@ -135,7 +135,7 @@ export class StateSpace {
   }
 
   /** Sets the bounds relative to `state`, and returns that state with its action counts reset. */
-  bounded(state: ClusterState, bounds: Bounds): ClusterState {
+  applyBounds(state: ClusterState, bounds: Bounds): ClusterState {
     const contexts = this.viewOf(state).servers;
     this.#bounds = bounds;
     this.#termMax = maxOf(contexts.map((context) => context.currentTerm)) + bounds.newTerms;
@@ -184,9 +184,11 @@ export class StateSpace {
     const cut = this.#exceededBound(step.after);
     if (cut !== undefined) return { cut };
     const servers = state.servers.with(server, step.after);
-    const remaining = name === 'Receive' ? state.messages.toSpliced(index, 1) : state.messages;
-    const added = step.sends.filter((sent) => !remaining.includes(sent));
-    const messages = added.length === 0 ? remaining : [...remaining, ...added];
+    const remainingMessages =
+      name === 'Receive' ? state.messages.toSpliced(index, 1) : state.messages;
+    const newMessages = step.sends.filter((sent) => !remainingMessages.includes(sent));
+    const messages =
+      newMessages.length === 0 ? remainingMessages : [...remainingMessages, ...newMessages];
     if (messages.length > this.#bounds.messages) return { cut: 'messages' };
     const history = this.#nextHistory(state.history, name, step.historyDelta);
     return { state: { servers, messages, history } };
@@ -199,7 +201,7 @@ export class StateSpace {
     const sums = servers.map((server) => serverTable.sumsOf(server));
     for (const envelopeId of messages) sums.push(envelopeTable.sumsOf(envelopeId));
     sums.push(this.histories.sumsOf(history));
-    let least: Fingerprint | undefined;
+    let smallestFingerprint: Fingerprint | undefined;
     for (const permutation of this.#fingerprints.permutationsFor(signatures)) {
       let high = 0;
       let low = 0;
@@ -207,10 +209,11 @@ export class StateSpace {
         high = (high + sum[2 * permutation]!) | 0;
         low = (low + sum[2 * permutation + 1]!) | 0;
       }
-      const isLess = least === undefined || high < least.high;
-      if (isLess || (high === least!.high && low < least!.low)) least = { high, low };
+      const isLess = smallestFingerprint === undefined || high < smallestFingerprint.high;
+      if (isLess || (high === smallestFingerprint!.high && low < smallestFingerprint!.low))
+        smallestFingerprint = { high, low };
     }
-    return least!;
+    return smallestFingerprint!;
   }
 
   viewOf({ servers, history }: ClusterState): ClusterView {

@@ -114,12 +114,12 @@ export class StepCache {
    * no message is given, on the action `name`.
    */
   step(before: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
-    const event =
+    const eventCode =
       envelopeId === undefined ? envelopesMax + serverActions.indexOf(name) : envelopeId;
-    const key = before * 2 * envelopesMax + event;
+    const key = before * 2 * envelopesMax + eventCode;
     let step = this.#cache.get(key);
     if (step === undefined) {
-      step = this.#compute(before, name, envelopeId);
+      step = this.#computeStep(before, name, envelopeId);
       this.#cache.set(key, step);
     }
     return step;
@@ -131,16 +131,21 @@ export class StepCache {
    */
   envelopeIdsOf(sends: readonly Send[]): number[] {
     return sends.map(({ to, message }) => {
-      const isLate = message.type === 'PreVoteRequest' || message.type === 'RequestVoteRequest';
-      const atMs = isLate ? lateMs : 0;
+      const isVoteRequest =
+        message.type === 'PreVoteRequest' || message.type === 'RequestVoteRequest';
+      const atMs = isVoteRequest ? lateMs : 0;
       return this.envelopes.idOf({ to: this.#ids.indexOf(to), message: { ...message, atMs } });
     });
   }
 
-  #compute(serverId: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
+  #computeStep(
+    serverId: number,
+    name: ActionName,
+    envelopeId?: number,
+  ): CachedStep | BrokenInvariant {
     const before = this.servers.values[serverId]!;
     try {
-      const { server, sends } = this.#apply(before, name, envelopeId);
+      const { server, sends } = this.#runAction(before, name, envelopeId);
       const historyDelta = historyDeltaOf(before.snapshot, server.snapshot);
       const after = this.servers.idOf(server);
       return { before: serverId, after, sends: this.envelopeIdsOf(sends), historyDelta };
@@ -150,11 +155,15 @@ export class StepCache {
     }
   }
 
-  #apply(before: ExploredServer, name: ActionName, envelope: number | undefined): ServerStepResult {
+  #runAction(
+    before: ExploredServer,
+    name: ActionName,
+    envelope: number | undefined,
+  ): ServerStepResult {
     const stepper = this.#stepper;
     if (envelope !== undefined)
       return stepper.step(before, this.envelopes.values[envelope]!.message);
-    if (name === 'Persisted') return stepper.persisted(before);
+    if (name === 'Persisted') return stepper.completeOldestWrite(before);
     if (name !== 'Restart')
       return stepper.step(before, actionEvents[name as keyof typeof actionEvents]);
     return { server: stepper.restart(before.snapshot.context.id, before.durable), sends: [] };

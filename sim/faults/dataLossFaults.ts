@@ -83,17 +83,17 @@ const damageWasDetected = 'the server detected it, and stopped or refused to sta
  * when the fault ends.
  */
 function overwriteRules<F extends Fault>(
-  id: string,
-  pickOverwrite: (image: DiskImage, drawn: number) => Overwrite | undefined,
+  catalogueId: string,
+  pickOverwrite: (image: DiskImage, randomBits: number) => Overwrite | undefined,
 ) {
   const rules: FaultRules<F> = {
-    ids: [id, 'D13'],
+    ids: [catalogueId, 'D13'],
     expected: 'detected',
     mattersWhen: damageWasDetected,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
-      const drawn = draw(seed, purposes.harm, host!.number, number);
-      const overwrite = pickOverwrite(host!.disk.image(), drawn);
+      const randomBits = draw(seed, purposes.harm, host!.number, number);
+      const overwrite = pickOverwrite(host!.disk.image(), randomBits);
       if (overwrite !== undefined) host!.folder.overwrite(overwrite, { isCorrupt: true, mattered });
       return () => host!.kill()();
     },
@@ -106,18 +106,18 @@ function overwriteRules<F extends Fault>(
  * ends.
  */
 function alterFilesRules<F extends Fault>(
-  id: string,
-  alter: (image: DiskImage, drawn: number) => DiskImage | undefined,
+  catalogueId: string,
+  alterFiles: (image: DiskImage, randomBits: number) => DiskImage | undefined,
 ) {
   const rules: FaultRules<F> = {
-    ids: [id, 'D13'],
+    ids: [catalogueId, 'D13'],
     expected: 'detected',
     mattersWhen: damageWasDetected,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }: FaultContext<F>) => {
       const heal = host!.kill();
       const folder = host!.folder.copy();
-      const files = alter(folder.files, draw(seed, purposes.harm, host!.number, number));
+      const files = alterFiles(folder.files, draw(seed, purposes.harm, host!.number, number));
       if (files === undefined) return heal;
       const damage = { isCorrupt: true, mattered };
       const start = host!.replaceFolder({ ...folder, files, damage });
@@ -148,10 +148,10 @@ export const damageSnapshot: FaultRules<FaultOf<'damageSnapshot'>> = {
     const file = snapshotFileName(base);
     const bytes = disk.image().get(file);
     if (bytes === undefined || folder.hasLostState) return nothingToHeal;
-    const drawn = draw(seed, purposes.harm, host!.number, number);
-    const overwrite = flipBit(new Map([[file, bytes]]), drawn)!;
-    if (drawn % 3 === 0) disk.overwrite(file, overwrite.offset, overwrite.bytes);
-    else if (drawn % 3 === 1) disk.truncate(file, overwrite.offset);
+    const randomBits = draw(seed, purposes.harm, host!.number, number);
+    const overwrite = flipBit(new Map([[file, bytes]]), randomBits)!;
+    if (randomBits % 3 === 0) disk.overwrite(file, overwrite.offset, overwrite.bytes);
+    else if (randomBits % 3 === 1) disk.truncate(file, overwrite.offset);
     else disk.unlink(file);
     folder.markDamaged({ isCorrupt: true, snapshotIndex: base.index, mattered });
     return nothingToHeal;

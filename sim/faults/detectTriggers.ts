@@ -49,16 +49,18 @@ export function durabilityTriggersOf(
   const term = actor?.snapshot?.context.log.termAt(lastIndex);
   if (leader === undefined || lastIndex <= leader.commitIndex) return [];
   if (term === undefined || leader.log.termAt(lastIndex) !== term) return [];
-  const holders = servers.filter(
+  const serversWithEntry = servers.filter(
     (server) =>
       server.durableIndex >= lastIndex &&
       server.actor?.snapshot?.context.log.termAt(lastIndex) === term,
   );
   const shortfallOf = (voterSet: readonly ServerId[]) =>
-    Math.floor(voterSet.length / 2) + 1 - holders.filter(({ id }) => voterSet.includes(id)).length;
-  const missing = maxOf(leader.configuration.voters.map(shortfallOf));
-  if (missing === 0) return ['quorum'];
-  return missing === 1 ? ['brink'] : [];
+    Math.floor(voterSet.length / 2) +
+    1 -
+    serversWithEntry.filter(({ id }) => voterSet.includes(id)).length;
+  const quorumShortfall = maxOf(leader.configuration.voters.map(shortfallOf));
+  if (quorumShortfall === 0) return ['quorum'];
+  return quorumShortfall === 1 ? ['brink'] : [];
 }
 
 export function isVote(message: Message): boolean {

@@ -44,7 +44,7 @@ export class FaultScheduler<C, R> {
   /** The end times of the faults that have started, in virtual ms. */
   readonly #endTimesMs: number[] = [];
   /** The faults that wait for a trigger. */
-  readonly #armed: { readonly trigger: Deed; readonly window: FaultWindow }[] = [];
+  readonly #awaitingTrigger: { readonly trigger: Deed; readonly window: FaultWindow }[] = [];
   #startedCount = 0;
   #isStopped = false;
 
@@ -56,9 +56,9 @@ export class FaultScheduler<C, R> {
    * Prevents further scheduled faults from starting. Returns the latest time, up to `ms`, at which
    * a started fault ends.
    */
-  stop(ms: number): number {
+  stop(limitMs: number): number {
     this.#isStopped = true;
-    return maxOf([0, ...this.#endTimesMs.filter((at) => at <= ms)]);
+    return maxOf([0, ...this.#endTimesMs.filter((at) => at <= limitMs)]);
   }
 
   /** Schedules a fault for the present or a later time. */
@@ -69,7 +69,7 @@ export class FaultScheduler<C, R> {
       const target = targetOf(fault);
       const trigger = when ?? (isTrigger(target) ? target : undefined);
       if (trigger === undefined) this.#startWindow(window, undefined);
-      else this.#arm(trigger, window);
+      else this.#awaitTrigger(trigger, window);
     });
   }
 
@@ -78,12 +78,12 @@ export class FaultScheduler<C, R> {
     const target = targetOf(fault);
     const host = isTrigger(target) ? undefined : resolveTarget(this.#options.hosts, target);
     const hasTarget = host !== undefined || target === undefined;
-    return hasTarget ? this.#begin(fault, Number.POSITIVE_INFINITY, host) : nothingToHeal;
+    return hasTarget ? this.#beginFault(fault, Number.POSITIVE_INFINITY, host) : nothingToHeal;
   }
 
   /** Checks whether a step fires the trigger of a waiting fault. */
   onStep(host: Host<C, R>, step: ServerStep): void {
-    if (this.#armed.length === 0) return;
+    if (this.#awaitingTrigger.length === 0) return;
     this.onTriggers(host, [
       ...triggersOf(step),
       ...durabilityTriggersOf(host, step, this.#options.hosts),
@@ -92,25 +92,28 @@ export class FaultScheduler<C, R> {
 
   /** Starts the first fault that is waiting for one of these triggers. */
   onTriggers(host: Host<C, R>, triggers: readonly Deed[]): void {
-    const index = this.#armed.findIndex(({ trigger }) => triggers.includes(trigger));
-    if (index >= 0) this.#startWindowSoon(this.#armed.splice(index, 1)[0]!.window, host);
+    const index = this.#awaitingTrigger.findIndex(({ trigger }) => triggers.includes(trigger));
+    if (index >= 0) this.#startWindowSoon(this.#awaitingTrigger.splice(index, 1)[0]!.window, host);
   }
 
   /** Resolves the target of a scheduled fault, starts the fault, and schedules its end. */
-  #startWindow({ dur, fault }: FaultWindow, triggeringHost: Host<C, R> | undefined): void {
+  #startWindow(
+    { dur: durationMs, fault }: FaultWindow,
+    triggeringHost: Host<C, R> | undefined,
+  ): void {
     if (this.#isStopped) return;
     const { hosts, clock } = this.#options;
     const target = targetOf(fault);
     const host = isTrigger(target) ? triggeringHost : resolveTarget(hosts, target);
     if (host === undefined && target !== undefined) return;
-    this.#endTimesMs.push(clock.nowMs + dur);
-    clock.schedule(dur, this.#begin(fault, dur, host));
+    this.#endTimesMs.push(clock.nowMs + durationMs);
+    clock.schedule(durationMs, this.#beginFault(fault, durationMs, host));
   }
 
-  #begin(fault: Fault, dur: number, host: Host<C, R> | undefined): Heal {
+  #beginFault(fault: Fault, durationMs: number, host: Host<C, R> | undefined): Heal {
     const { hosts, members, seed, clock, activeFaults, tracer } = this.#options;
     if (!isSurvivable({ fault, host, hosts }, members)) return nothingToHeal;
-    const number = ++this.#startedCount;
+    const faultNumber = ++this.#startedCount;
     const count = (this.counts[fault.kind] ??= { fired: 0, mattered: 0 });
     count.fired++;
     let hasMattered = false;
@@ -118,11 +121,11 @@ export class FaultScheduler<C, R> {
       if (!hasMattered) count.mattered++;
       hasMattered = true;
     };
-    tracer.fault('fault', number, fault, host?.id);
+    tracer.fault('fault', faultNumber, fault, host?.id);
     const heal = beginFault({
       fault,
-      dur,
-      number,
+      dur: durationMs,
+      number: faultNumber,
       host,
       hosts,
       seed,
@@ -132,7 +135,7 @@ export class FaultScheduler<C, R> {
       requestMembers: (to, onAccepted) => requestMembers(hosts, clock, to, onAccepted),
     });
     return () => {
-      tracer.fault('healed', number, fault, host?.id);
+      tracer.fault('healed', faultNumber, fault, host?.id);
       heal();
     };
   }
@@ -141,9 +144,9 @@ export class FaultScheduler<C, R> {
    * Makes a fault wait for its trigger. The `voter` trigger fires when the vote is sent, so it is
    * the network that reports it.
    */
-  #arm(trigger: Deed, window: FaultWindow): void {
+  #awaitTrigger(trigger: Deed, window: FaultWindow): void {
     const { network, hosts } = this.#options;
-    if (trigger !== 'voter') this.#armed.push({ trigger, window });
+    if (trigger !== 'voter') this.#awaitingTrigger.push({ trigger, window });
     else network.onceSent(isVote, (voter) => this.#startWindowSoon(window, hosts[voter]!));
   }
 

@@ -124,16 +124,18 @@ export function isSurvivable(
   { fault, host, hosts }: Pick<FaultContext, 'fault' | 'host' | 'hosts'>,
   members: MembershipTracker,
 ): boolean {
-  const destroyed =
+  const destroyedHosts =
     (faultRules[fault.kind] as FaultRules).destroysStateOf?.({ fault, host, hosts }) ?? [];
-  if (destroyed.length === 0) return true;
-  const intact = hosts.filter((other) => !other.folder.hasLostState && !destroyed.includes(other));
+  if (destroyedHosts.length === 0) return true;
+  const intactHosts = hosts.filter(
+    (other) => !other.folder.hasLostState && !destroyedHosts.includes(other),
+  );
   const hasIntactQuorum = (voterSets: Halves) =>
-    isQuorum(voterSets, (id) => intact.some((other) => other.id === id));
+    isQuorum(voterSets, (id) => intactHosts.some((other) => other.id === id));
   // If a majority of the initial members bootstrapped again, they would form a separate cluster.
   if (fault.kind === 'rejoin' && !hasIntactQuorum([members.founders])) return false;
   return (
-    destroyed.every(({ folder }) => folder.hasLostState) ||
+    destroyedHosts.every(({ folder }) => folder.hasLostState) ||
     hasIntactQuorum(members.voterSetsOf(hosts))
   );
 }

@@ -169,14 +169,14 @@ export const slowDisk: FaultRules<FaultOf<'slowDisk'>> = {
   ids: ['D10', 'P7'],
   expected: 'masked',
   mattersWhen: 'a sync took longer',
-  begin: ({ host, fault, mattered }) => host!.diskFaults.slow(fault.extraMs, mattered),
+  begin: ({ host, fault, mattered }) => host!.diskFaults.addSlowdown(fault.extraMs, mattered),
 };
 
 export const stallDisk: FaultRules<FaultOf<'stallDisk'>> = {
   ids: ['D10'],
   expected: 'masked',
   mattersWhen: 'a sync had to wait',
-  begin: ({ host, mattered }) => host!.diskFaults.stall(mattered),
+  begin: ({ host, mattered }) => host!.diskFaults.addStall(mattered),
 };
 
 function failureRules<F extends Fault>(operation: DiskOperation, ids: readonly string[]) {
@@ -202,5 +202,5 @@ export const fullDisk: FaultRules<FaultOf<'fullDisk'>> = {
   ids: ['D6'],
   expected: 'masked',
   mattersWhen: 'a write found no space',
-  begin: ({ host, mattered }) => host!.diskFaults.fill(host!.disk, mattered),
+  begin: ({ host, mattered }) => host!.diskFaults.makeDiskFull(host!.disk, mattered),
 };

@@ -22,20 +22,20 @@ export function requestMembers(
   to: readonly number[],
   onAccepted: OnFaultEffect,
 ): Heal {
-  const wanted = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
+  const wantedIds = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isDone = false;
   /**
    * Whether to leave removed servers out of the request. The first request includes them, to test
    * that the leader rejects it.
    */
   let skipsRemoved = false;
-  const attempt = () => {
+  const requestChange = () => {
     if (isDone) return;
-    clock.schedule(retryIntervalMs, attempt);
+    clock.schedule(retryIntervalMs, requestChange);
     const leader = leaderOf(servers);
     leader?.whenRunning(() => {
       const configuration = leader.actor?.snapshot?.context.configuration;
-      const change = configuration && changeTo(wanted, configuration, skipsRemoved);
+      const change = configuration && changeTo(wantedIds, configuration, skipsRemoved);
       if (change === undefined || isDone) return;
       leader.actor!.changeMembers(change, (rejection) => {
         skipsRemoved = rejection !== undefined;
@@ -45,7 +45,7 @@ export function requestMembers(
       });
     });
   };
-  attempt();
+  requestChange();
   return () => {
     isDone = true;
   };
@@ -53,12 +53,14 @@ export function requestMembers(
 
 /** Returns the change from `configuration` to the wanted members, if any is needed. */
 function changeTo(
-  wanted: readonly ServerId[],
+  wantedIds: readonly ServerId[],
   configuration: Configuration,
   skipsRemoved: boolean,
 ): MembersChange | undefined {
   const voters = votersOf(configuration);
-  const target = skipsRemoved ? wanted.filter((id) => !configuration.retired.includes(id)) : wanted;
+  const target = skipsRemoved
+    ? wantedIds.filter((id) => !configuration.retired.includes(id))
+    : wantedIds;
   const add = target.filter((id) => !voters.includes(id));
   const remove = voters.filter((id) => !target.includes(id));
   if (add.length + remove.length > 0) {

@@ -14,14 +14,14 @@ type LinkPredicate = (from: number, to: number) => boolean;
 
 function partitionRules<F extends Fault>(
   ids: readonly string[],
-  cutsOf: (context: FaultContext<F>) => LinkPredicate,
+  cutLinksOf: (context: FaultContext<F>) => LinkPredicate,
 ) {
   const rules: FaultRules<F> = {
     ids,
     expected: 'masked',
     mattersWhen: 'it dropped a message',
     begin: (context) =>
-      context.activeFaults.add({ cuts: cutsOf(context), mattered: context.mattered }),
+      context.activeFaults.add({ cuts: cutLinksOf(context), mattered: context.mattered }),
   };
   return rules;
 }
@@ -61,12 +61,12 @@ export const bridge = partitionRules<FaultOf<'bridge'>>(['N10'], ({ host, hosts 
 
 export const ring = partitionRules<FaultOf<'ring'>>(['N11'], ({ hosts: { length } }) => {
   /** How many neighbours a server must reach on each side to form a majority with them. */
-  const reach = Math.ceil(Math.floor(length / 2) / 2);
+  const neighboursPerSide = Math.ceil(Math.floor(length / 2) / 2);
   return (from, to) => {
     const distance = Math.abs(from - to);
     // A ring of three would be fully connected, so three servers form a chain whose ends are
     // disconnected.
-    return Math.min(distance, length > 3 ? length - distance : distance) > reach;
+    return Math.min(distance, length > 3 ? length - distance : distance) > neighboursPerSide;
   };
 });
 
@@ -143,18 +143,18 @@ export const latency: FaultRules<FaultOf<'latency'>> = {
   expected: 'masked',
   mattersWhen: messageWasDelayed,
   begin: ({ fault: { meanMs }, activeFaults, seed, mattered }) => {
-    const drawnMs = (drawn: number) =>
-      Math.floor((meanMs * exponentialQuantiles[drawn % 16]!) / 16);
+    const randomDelayMs = (randomBits: number) =>
+      Math.floor((meanMs * exponentialQuantiles[randomBits % 16]!) / 16);
     return activeFaults.add({
       impairs: () => true,
       touches: (message) => {
         const { link, number } = message;
-        const ms = drawnMs(draw(seed, purposes.delay, link, number, 2));
+        const ms = randomDelayMs(draw(seed, purposes.delay, link, number, 2));
         message.extraMs += ms;
         return ms > 0;
       },
       strains: (message) => {
-        const ms = drawnMs(message.drawn >>> 12);
+        const ms = randomDelayMs(message.drawn >>> 12);
         message.extraMs += ms;
         return ms > 0;
       },
@@ -192,20 +192,20 @@ export const clog: FaultRules<FaultOf<'clog'>> = {
   mattersWhen: messageWasDelayed,
   begin: ({ host, clock, activeFaults, mattered }) => {
     const { number } = host!;
-    const waiting: { readonly resume: () => void; readonly origin: number }[] = [];
+    const heldMessages: { readonly resume: () => void; readonly origin: number }[] = [];
     const isAffected = (_from: number, to: number) => to === number;
     const removeFault = activeFaults.add({
       impairs: isAffected,
       holds: (from, to, resume) => {
         if (!isAffected(from, to)) return false;
-        waiting.push({ resume, origin: clock.origin });
+        heldMessages.push({ resume, origin: clock.origin });
         return true;
       },
       mattered,
     });
     return () => {
       removeFault();
-      for (const { resume, origin } of waiting.splice(0)) clock.schedule(0, resume, origin);
+      for (const { resume, origin } of heldMessages.splice(0)) clock.schedule(0, resume, origin);
     };
   },
 };
@@ -224,7 +224,7 @@ export const loss: FaultRules<FaultOf<'loss'>> = {
         message.isLost = happens(percent, draw(seed, purposes.loss, link, number));
         return message.isLost;
       },
-      strains: (message) => maybeBreak(message, percent),
+      strains: (message) => maybeBreakConnection(message, percent),
       mattered,
     }),
 };
@@ -270,9 +270,9 @@ function addDuplication(
 ) {
   return activeFaults.add({
     touches: ({ link, number, copies }) => {
-      const drawn = draw(seed, purpose, link, number);
-      if (!happens(percent, drawn)) return false;
-      copies.push({ laterMs: 1 + ((drawn >>> 16) % maxMs), arrived: mattered });
+      const randomBits = draw(seed, purpose, link, number);
+      if (!happens(percent, randomBits)) return false;
+      copies.push({ laterMs: 1 + ((randomBits >>> 16) % maxMs), arrived: mattered });
       return false;
     },
     mattered,
@@ -293,23 +293,23 @@ export const corruption: FaultRules<FaultOf<'corruption'>> = {
       impairs: allLinks,
       touches: (message) => {
         const { link, number, bytes } = message;
-        const drawn = draw(seed, purposes.corruption, link, number);
-        if (!happens(percent, drawn)) return false;
-        assertDecodesSafely(corruptedCopy(bytes, drawn >>> 8));
+        const randomBits = draw(seed, purposes.corruption, link, number);
+        if (!happens(percent, randomBits)) return false;
+        assertDecodesSafely(corruptedCopy(bytes, randomBits >>> 8));
         message.isLost = true;
         return true;
       },
-      strains: (message) => maybeBreak(message, percent),
+      strains: (message) => maybeBreakConnection(message, percent),
       mattered,
     }),
 };
 
 /** Returns a copy that is truncated or has one bit flipped. */
-export function corruptedCopy(bytes: Uint8Array, drawn: number): Uint8Array {
-  const offset = (drawn >>> 4) % bytes.length;
-  if (drawn % 2 === 0) return bytes.slice(0, offset);
+export function corruptedCopy(bytes: Uint8Array, randomBits: number): Uint8Array {
+  const offset = (randomBits >>> 4) % bytes.length;
+  if (randomBits % 2 === 0) return bytes.slice(0, offset);
   const copy = bytes.slice();
-  copy[offset]! ^= 1 << ((drawn >>> 1) % 8);
+  copy[offset]! ^= 1 << ((randomBits >>> 1) % 8);
   return copy;
 }
 
@@ -326,7 +326,7 @@ function assertDecodesSafely(bytes: Uint8Array): void {
  * Randomly breaks the connection that carries a message. The probability is only an eighth of the
  * loss rate `percent`, because connections retransmit lost packets.
  */
-function maybeBreak(message: ConnectionMessage, percent: number): boolean {
+function maybeBreakConnection(message: ConnectionMessage, percent: number): boolean {
   if (message.isBroken) return false;
   message.isBroken = happens(percent / 8, message.drawn);
   return message.isBroken;

@@ -4,10 +4,14 @@
 export type OnFaultEffect = () => void;
 
 /** Adds `fault` to `active` until it heals. Calls `onAllHealed` when the set becomes empty. */
-export function addActiveFault<T>(active: Set<T>, fault: T, onAllHealed: () => void): () => void {
-  active.add(fault);
+export function addActiveFault<T>(
+  activeFaults: Set<T>,
+  fault: T,
+  onAllHealed: () => void,
+): () => void {
+  activeFaults.add(fault);
   return () => {
-    if (active.delete(fault) && active.size === 0) onAllHealed();
+    if (activeFaults.delete(fault) && activeFaults.size === 0) onAllHealed();
   };
 }
 
@@ -16,11 +20,11 @@ export function addActiveFault<T>(active: Set<T>, fault: T, onAllHealed: () => v
  * can be added twice.
  */
 export function addFaultCallback(
-  active: Set<OnFaultEffect>,
+  activeFaults: Set<OnFaultEffect>,
   mattered: OnFaultEffect,
   onAllHealed: () => void,
 ): () => void {
-  return addActiveFault(active, () => mattered(), onAllHealed);
+  return addActiveFault(activeFaults, () => mattered(), onAllHealed);
 }
 
 /**
@@ -41,6 +45,6 @@ export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => 
 }
 
 /** Tells each of the active faults that it has had an effect on the run. */
-export function reportMattered(active: ReadonlySet<OnFaultEffect>): void {
-  for (const mattered of active) mattered();
+export function reportMattered(activeFaults: ReadonlySet<OnFaultEffect>): void {
+  for (const mattered of activeFaults) mattered();
 }

@@ -34,7 +34,11 @@ const positiveMs: Schema = { ...delayMs, minimum: 1 };
  * The schema of a wall-clock shift, in ms: at most ten years either way from the simulation's start
  * in 2020.
  */
-const jumpMs: Schema = { type: 'integer', minimum: -315_360_000_000, maximum: 315_360_000_000 };
+const clockJumpMs: Schema = {
+  type: 'integer',
+  minimum: -315_360_000_000,
+  maximum: 315_360_000_000,
+};
 
 const messageTypes: Readonly<Record<MessageType, true>> = {
   PreVoteRequest: true,
@@ -85,9 +89,9 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
   failWrite: { server: target },
   failRead: { server: target },
   fullDisk: { server: target },
-  clockJump: { server: target, ms: jumpMs },
+  clockJump: { server: target, ms: clockJumpMs },
   drift: { server: target, percent: { type: 'number', minimum: -50, maximum: 100 } },
-  strobe: { server: target, ms: jumpMs, everyMs: positiveMs },
+  strobe: { server: target, ms: clockJumpMs, everyMs: positiveMs },
   impatient: { server: target },
   transfer: { server: target },
   change: { to: { type: 'array', minItems: 1, maxItems: 7, items: serverNumber } },

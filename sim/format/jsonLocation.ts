@@ -27,9 +27,9 @@ function propertyOffset(json: string, start: number, name: string | number): num
   let next = skipSpace(json, start + 1);
   while (json[next] === '"') {
     const end = endOfValue(json, next);
-    const value = skipSpace(json, skipSpace(json, end) + 1);
-    if (JSON.parse(json.slice(next, end)) === name) return value;
-    next = afterComma(json, endOfValue(json, value));
+    const valueOffset = skipSpace(json, skipSpace(json, end) + 1);
+    if (JSON.parse(json.slice(next, end)) === name) return valueOffset;
+    next = afterComma(json, endOfValue(json, valueOffset));
   }
   return undefined;
 }

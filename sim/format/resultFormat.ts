@@ -3,26 +3,26 @@
 import { scheduleSchema } from './scheduleFormat.js';
 import type { Schema } from './schema.js';
 
-const count: Schema = { type: 'integer', minimum: 0 };
-const counts: Schema = { type: 'object', additionalProperties: count };
+const countSchema: Schema = { type: 'integer', minimum: 0 };
+const countsSchema: Schema = { type: 'object', additionalProperties: countSchema };
 const { $schema, ...schedule } = scheduleSchema;
 
 /** The schema of the options that define a campaign, which is a series of simulation runs. */
-const scope: Schema = {
+const scopeSchema: Schema = {
   type: 'object',
   description: 'The options of the campaign. All its shards agree on everything but shard.',
   additionalProperties: false,
   required: ['runs', 'shard'],
   properties: {
-    runs: { ...count, description: 'The total over all shards.' },
+    runs: { ...countSchema, description: 'The total over all shards.' },
     shard: {
       type: 'object',
       description: 'The part of the runs that this result covers, counted from 0.',
       additionalProperties: false,
       required: ['index', 'of'],
-      properties: { index: count, of: { type: 'integer', minimum: 1 } },
+      properties: { index: countSchema, of: { type: 'integer', minimum: 1 } },
     },
-    servers: { type: 'array', description: 'Cluster sizes, if restricted.', items: count },
+    servers: { type: 'array', description: 'Cluster sizes, if restricted.', items: countSchema },
     faults: {
       type: 'array',
       description: 'Fault kinds, if restricted.',
@@ -46,7 +46,10 @@ const violationFields: Readonly<Record<string, Schema>> = {
 
 /** The result fields that a campaign (a series of runs) and a single run have in common. */
 const commonFields: Readonly<Record<string, Schema>> = {
-  events: { ...count, description: 'Messages, timers and disk completions delivered to servers.' },
+  events: {
+    ...countSchema,
+    description: 'Messages, timers and disk completions delivered to servers.',
+  },
   faults: {
     type: 'object',
     description: 'How often each fault kind was injected, and how often it had an effect.',
@@ -54,10 +57,10 @@ const commonFields: Readonly<Record<string, Schema>> = {
       type: 'object',
       additionalProperties: false,
       required: ['fired', 'mattered'],
-      properties: { fired: count, mattered: count },
+      properties: { fired: countSchema, mattered: countSchema },
     },
   },
-  sometimes: { ...counts, description: 'Coverage counters of the invariants.' },
+  sometimes: { ...countsSchema, description: 'Coverage counters of the invariants.' },
 };
 
 function strictObject(properties: Readonly<Record<string, Schema>>): Schema {
@@ -71,7 +74,7 @@ export const runResultSchema: Schema = {
   ...strictObject({
     type: { const: 'result' },
     ok: { type: 'boolean', description: 'Whether all invariants held.' },
-    seed: count,
+    seed: countSchema,
     virtualMs: { type: 'number', minimum: 0 },
     digest: { type: 'string', description: 'Equal for identical runs.' },
     violations: { type: 'array', items: strictObject(violationFields) },
@@ -112,11 +115,14 @@ export const resultSchema: Schema = {
   ],
   properties: {
     ok: { type: 'boolean', description: 'Whether all invariants held in every run.' },
-    seed: { ...count, description: 'The same seed, runs and options give the same campaign.' },
-    runs: { ...count, description: 'The number of runs completed.' },
-    scope,
+    seed: {
+      ...countSchema,
+      description: 'The same seed, runs and options give the same campaign.',
+    },
+    runs: { ...countSchema, description: 'The number of runs completed.' },
+    scope: scopeSchema,
     virtualMs: { type: 'number', minimum: 0, description: 'The total over all runs.' },
-    wallMs: { ...count, description: 'Elapsed real time, summed over shards.' },
+    wallMs: { ...countSchema, description: 'Elapsed real time, summed over shards.' },
     events: commonFields.events!,
     digest: { type: 'string', description: 'Equal for identical campaigns.' },
     violations: {
@@ -127,14 +133,14 @@ export const resultSchema: Schema = {
         additionalProperties: false,
         required: ['run', 'law', 'sentence', 'detail', 'at', 'server', 'seed', 'schedule'],
         properties: {
-          run: { ...count, description: 'The number of the run in the campaign, from 0.' },
+          run: { ...countSchema, description: 'The number of the run in the campaign, from 0.' },
           ...violationFields,
-          seed: count,
+          seed: countSchema,
           schedule,
         },
       },
     },
-    broken: { ...counts, description: 'How many runs violated each invariant.' },
+    broken: { ...countsSchema, description: 'How many runs violated each invariant.' },
     faults: commonFields.faults!,
     sometimes: commonFields.sometimes!,
     missed: {
@@ -148,8 +154,8 @@ export const resultSchema: Schema = {
       additionalProperties: false,
       required: ['taken', 'total', 'untaken'],
       properties: {
-        taken: count,
-        total: count,
+        taken: countSchema,
+        total: countSchema,
         untaken: { type: 'array', items: { type: 'string' } },
       },
     },

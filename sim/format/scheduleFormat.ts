@@ -219,9 +219,9 @@ export function parseSchedule(text: string, source: string): Case {
     const message = `founders is ${founders}, but there are only ${servers} servers`;
     throw new BadInput(`${source}, line ${lineOfPath(text, ['founders'])}: ${message}`);
   }
-  const ends = [...windows.map((item) => item.at + item.dur), ...load.map((item) => item.at)];
-  const last = ends.reduce((latest, end) => Math.max(latest, end), 0);
-  const forMs = file.forMs ?? last + defaultTailMs;
+  const endTimesMs = [...windows.map((item) => item.at + item.dur), ...load.map((item) => item.at)];
+  const lastEventMs = endTimesMs.reduce((latest, end) => Math.max(latest, end), 0);
+  const forMs = file.forMs ?? lastEventMs + defaultTailMs;
   return { schedule: { ...file, forMs, windows, load, deviations }, seed };
 }
 

@@ -55,32 +55,34 @@ export function findSyntaxError(text: string): JsonSyntaxError {
 
 /** Returns the parser state after the token `found`; undefined if that token is not allowed. */
 function stateAfterToken(
-  found: string,
+  token: string,
   state: ParserState,
   openBrackets: ('[' | '{')[],
 ): ParserState | undefined {
-  const inside = openBrackets.at(-1);
-  switch (found) {
+  const innermostBracket = openBrackets.at(-1);
+  switch (token) {
     case '[':
     case '{':
       if (state !== 'value' && state !== 'valueOrEnd') return undefined;
-      openBrackets.push(found);
-      return found === '[' ? 'valueOrEnd' : 'nameOrEnd';
+      openBrackets.push(token);
+      return token === '[' ? 'valueOrEnd' : 'nameOrEnd';
     case ']':
-      if (inside !== '[' || (state !== 'valueOrEnd' && state !== 'commaOrEnd')) return undefined;
+      if (innermostBracket !== '[' || (state !== 'valueOrEnd' && state !== 'commaOrEnd'))
+        return undefined;
       openBrackets.pop();
       return stateAfterValue(openBrackets);
     case '}':
-      if (inside !== '{' || (state !== 'nameOrEnd' && state !== 'commaOrEnd')) return undefined;
+      if (innermostBracket !== '{' || (state !== 'nameOrEnd' && state !== 'commaOrEnd'))
+        return undefined;
       openBrackets.pop();
       return stateAfterValue(openBrackets);
     case ',':
       if (state !== 'commaOrEnd') return undefined;
-      return inside === '[' ? 'value' : 'name';
+      return innermostBracket === '[' ? 'value' : 'name';
     case ':':
       return state === 'colon' ? 'value' : undefined;
     default:
-      if (found.startsWith('"') && (state === 'name' || state === 'nameOrEnd')) return 'colon';
+      if (token.startsWith('"') && (state === 'name' || state === 'nameOrEnd')) return 'colon';
       return state === 'value' || state === 'valueOrEnd'
         ? stateAfterValue(openBrackets)
         : undefined;
@@ -95,8 +97,8 @@ function stateAfterValue(openBrackets: readonly string[]): ParserState {
 function endOfToken(text: string, offset: number): number | undefined {
   if (text[offset] === '"') return endOfString(text, offset);
   const end = endOfMatch(tokenPattern, text, offset);
-  const found = text.slice(offset, end);
-  return /^[{}[\],:]$/u.test(found) || scalarPattern.test(found) ? end : undefined;
+  const token = text.slice(offset, end);
+  return /^[{}[\],:]$/u.test(token) || scalarPattern.test(token) ? end : undefined;
 }
 
 /** Returns the end of the string at `offset`; undefined if it is unterminated or invalid. */
@@ -136,6 +138,6 @@ function describeTokenAt(text: string, offset: number): string {
   if (text[offset] === '"' && endOfString(text, offset) === undefined) {
     return 'an unterminated string or an invalid escape';
   }
-  const near = text.slice(offset, offset + 20);
-  return /^(?:[{}[\],:]|[^\s{}[\],:]+|.)/su.exec(near)![0];
+  const upcomingText = text.slice(offset, offset + 20);
+  return /^(?:[{}[\],:]|[^\s{}[\],:]+|.)/su.exec(upcomingText)![0];
 }

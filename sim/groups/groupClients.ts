@@ -49,14 +49,14 @@ export class GroupClient {
    * error is passed to `done` like any other outcome.
    */
   send(group: string, kind: 'command' | 'query', request: unknown, done: OutcomeCallback) {
-    const session = this.#sessions.get(group) ?? this.#sessionWith(group);
+    const session = this.#sessions.get(group) ?? this.#createSession(group);
     this.#sessions.set(group, session);
     const { codec = jsonCodec } = this.#options;
     const requestId = session.submit(kind, codec.encode(request), this.#options.timeoutMs, done);
     return () => session.abort(requestId);
   }
 
-  #sessionWith(group: string): SessionClient {
+  #createSession(group: string): SessionClient {
     const { client, groups, clock, beside, isCutOff = () => false } = this.#options;
     const simulation = groups.get(group);
     if (simulation === undefined) throw new RangeError(`${group}: there is no such group`);
@@ -129,24 +129,33 @@ export class GroupClients<C, R> {
     const { client, owners } = this.#clientOf(id);
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C;
-    const called = clock.nowMs;
-    const operation: Operation<C, R> = { client: id, kind, input, called, outcome: 'unknown' };
+    const calledMs = clock.nowMs;
+    const operation: Operation<C, R> = {
+      client: id,
+      kind,
+      input,
+      called: calledMs,
+      outcome: 'unknown',
+    };
     if (group === undefined) this.history.push(operation);
-    const part = directions.partOf(input);
+    const dataPartition = directions.partOf(input);
     let abort = () => {};
     const sendTo = (target: string): void => {
       abort = client.send(target, kind, input, (outcome) => {
         const redirect = group === undefined ? directions.whereInstead(outcome) : undefined;
-        if (redirect === undefined || clock.nowMs - called > (abortAfterMs ?? redirectTimeoutMs)) {
-          if (group === undefined && redirect === undefined) owners.set(part, target);
-          settle(operation, outcome, redirect !== undefined, clock.nowMs);
+        if (
+          redirect === undefined ||
+          clock.nowMs - calledMs > (abortAfterMs ?? redirectTimeoutMs)
+        ) {
+          if (group === undefined && redirect === undefined) owners.set(dataPartition, target);
+          recordOutcome(operation, outcome, redirect !== undefined, clock.nowMs);
           return done(operation, outcome);
         }
         this.redirected++;
         clock.schedule(redirect === '' ? retryDelayMs : 0, () => sendTo(redirect || target));
       });
     };
-    sendTo(group ?? owners.get(part) ?? first);
+    sendTo(group ?? owners.get(dataPartition) ?? first);
     if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => abort());
   }
 
@@ -165,7 +174,7 @@ export class GroupClients<C, R> {
   }
 }
 
-function settle<C, R>(
+function recordOutcome<C, R>(
   operation: Operation<C, R>,
   outcome: CallOutcome,
   isRedirected: boolean,

@@ -30,7 +30,7 @@ export class GroupLinks {
   readonly #groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly #clientOptions: Pick<GroupClientOptions, 'codec' | 'beside'>;
   readonly #cutOffs = new Set<{ readonly group: string }>();
-  readonly #processes = new Map<string, number>();
+  readonly #incarnationByServer = new Map<string, number>();
 
   constructor(
     clock: VirtualClock,
@@ -53,8 +53,8 @@ export class GroupLinks {
    */
   connect(group: string, id: ServerId): (to: string, command: unknown) => SyncPromise<unknown> {
     const serverKey = `${group} ${id}`;
-    const incarnation = (this.#processes.get(serverKey) ?? 0) + 1;
-    this.#processes.set(serverKey, incarnation);
+    const incarnation = (this.#incarnationByServer.get(serverKey) ?? 0) + 1;
+    this.#incarnationByServer.set(serverKey, incarnation);
     let client: GroupClient | undefined;
     return (to, command) => {
       client ??= this.#createClient(group, id, incarnation);

@@ -137,7 +137,7 @@ export class SimulatedGroups<C = any, R = any> {
     this.runUntil(forMs);
     if (quietMs > 0) this.#runWithoutFaults(quietMs);
     for (const group of this.#groups.values()) if (this.violation === undefined) group.end();
-    this.#check((watch) => watch.ended?.(this.#clients.history));
+    this.#checkInvariants((watch) => watch.ended?.(this.#clients.history));
   }
 
   /** The combined result of all groups so far. */
@@ -153,9 +153,9 @@ export class SimulatedGroups<C = any, R = any> {
       events: runs.reduce((sum, { events }) => sum + events, 0),
       violations: violation === undefined ? [] : [violation],
       history: this.#clients.history,
-      faults: faultsOf(runs),
+      faults: sumFaultCounts(runs),
       detected: runs.flatMap(({ detected }) => detected),
-      sometimes: sometimesOf([...runs, ...this.#watches.map(({ watch }) => watch)]),
+      sometimes: sumCoverageCounters([...runs, ...this.#watches.map(({ watch }) => watch)]),
     };
   }
 
@@ -195,10 +195,10 @@ export class SimulatedGroups<C = any, R = any> {
       this.runUntil(this.nowMs + pollMs);
     }
     if (this.#recoveredGroups.size === this.#groups.size)
-      this.#check((watch) => watch.allLeftAlone?.());
+      this.#checkInvariants((watch) => watch.allLeftAlone?.());
   }
 
-  #check(hook: (watch: GroupsWatch) => string | undefined): void {
+  #checkInvariants(hook: (watch: GroupsWatch) => string | undefined): void {
     for (const { law, watch } of this.#watches) {
       const detail = this.violation === undefined ? hook(watch) : undefined;
       if (detail === undefined) continue;
@@ -244,7 +244,7 @@ function recoveryObserverOf(onRecovered: () => void): Law {
   return { name: 'Fitness', sentence: '', watch: () => ({ leftAlone, sometimes: {} }) };
 }
 
-function faultsOf(runs: readonly Run[]): Record<string, FaultCount> {
+function sumFaultCounts(runs: readonly Run[]): Record<string, FaultCount> {
   const totals: Record<string, FaultCount> = {};
   for (const { faults } of runs) {
     for (const [kind, { fired, mattered }] of Object.entries(faults)) {
@@ -256,7 +256,7 @@ function faultsOf(runs: readonly Run[]): Record<string, FaultCount> {
   return totals;
 }
 
-function sometimesOf(
+function sumCoverageCounters(
   parts: readonly { readonly sometimes: Readonly<Record<string, number>> }[],
 ): Record<string, number> {
   const totals: Record<string, number> = {};

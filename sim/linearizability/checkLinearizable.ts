@@ -80,8 +80,8 @@ function commonPrefixLength(first: string, other: string): number {
 }
 
 /** Returns a short excerpt that starts just before the offset `difference`. */
-function excerpt(value: string, difference: number): string {
-  const offset = value.length <= valueLengthMax ? 0 : Math.max(0, difference - contextLength);
+function excerpt(value: string, differenceOffset: number): string {
+  const offset = value.length <= valueLengthMax ? 0 : Math.max(0, differenceOffset - contextLength);
   return `${offset > 0 ? '...' : ''}${truncate(value.slice(offset))}`;
 }
 
@@ -113,15 +113,16 @@ export function checkLinearizable<S, I, O>(
 ): Verdict {
   for (const [i, operation] of history.entries()) assertReturnsAfterCall(operation, i);
   const orders: PartitionOrder[] = [];
-  let undecided: number | undefined;
+  let undecidedStateCount: number | undefined;
   for (const [key, indexes] of partitionsOf(history, model)) {
     const partition = new Partition(history, indexes, model);
     const result = partition.search(limits.states);
     if (result.type === 'order') orders.push({ order: partition.historyIndexesOf(result.order) });
-    else if (result.type === 'none') return partition.violated(result, key);
-    else undecided ??= result.states;
+    else if (result.type === 'none') return partition.violationVerdict(result, key);
+    else undecidedStateCount ??= result.states;
   }
-  if (undecided !== undefined) return { verdict: 'undecided', states: undecided };
+  if (undecidedStateCount !== undefined)
+    return { verdict: 'undecided', states: undecidedStateCount };
   return { verdict: 'linearizable', order: mergeOrders(history, orders) };
 }
 
@@ -158,8 +159,8 @@ class Partition<S, I, O> {
    * unknown outcome.
    */
   readonly #indexes: readonly number[];
-  readonly #completed: readonly number[];
-  readonly #unknown: readonly number[];
+  readonly #completedIndexes: readonly number[];
+  readonly #unknownIndexes: readonly number[];
 
   constructor(
     history: readonly Operation<I, O>[],
@@ -171,10 +172,10 @@ class Partition<S, I, O> {
     const byCallTime = [...indexes].sort(
       (a, b) => history[a]!.called - history[b]!.called || a - b,
     );
-    this.#completed = byCallTime.filter((index) => isDone(history[index]!));
+    this.#completedIndexes = byCallTime.filter((index) => isDone(history[index]!));
     const unknown = byCallTime.filter((index) => !isDone(history[index]!));
-    this.#unknown = unknown.filter((index) => this.#isObservable(index, indexes));
-    this.#indexes = [...this.#completed, ...this.#unknown];
+    this.#unknownIndexes = unknown.filter((index) => this.#isObservable(index, indexes));
+    this.#indexes = [...this.#completedIndexes, ...this.#unknownIndexes];
   }
 
   /**
@@ -191,11 +192,11 @@ class Partition<S, I, O> {
   }
 
   search(statesMax: number): SearchResult<S> {
-    const completed = this.#completed.map((index) => {
+    const completed = this.#completedIndexes.map((index) => {
       const { input, output, called, returned } = this.#history[index]!;
       return { input, output, called, returned: returned! };
     });
-    const unknown = this.#unknown.map((index) => this.#history[index]!);
+    const unknown = this.#unknownIndexes.map((index) => this.#history[index]!);
     return new LinearizationSearch(this.#model, completed, unknown, statesMax).run();
   }
 
@@ -203,25 +204,25 @@ class Partition<S, I, O> {
     return operations.map((operation) => this.#indexes[operation]!);
   }
 
-  violated(
+  violationVerdict(
     { order, deadEnds }: Extract<SearchResult<S>, { type: 'none' }>,
     key: string | undefined,
   ): Violated {
     const [deadEnd] = deadEnds;
     const stuckAt = this.historyIndexesOf(deadEnd!.stuck);
-    const longest = this.historyIndexesOf(order);
+    const longestOrder = this.historyIndexesOf(order);
     const total = this.#indexes.length;
     const explanation = explanationOf(this.#history, this.#model, {
       index: stuckAt[0]!,
       key,
-      orderLength: longest.length,
+      orderLength: longestOrder.length,
       total,
       states: deadEnds
         .filter(({ stuck }) => stuck[0] === deadEnd!.stuck[0])
         .map(({ state }) => state),
     });
     const partition = key !== undefined && { key };
-    return { verdict: 'violated', ...partition, longest, stuckAt, explanation };
+    return { verdict: 'violated', ...partition, longest: longestOrder, stuckAt, explanation };
   }
 }
 

@@ -24,7 +24,7 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
   },
   mayAnswer(state, input, output, between) {
     if (input.type !== 'get' || output === state) return true;
-    return output !== null && isReachable(state ?? '', output, between);
+    return output !== null && isValueReachable(state ?? '', output, between);
   },
   isShownBy(input, { input: observer, output }) {
     if (input.type === 'get' || observer.type !== 'get') return false;
@@ -37,19 +37,20 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
  * the operations in `between`. The check lets each append be used any number of times. That makes
  * it fast, but it also accepts some unreachable values.
  */
-function isReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
-  const starts = wanted.startsWith(state) ? [state.length] : [];
+function isValueReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
+  const startOffsets = wanted.startsWith(state) ? [state.length] : [];
   const appendedValues: string[] = [];
   for (const input of between) {
     if (input.type === 'append' && input.value !== '') appendedValues.push(input.value);
-    if (input.type === 'put' && wanted.startsWith(input.value)) starts.push(input.value.length);
+    if (input.type === 'put' && wanted.startsWith(input.value))
+      startOffsets.push(input.value.length);
   }
-  const reached = new Set(starts);
+  const reachedOffsets = new Set(startOffsets);
   // Iterating over a Set also visits the elements that are added meanwhile.
-  for (const offset of reached) {
+  for (const offset of reachedOffsets) {
     if (offset === wanted.length) return true;
     for (const value of appendedValues) {
-      if (wanted.startsWith(value, offset)) reached.add(offset + value.length);
+      if (wanted.startsWith(value, offset)) reachedOffsets.add(offset + value.length);
     }
   }
   return false;

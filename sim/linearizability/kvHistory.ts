@@ -44,13 +44,13 @@ const pauseMsMax = 5;
 export function kvHistory(options: KvHistoryOptions): KvOperation[] {
   const planned = planOperations(options).sort((a, b) => a.effectMs - b.effectMs);
   const store = new Map<string, { value: KvValue; earlier: KvValue }>();
-  const defectAt = defectIndex(planned, options.defect);
+  const defectiveIndex = defectIndex(planned, options.defect);
   const operations = planned.map((operation, i): KvOperation => {
     const { input, client, called, returned, isUnknown, isLost } = operation;
-    const defect = i === defectAt ? options.defect : undefined;
+    const defect = i === defectiveIndex ? options.defect : undefined;
     const entry = store.get(input.key) ?? { value: null, earlier: null };
     store.set(input.key, entry);
-    if (!isLost && defect !== 'lostAppend') apply(entry, input, defect === 'duplicatedAppend');
+    if (!isLost && defect !== 'lostAppend') applyWrite(entry, input, defect === 'duplicatedAppend');
     if (isUnknown) return { client, input, called, outcome: 'unknown' };
     if (input.type !== 'get') return { client, input, called, returned, outcome: 'done' };
     const output = defect === 'staleRead' ? entry.earlier : entry.value;
@@ -59,7 +59,11 @@ export function kvHistory(options: KvHistoryOptions): KvOperation[] {
   return operations.sort((a, b) => a.called - b.called);
 }
 
-function apply(entry: { value: KvValue; earlier: KvValue }, input: KvInput, isDuplicated: boolean) {
+function applyWrite(
+  entry: { value: KvValue; earlier: KvValue },
+  input: KvInput,
+  isDuplicated: boolean,
+) {
   if (input.type === 'get') return;
   entry.earlier = entry.value;
   const before = input.type === 'append' ? (entry.value ?? '') : '';
@@ -70,16 +74,16 @@ function planOperations(options: KvHistoryOptions): PlannedOperation[] {
   const { seed, clients, operations, keys, unknownPercent = 0 } = options;
   const freeAtMs = Array.from({ length: clients }, () => 0);
   return Array.from({ length: operations }, (_, i): PlannedOperation => {
-    const drawn = (salt: number, below: number) => draw(seed, drawPurpose, i, salt) % below;
+    const drawBelow = (salt: number, below: number) => draw(seed, drawPurpose, i, salt) % below;
     const client = i % clients;
-    const called = freeAtMs[client]! + drawn(0, pauseMsMax);
-    const returned = called + 1 + drawn(1, durationMsMax);
+    const called = freeAtMs[client]! + drawBelow(0, pauseMsMax);
+    const returned = called + 1 + drawBelow(1, durationMsMax);
     freeAtMs[client] = returned;
-    const effectMs = called + drawn(2, returned - called + 1);
+    const effectMs = called + drawBelow(2, returned - called + 1);
     const value = `${client}.${Math.floor(i / clients)} `;
-    const input = kvInput(`${drawn(3, keys)}`, drawn(4, 10), value);
-    const isUnknown = drawn(5, 100) < unknownPercent;
-    const isLost = isUnknown && drawn(6, 2) === 0;
+    const input = kvInput(`${drawBelow(3, keys)}`, drawBelow(4, 10), value);
+    const isUnknown = drawBelow(5, 100) < unknownPercent;
+    const isLost = isUnknown && drawBelow(6, 2) === 0;
     return { client, input, called, effectMs, returned, isUnknown, isLost };
   });
 }

@@ -28,8 +28,8 @@ export class Timeline {
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   /** The positions of each operation's call and return. */
-  readonly #calls: Int32Array;
-  readonly #returns: Int32Array;
+  readonly #callPositions: Int32Array;
+  readonly #returnPositions: Int32Array;
   readonly #times: Float64Array;
 
   constructor(intervals: readonly OperationInterval[]) {
@@ -38,8 +38,8 @@ export class Timeline {
     this.#isReturn = new Uint8Array(size).fill(1, size - 1);
     this.#next = new Int32Array(size).map((_, position) => position + 1);
     this.#previous = new Int32Array(size).map((_, position) => position - 1);
-    this.#calls = new Int32Array(intervals.length);
-    this.#returns = new Int32Array(intervals.length);
+    this.#callPositions = new Int32Array(intervals.length);
+    this.#returnPositions = new Int32Array(intervals.length);
     this.#times = new Float64Array(size).fill(Number.POSITIVE_INFINITY, size - 1);
     const timeOf = (position: number) => {
       const { called, returned } = intervals[position >>> 1]!;
@@ -49,15 +49,15 @@ export class Timeline {
     // concurrent.
     const events = Int32Array.from({ length: 2 * intervals.length }, (_, event) => event);
     events.sort((a, b) => timeOf(a) - timeOf(b) || (a & 1) - (b & 1) || a - b);
-    for (const [i, event] of events.entries()) this.#put(i + 1, event, timeOf(event));
+    for (const [i, event] of events.entries()) this.#storeEvent(i + 1, event, timeOf(event));
   }
 
-  #put(position: number, event: number, time: number): void {
+  #storeEvent(position: number, event: number, time: number): void {
     const operation = event >>> 1;
     this.#operations[position] = operation;
     this.#isReturn[position] = event & 1;
     this.#times[position] = time;
-    (event & 1 ? this.#returns : this.#calls)[operation] = position;
+    (event & 1 ? this.#returnPositions : this.#callPositions)[operation] = position;
   }
 
   /** The sentinel after all positions. It counts as a return at infinity. */
@@ -86,7 +86,7 @@ export class Timeline {
   }
 
   positionOfCall(operation: number): number {
-    return this.#calls[operation]!;
+    return this.#callPositions[operation]!;
   }
 
   /**
@@ -104,14 +104,14 @@ export class Timeline {
     return called <= this.#times[position]!;
   }
 
-  take(operation: number): void {
-    this.#unlink(this.#calls[operation]!);
-    this.#unlink(this.#returns[operation]!);
+  unlinkOperation(operation: number): void {
+    this.#unlink(this.#callPositions[operation]!);
+    this.#unlink(this.#returnPositions[operation]!);
   }
 
-  putBack(operation: number): void {
-    this.#link(this.#returns[operation]!);
-    this.#link(this.#calls[operation]!);
+  relinkOperation(operation: number): void {
+    this.#link(this.#returnPositions[operation]!);
+    this.#link(this.#callPositions[operation]!);
   }
 
   #unlink(position: number): void {
@@ -148,7 +148,7 @@ class StateIds<S, I, O> {
   }
 
   /** Returns the id of the state after an operation, or -1 if its result is impossible. */
-  after(id: number, input: I, output: O | undefined): number {
+  idAfterOperation(id: number, input: I, output: O | undefined): number {
     const next = this.#model.step(this.#states[id]!, input, output);
     return next === false ? -1 : this.idOf(next);
   }
@@ -173,8 +173,8 @@ const lookAheadMax = 64;
  */
 class LookAhead<S, I, O> {
   readonly #model: Model<S, I, O>;
-  readonly #completed: readonly CompletedOperation<I, O>[];
-  readonly #unknown: readonly UnknownOperation<I>[];
+  readonly #completedOperations: readonly CompletedOperation<I, O>[];
+  readonly #unknownOperations: readonly UnknownOperation<I>[];
   readonly #timeline: Timeline;
   readonly #visited: VisitedConfigurations;
 
@@ -187,8 +187,8 @@ class LookAhead<S, I, O> {
     visited: VisitedConfigurations,
   ) {
     this.#model = model;
-    this.#completed = completed;
-    this.#unknown = unknown;
+    this.#completedOperations = completed;
+    this.#unknownOperations = unknown;
     this.#timeline = timeline;
     this.#visited = visited;
   }
@@ -209,9 +209,9 @@ class LookAhead<S, I, O> {
       position = this.#timeline.next(position)
     ) {
       const operation = this.#timeline.operationAt(position);
-      const { input, output } = this.#completed[operation]!;
+      const { input, output } = this.#completedOperations[operation]!;
       if (!this.#timeline.isReturn(position)) between.push(input);
-      else if (output !== undefined && isChecked(++resultCount)) {
+      else if (output !== undefined && shouldCheckResult(++resultCount)) {
         nextUnknown = this.#addUnknown(between, nextUnknown, position);
         if (!this.#model.mayAnswer(state, input, output, between)) return operation;
       }
@@ -224,16 +224,16 @@ class LookAhead<S, I, O> {
    * index `from` of those operations, and returns the `from` for the next call.
    */
   #addUnknown(between: I[], from: number, position: number): number {
-    for (let i = from; i < this.#unknown.length; i++) {
-      const { input, called } = this.#unknown[i]!;
+    for (let i = from; i < this.#unknownOperations.length; i++) {
+      const { input, called } = this.#unknownOperations[i]!;
       if (!this.#timeline.isCalledBefore(called, position)) return i;
       if (!this.#visited.hasUnknown(i)) between.push(input);
     }
-    return this.#unknown.length;
+    return this.#unknownOperations.length;
   }
 }
 
-function isChecked(ordinal: number): boolean {
+function shouldCheckResult(ordinal: number): boolean {
   return ordinal <= denseCheckCount || (ordinal & (ordinal - 1)) === 0;
 }
 
@@ -274,8 +274,8 @@ export type SearchResult<S> =
 const deadEndsMax = 8;
 
 export class LinearizationSearch<S, I, O> {
-  readonly #completed: readonly CompletedOperation<I, O>[];
-  readonly #unknown: readonly UnknownOperation<I>[];
+  readonly #completedOperations: readonly CompletedOperation<I, O>[];
+  readonly #unknownOperations: readonly UnknownOperation<I>[];
   readonly #timeline: Timeline;
   readonly #visited: VisitedConfigurations;
   readonly #lookAhead: LookAhead<S, I, O>;
@@ -291,7 +291,7 @@ export class LinearizationSearch<S, I, O> {
    * `#longestOrder` is the order of operations that got furthest before a dead end.
    * `#commonPrefixLength` is the length of the prefix that it shares with the current order.
    */
-  readonly #longest: number[] = [];
+  readonly #longestOrder: number[] = [];
   #commonPrefixLength = 0;
 
   /** `unknown` holds the operations with an unknown outcome, and must be sorted by call time. */
@@ -301,8 +301,8 @@ export class LinearizationSearch<S, I, O> {
     unknown: readonly UnknownOperation<I>[],
     statesMax: number,
   ) {
-    this.#completed = completed;
-    this.#unknown = unknown;
+    this.#completedOperations = completed;
+    this.#unknownOperations = unknown;
     this.#timeline = new Timeline(completed);
     this.#visited = new VisitedConfigurations(completed.length, unknown.length, statesMax);
     this.#lookAhead = new LookAhead(model, completed, unknown, this.#timeline, this.#visited);
@@ -314,16 +314,16 @@ export class LinearizationSearch<S, I, O> {
     let from = this.#timeline.first;
     let unreachable = -1;
     this.#visited.add(this.#state);
-    while (this.#completedCount < this.#completed.length) {
+    while (this.#completedCount < this.#completedOperations.length) {
       if (this.#visited.isFull) return { type: 'full', states: this.#visited.count };
-      if (unreachable < 0 && this.#takeNext(from)) {
+      if (unreachable < 0 && this.#linearizeNext(from)) {
         from = this.#timeline.first;
         unreachable = this.#lookAhead.findUnreachable(this.#states.stateOf(this.#state));
         continue;
       }
       if (this.#completedCount >= this.#deepestCount) this.#recordDeadEnd(unreachable);
       if (this.#order.length === 0) {
-        return { type: 'none', order: this.#longest, deadEnds: this.#deadEnds };
+        return { type: 'none', order: this.#longestOrder, deadEnds: this.#deadEnds };
       }
       from = this.#backtrack();
       unreachable = -1;
@@ -335,58 +335,58 @@ export class LinearizationSearch<S, I, O> {
    * Linearizes the next operation that leads to an unvisited configuration; false if there is none.
    * `from` is a timeline position, or `timeline.end` plus the index of an unknown operation.
    */
-  #takeNext(from: number): boolean {
+  #linearizeNext(from: number): boolean {
     let position = from;
     while (position < this.#timeline.end && !this.#timeline.isReturn(position)) {
-      if (this.#takeCompleted(this.#timeline.operationAt(position))) return true;
+      if (this.#linearizeCompleted(this.#timeline.operationAt(position))) return true;
       position = this.#timeline.next(position);
     }
-    if (this.#unknown.length === 0) return false;
+    if (this.#unknownOperations.length === 0) return false;
     const firstReturn = this.#timeline.firstReturn();
     const firstUnknown = Math.max(0, from - this.#timeline.end);
-    for (let i = firstUnknown; i < this.#unknown.length; i++) {
-      if (!this.#timeline.isCalledBefore(this.#unknown[i]!.called, firstReturn)) break;
-      if (this.#takeUnknown(i)) return true;
+    for (let i = firstUnknown; i < this.#unknownOperations.length; i++) {
+      if (!this.#timeline.isCalledBefore(this.#unknownOperations[i]!.called, firstReturn)) break;
+      if (this.#linearizeUnknown(i)) return true;
     }
     return false;
   }
 
-  #takeCompleted(operation: number): boolean {
-    const { input, output } = this.#completed[operation]!;
-    const next = this.#states.after(this.#state, input, output);
+  #linearizeCompleted(operation: number): boolean {
+    const { input, output } = this.#completedOperations[operation]!;
+    const next = this.#states.idAfterOperation(this.#state, input, output);
     if (next < 0) return false;
     this.#visited.toggleCompleted(operation);
     if (!this.#visited.add(next)) {
       this.#visited.toggleCompleted(operation);
       return false;
     }
-    this.#timeline.take(operation);
+    this.#timeline.unlinkOperation(operation);
     this.#completedCount++;
-    this.#push(operation, next);
+    this.#appendToOrder(operation, next);
     return true;
   }
 
-  #takeUnknown(i: number): boolean {
+  #linearizeUnknown(i: number): boolean {
     if (this.#visited.hasUnknown(i)) return false;
-    const { input } = this.#unknown[i]!;
-    const next = this.#states.after(this.#state, input, undefined);
+    const { input } = this.#unknownOperations[i]!;
+    const next = this.#states.idAfterOperation(this.#state, input, undefined);
     if (next < 0 || next === this.#state || this.#overwritesLastUnknown(input, next)) return false;
     this.#visited.toggleUnknown(i);
     if (!this.#visited.add(next)) {
       this.#visited.toggleUnknown(i);
       return false;
     }
-    this.#push(this.#completed.length + i, next);
+    this.#appendToOrder(this.#completedOperations.length + i, next);
     return true;
   }
 
   #overwritesLastUnknown(input: I, next: number): boolean {
     const last = this.#order.at(-1);
-    if (last === undefined || last < this.#completed.length) return false;
-    return this.#states.after(this.#statesBefore.at(-1)!, input, undefined) === next;
+    if (last === undefined || last < this.#completedOperations.length) return false;
+    return this.#states.idAfterOperation(this.#statesBefore.at(-1)!, input, undefined) === next;
   }
 
-  #push(operation: number, state: number): void {
+  #appendToOrder(operation: number, state: number): void {
     this.#order.push(operation);
     this.#statesBefore.push(this.#state);
     this.#state = state;
@@ -400,13 +400,13 @@ export class LinearizationSearch<S, I, O> {
     const operation = this.#order.pop()!;
     this.#commonPrefixLength = Math.min(this.#commonPrefixLength, this.#order.length);
     this.#state = this.#statesBefore.pop()!;
-    const unknown = operation - this.#completed.length;
-    if (unknown >= 0) {
-      this.#visited.toggleUnknown(unknown);
-      return this.#timeline.end + unknown + 1;
+    const unknownIndex = operation - this.#completedOperations.length;
+    if (unknownIndex >= 0) {
+      this.#visited.toggleUnknown(unknownIndex);
+      return this.#timeline.end + unknownIndex + 1;
     }
     this.#visited.toggleCompleted(operation);
-    this.#timeline.putBack(operation);
+    this.#timeline.relinkOperation(operation);
     this.#completedCount--;
     return this.#timeline.next(this.#timeline.positionOfCall(operation));
   }
@@ -415,9 +415,9 @@ export class LinearizationSearch<S, I, O> {
     if (this.#completedCount > this.#deepestCount) {
       this.#deepestCount = this.#completedCount;
       this.#deadEnds = [];
-      this.#longest.length = this.#commonPrefixLength;
+      this.#longestOrder.length = this.#commonPrefixLength;
       for (let i = this.#commonPrefixLength; i < this.#order.length; i++)
-        this.#longest.push(this.#order[i]!);
+        this.#longestOrder.push(this.#order[i]!);
       this.#commonPrefixLength = this.#order.length;
     }
     const state = this.#states.stateOf(this.#state);
@@ -426,8 +426,8 @@ export class LinearizationSearch<S, I, O> {
       this.#deadEnds.some((deadEnd) => deadEnd.state === state)
     )
       return;
-    const stuck = unreachable < 0 ? this.#stuckOperations() : [unreachable];
-    this.#deadEnds.push({ state, stuck });
+    const stuckOperations = unreachable < 0 ? this.#stuckOperations() : [unreachable];
+    this.#deadEnds.push({ state, stuck: stuckOperations });
   }
 
   /**
@@ -436,15 +436,16 @@ export class LinearizationSearch<S, I, O> {
    */
   #stuckOperations(): number[] {
     const firstToReturn = this.#timeline.operationAt(this.#timeline.firstReturn());
-    const stuck = [firstToReturn];
+    const stuckOperations = [firstToReturn];
     let position = this.#timeline.first;
     for (; !this.#timeline.isReturn(position); position = this.#timeline.next(position)) {
       const operation = this.#timeline.operationAt(position);
-      const { input, output } = this.#completed[operation]!;
+      const { input, output } = this.#completedOperations[operation]!;
       if (operation === firstToReturn) continue;
-      if (this.#states.after(this.#state, input, output) < 0) stuck.push(operation);
+      if (this.#states.idAfterOperation(this.#state, input, output) < 0)
+        stuckOperations.push(operation);
     }
-    return stuck;
+    return stuckOperations;
   }
 }
 

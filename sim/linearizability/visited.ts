@@ -21,7 +21,7 @@ const headerWords = 6;
  */
 const wordsMax = 2 ** 28;
 
-function zobrist(i: number): number {
+function zobristKey(i: number): number {
   return draw(1, 0, i, 0);
 }
 
@@ -38,9 +38,9 @@ export class VisitedConfigurations {
    * ones, and those from `#endWord` on are zero. The range is short, since operations are
    * linearized roughly in call order.
    */
-  #first = 0;
-  #last = 0;
-  readonly #zobrist: Uint32Array;
+  #firstWord = 0;
+  #endWord = 0;
+  readonly #zobristKeys: Uint32Array;
   #hashLow = 0;
   #hashHigh = 0;
   #entries = new Uint32Array(1024);
@@ -54,13 +54,18 @@ export class VisitedConfigurations {
    * outcome. `limit` is the maximum number of configurations. `randomWord` supplies the keys for
    * Zobrist hashing, which affect only speed.
    */
-  constructor(completedCount: number, unknownCount: number, limit: number, randomWord = zobrist) {
+  constructor(
+    completedCount: number,
+    unknownCount: number,
+    limit: number,
+    randomWord = zobristKey,
+  ) {
     this.#limit = limit;
     this.#completed = new Uint32Array(Math.ceil(completedCount / wordBits));
     this.#unknown = new Uint32Array(Math.ceil(unknownCount / wordBits));
     // Operations with an unknown outcome are not hashed, so entries that differ only in those
     // operations share a bucket.
-    this.#zobrist = new Uint32Array(2 * completedCount).map((_, i) => randomWord(i));
+    this.#zobristKeys = new Uint32Array(2 * completedCount).map((_, i) => randomWord(i));
   }
 
   get count(): number {
@@ -76,12 +81,13 @@ export class VisitedConfigurations {
   toggleCompleted(operation: number): void {
     const word = operation >>> 5;
     this.#completed[word]! ^= 1 << (operation & 31);
-    this.#hashLow ^= this.#zobrist[2 * operation]!;
-    this.#hashHigh ^= this.#zobrist[2 * operation + 1]!;
-    this.#first = Math.min(this.#first, word);
-    while (this.#completed[this.#first] === fullWord) this.#first++;
-    this.#last = Math.max(this.#last, word + 1, this.#first);
-    while (this.#last > this.#first && this.#completed[this.#last - 1] === 0) this.#last--;
+    this.#hashLow ^= this.#zobristKeys[2 * operation]!;
+    this.#hashHigh ^= this.#zobristKeys[2 * operation + 1]!;
+    this.#firstWord = Math.min(this.#firstWord, word);
+    while (this.#completed[this.#firstWord] === fullWord) this.#firstWord++;
+    this.#endWord = Math.max(this.#endWord, word + 1, this.#firstWord);
+    while (this.#endWord > this.#firstWord && this.#completed[this.#endWord - 1] === 0)
+      this.#endWord--;
   }
 
   /**
@@ -109,7 +115,7 @@ export class VisitedConfigurations {
       const isSameHash = this.#entries[offset] === low && this.#entries[offset + 1] === high;
       if (isSameHash && this.#subsumes(offset, state)) return false;
     }
-    this.#append(low, high, state, bucket);
+    this.#appendEntry(low, high, state, bucket);
     return true;
   }
 
@@ -119,35 +125,38 @@ export class VisitedConfigurations {
    */
   #subsumes(offset: number, state: number): boolean {
     const entries = this.#entries;
-    const length = this.#last - this.#first;
-    if (entries[offset + 2] !== state || entries[offset + 4] !== this.#first) return false;
+    const length = this.#endWord - this.#firstWord;
+    if (entries[offset + 2] !== state || entries[offset + 4] !== this.#firstWord) return false;
     if (entries[offset + 5] !== length) return false;
     const bitsOffset = offset + headerWords;
     for (let i = 0; i < length; i++) {
-      if (entries[bitsOffset + i] !== this.#completed[this.#first + i]) return false;
+      if (entries[bitsOffset + i] !== this.#completed[this.#firstWord + i]) return false;
     }
     return this.#unknown.every(
       (current, i) => (entries[bitsOffset + length + i]! & ~current) === 0,
     );
   }
 
-  #append(low: number, high: number, state: number, bucket: number): void {
+  #appendEntry(low: number, high: number, state: number, bucket: number): void {
     const offset = this.#usedWords;
-    const length = this.#last - this.#first;
+    const length = this.#endWord - this.#firstWord;
     this.#usedWords += headerWords + length + this.#unknown.length;
     while (this.#usedWords > this.#entries.length) this.#growEntries();
-    const header = [low, high, state, this.#buckets[bucket]!, this.#first, length];
+    const header = [low, high, state, this.#buckets[bucket]!, this.#firstWord, length];
     this.#entries.set(header, offset);
-    this.#entries.set(this.#completed.subarray(this.#first, this.#last), offset + headerWords);
+    this.#entries.set(
+      this.#completed.subarray(this.#firstWord, this.#endWord),
+      offset + headerWords,
+    );
     this.#entries.set(this.#unknown, offset + headerWords + length);
     this.#buckets[bucket] = offset + 1;
     if (++this.#count > this.#buckets.length) this.#rehash();
   }
 
   #growEntries(): void {
-    const wider = new Uint32Array(this.#entries.length * 2);
-    wider.set(this.#entries);
-    this.#entries = wider;
+    const grownEntries = new Uint32Array(this.#entries.length * 2);
+    grownEntries.set(this.#entries);
+    this.#entries = grownEntries;
   }
 
   #rehash(): void {

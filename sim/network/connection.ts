@@ -61,7 +61,7 @@ export interface SimulatedConnectionOptions {
   readonly onEnded?: (() => void) | undefined;
 }
 
-interface Direction {
+interface ConnectionDirection {
   readonly from: number;
   readonly to: number;
   readonly end: ConnectionEnd;
@@ -73,11 +73,11 @@ interface Direction {
 
 export class SimulatedConnection implements ForwardStream {
   readonly #options: SimulatedConnectionOptions;
-  readonly #pending = new PendingRequests();
+  readonly #pendingRequests = new PendingRequests();
   /** The callbacks to run if the connection breaks before a response is sent, by request id. */
   readonly #goneCallbacks = new Map<number, () => void>();
-  readonly #requests: Direction;
-  readonly #responses: Direction;
+  readonly #requests: ConnectionDirection;
+  readonly #responses: ConnectionDirection;
   #messageCount = 0;
   #isBroken: boolean;
   /**
@@ -119,31 +119,31 @@ export class SimulatedConnection implements ForwardStream {
       return;
     }
     const writer = new ByteWriter();
-    encodeForwardRequest(writer, this.#pending.add(answer), this.#options.term, request);
+    encodeForwardRequest(writer, this.#pendingRequests.add(answer), this.#options.term, request);
     this.#send(this.#requests, writer.finish().slice());
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#pending.settleAll(transportResponses.streamEnded);
+    this.#pendingRequests.settleAll(transportResponses.streamEnded);
   }
 
   /** Breaks the connection, and notifies the side that opened it, if that side is still running. */
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
-    this.#notifyGone();
+    this.#runGoneCallbacks();
     const { clock, from, onEnded } = this.#options;
     clock.schedule(latencyMs, () => {
       if (!from.isOpen) return;
       from.hear(() => {
         if (!this.#isClosed) onEnded?.();
-        this.#pending.settleAll(transportResponses.streamEnded);
+        this.#pendingRequests.settleAll(transportResponses.streamEnded);
       });
     });
   }
 
-  #send(direction: Direction, bytes: Uint8Array): void {
+  #send(direction: ConnectionDirection, bytes: Uint8Array): void {
     const { clock, seed, activeFaults, key } = this.#options;
     const drawn = draw(seed, purposes.connection, ...key, ++this.#messageCount);
     const { from, to } = direction;
@@ -160,7 +160,7 @@ export class SimulatedConnection implements ForwardStream {
    * Delivers the next queued message. While a fault cuts the link, retries for up to `cutTimeoutMs`
    * and then breaks the connection.
    */
-  #deliverNext(direction: Direction): void {
+  #deliverNext(direction: ConnectionDirection): void {
     if (this.#isBroken) return;
     const { clock, activeFaults } = this.#options;
     const { from, to, end } = direction;
@@ -193,11 +193,11 @@ export class SimulatedConnection implements ForwardStream {
     if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);
   }
 
-  #notifyGone(): void {
-    const whenGone = [...this.#goneCallbacks.values()];
+  #runGoneCallbacks(): void {
+    const goneCallbacks = [...this.#goneCallbacks.values()];
     this.#goneCallbacks.clear();
     const { to } = this.#options;
-    for (const run of whenGone) if (to.isOpen) to.hear(run);
+    for (const run of goneCallbacks) if (to.isOpen) to.hear(run);
   }
 
   #sendResponse(id: number, answer: ForwardAnswer): void {
@@ -210,6 +210,6 @@ export class SimulatedConnection implements ForwardStream {
 
   #receiveResponse(bytes: Uint8Array): void {
     const { id, answer } = decodeForwardResponse(bytes);
-    if (this.#options.from.isOpen) this.#pending.settle(id, answer);
+    if (this.#options.from.isOpen) this.#pendingRequests.settle(id, answer);
   }
 }

@@ -175,8 +175,8 @@ export class Network {
   readonly #ids: readonly ServerId[];
   readonly meetings: Handshakes;
   readonly #endpoints: (Endpoint | undefined)[] = [];
-  readonly #sentOnLink: number[] = [];
-  readonly #dialsOnLink: number[] = [];
+  readonly #sentCountByLink: number[] = [];
+  readonly #dialCountByLink: number[] = [];
   readonly #deviations = new Map<string, Deviation>();
   readonly #writer = new ByteWriter();
   /** Calls `deliver` as soon as the receiving process can handle input. */
@@ -246,7 +246,7 @@ export class Network {
       },
       forward: (to, term) => {
         const ends = [server, server, this.#ids.indexOf(to)] as const;
-        return this.#dial(endpoint, ends, term, (endpoint) => endpoint.forwarded$);
+        return this.#openConnection(endpoint, ends, term, (endpoint) => endpoint.forwarded$);
       },
       reach: (reach) => endpoint.hands?.reach(reach),
       meet: (to, _address, done) => this.meetings.meet(server, this.#ids.indexOf(to), done),
@@ -263,10 +263,10 @@ export class Network {
    * it. `onEnded` is called when the connection breaks.
    */
   connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
-    const count = this.#ids.length;
+    const serverCount = this.#ids.length;
     const end: ConnectionEnd = { isOpen: true, hear: (run) => run() };
-    const ends = [client + count, beside ?? client % count, to] as const;
-    return this.#dial(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
+    const ends = [client + serverCount, beside ?? client % serverCount, to] as const;
+    return this.#openConnection(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
   /**
@@ -287,7 +287,7 @@ export class Network {
   }
 
   /** Opens a connection from `dialer`, which is located at server `beside`, to `server`. */
-  #dial(
+  #openConnection(
     from: ConnectionEnd,
     [dialer, beside, server]: readonly [dialer: number, beside: number, server: number],
     term: number,
@@ -297,13 +297,13 @@ export class Network {
     const isRejected = dialer < this.#ids.length && !this.meetings.accepts(dialer, server);
     const to = (isRejected ? undefined : this.#endpoints[server]) ?? this.#createEndpoint(server);
     const link = dialer * this.#ids.length + server;
-    const count = (this.#dialsOnLink[link] = (this.#dialsOnLink[link] ?? 0) + 1);
+    const connectionNumber = (this.#dialCountByLink[link] = (this.#dialCountByLink[link] ?? 0) + 1);
     const requests$ = requestsOf(to);
     const connection = new SimulatedConnection({
       clock: this.#clock,
       activeFaults: this.#activeFaults,
       seed: this.#seed,
-      key: [link, count],
+      key: [link, connectionNumber],
       from,
       to,
       between: [beside, server],
@@ -322,9 +322,11 @@ export class Network {
   #send(from: number, to: number, message: Message): void {
     if (this.#sendListeners.length > 0) this.#notifySendListener(from, message);
     const link = from * this.#ids.length + to;
-    const number = (this.#sentOnLink[link] = (this.#sentOnLink[link] ?? 0) + 1);
+    const sequenceNumber = (this.#sentCountByLink[link] = (this.#sentCountByLink[link] ?? 0) + 1);
     const deviation =
-      this.#deviations.size > 0 ? this.#deviations.get(`${from} ${to} ${number}`) : undefined;
+      this.#deviations.size > 0
+        ? this.#deviations.get(`${from} ${to} ${sequenceNumber}`)
+        : undefined;
     this.#writer.reset();
     encodeMessage(this.#writer, message);
     const bytes = this.#writer.finish().slice();
@@ -334,7 +336,7 @@ export class Network {
       from,
       to,
       link,
-      number,
+      number: sequenceNumber,
       type: message.type,
       bytes,
       isLost: deviation?.drop === true,
@@ -346,16 +348,16 @@ export class Network {
     const sentAt = this.#clock.nowMs;
     const { storeId } = this.#endpoints[from]!.hands!;
     if (outgoing.isLost || this.#activeFaults.stops(from, to) || !this.meetings.accepts(from, to)) {
-      this.#lose({ from, to, message, sentAt });
+      this.#recordLoss({ from, to, message, sentAt });
       return;
     }
-    const jitter = draw(this.#seed, purposes.latency, link, number);
-    const ms = latencyMs + (jitter % 16) / 16 + outgoing.extraMs;
+    const jitter = draw(this.#seed, purposes.latency, link, sequenceNumber);
+    const delayMs = latencyMs + (jitter % 16) / 16 + outgoing.extraMs;
     const { tellOnArrival, copies } = outgoing;
     const inFlight = { from, to, bytes, sentAt, storeId, tellOnArrival };
-    this.#deliverIn(ms, inFlight);
+    this.#deliverIn(delayMs, inFlight);
     for (const { laterMs, arrived } of copies)
-      this.#deliverIn(ms + laterMs, { ...inFlight, tellOnArrival: [arrived] });
+      this.#deliverIn(delayMs + laterMs, { ...inFlight, tellOnArrival: [arrived] });
   }
 
   #notifySendListener(from: number, message: Message): void {
@@ -363,13 +365,13 @@ export class Network {
     if (index >= 0) this.#sendListeners.splice(index, 1)[0]!.listener(from);
   }
 
-  #lose(transit: MessageTransit): void {
+  #recordLoss(transit: MessageTransit): void {
     this.#lostCount++;
     this.onLoss?.(transit);
   }
 
-  #deliverIn(ms: number, inFlight: InFlightMessage): void {
-    this.#clock.schedule(ms, () => this.#arrive(inFlight));
+  #deliverIn(delayMs: number, inFlight: InFlightMessage): void {
+    this.#clock.schedule(delayMs, () => this.#arrive(inFlight));
   }
 
   #decode(from: number, bytes: Uint8Array): Message | undefined {
@@ -388,7 +390,7 @@ export class Network {
     if (message === undefined) return;
     const isReachable = endpoint?.isOpen && !this.#activeFaults.stops(from, to);
     if (!isReachable || !this.meetings.admits(to, from, storeId)) {
-      this.#lose({ from, to, message, sentAt });
+      this.#recordLoss({ from, to, message, sentAt });
       return;
     }
     const { isFair } = this.#activeFaults;

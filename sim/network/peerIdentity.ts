@@ -12,7 +12,7 @@ export type StoreIds = Map<ServerId, string>;
 
 export class PeerVerifier {
   readonly storeId: string;
-  readonly #stores: StoreIds;
+  readonly #storeIds: StoreIds;
   readonly #onNewPeer: (serverId: ServerId, storeId: string) => void;
   #reach: Reach | undefined;
 
@@ -22,7 +22,7 @@ export class PeerVerifier {
     onNewPeer: (serverId: ServerId, storeId: string) => void = () => {},
   ) {
     this.storeId = storeId;
-    this.#stores = stores;
+    this.#storeIds = stores;
     this.#onNewPeer = onNewPeer;
     if (!stores.has(serverId)) stores.set(serverId, storeId);
   }
@@ -36,14 +36,14 @@ export class PeerVerifier {
   accepts(serverId: ServerId, storeId: string): boolean {
     const reach = this.#reach;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
-    const expectedStoreId = reach?.stores[serverId] ?? this.#stores.get(serverId);
+    const expectedStoreId = reach?.stores[serverId] ?? this.#storeIds.get(serverId);
     return expectedStoreId === undefined || expectedStoreId === storeId;
   }
 
   /** Records the store id of an accepted peer. */
   meet(serverId: ServerId, storeId: string): void {
-    if (this.#stores.has(serverId)) return;
-    this.#stores.set(serverId, storeId);
+    if (this.#storeIds.has(serverId)) return;
+    this.#storeIds.set(serverId, storeId);
     this.#onNewPeer(serverId, storeId);
   }
 

@@ -44,16 +44,16 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
   const trace: TraceEvent[] = [];
   const frames = new Map<number, Frame>();
   const ends: { server: ServerId; at: number }[] = [];
-  const running = new Set<ServerId>();
+  const runningServers = new Set<ServerId>();
   let simulation: Simulation<C, R> | undefined;
   const onEvent = (event: TraceEvent) => {
     // If a process is found to be down now, it died just after the previous event.
     const at = trace.at(-1)?.at ?? 0;
     for (const { id, isUp } of simulation?.view() ?? []) {
       const isRestart = event.type === 'step' && event.event === 'Restart' && event.server === id;
-      if ((isRestart || !isUp) && running.delete(id)) ends.push({ server: id, at });
+      if ((isRestart || !isUp) && runningServers.delete(id)) ends.push({ server: id, at });
     }
-    if (event.type === 'step') running.add(event.server);
+    if (event.type === 'step') runningServers.add(event.server);
     trace.push(event);
   };
   const laws = [frameRecorder(trace, frames), ...(options.laws ?? [])];

@@ -35,8 +35,8 @@ export interface PageRun {
   readonly chart: readonly ChartNode[];
   readonly lanes: readonly Lane[];
   readonly arrows: readonly Arrow[];
-  readonly bands: readonly Band[];
-  readonly bars: readonly Bar[];
+  readonly bands: readonly FaultBand[];
+  readonly bars: readonly OperationBar[];
   /** The verdict of the linearizability check, if one was made. */
   readonly linearization?: 'linearizable' | 'violated' | 'undecided';
   /** Why the history is not linearizable. */
@@ -205,7 +205,7 @@ function lanesOf({ servers, trace, ends, run }: Film): Lane[] {
   return servers.map((id) => {
     const ownSteps = steps.filter(({ server }) => server === id);
     const deathTimes = ends.filter(({ server }) => server === id).map(({ at }) => at);
-    return { id, spans: spansOf(ownSteps, deathTimes, run.virtualMs), log: logOf(ownSteps) };
+    return { id, spans: spansOf(ownSteps, deathTimes, run.virtualMs), log: logPointsOf(ownSteps) };
   });
 }
 
@@ -224,7 +224,7 @@ function spansOf(steps: readonly StepEvent[], ends: readonly number[], endMs: nu
   });
 }
 
-function logOf(steps: readonly StepEvent[]): LogPoint[] {
+function logPointsOf(steps: readonly StepEvent[]): LogPoint[] {
   const points: LogPoint[] = [];
   for (const { at, lastIndex, commitIndex } of steps) {
     const last = points.at(-1);
@@ -278,7 +278,7 @@ function categoryOf(messageType: string): Arrow['about'] {
 }
 
 /** A fault, with its time range and the lanes that it affects. */
-export interface Band {
+export interface FaultBand {
   readonly name: string;
   readonly kind: string;
   /** The time range, in virtual ms. `to` is the end of the run if the fault never healed. */
@@ -295,11 +295,11 @@ function bandsOf(
   servers: readonly ServerId[],
   trace: readonly TraceEvent[],
   endMs: number,
-): Band[] {
+): FaultBand[] {
   const healedAtMs = new Map<number, number>();
   for (const traceEvent of trace)
     if (traceEvent.type === 'healed') healedAtMs.set(traceEvent.count, traceEvent.at);
-  return trace.flatMap((traceEvent, event): Band[] => {
+  return trace.flatMap((traceEvent, event): FaultBand[] => {
     if (traceEvent.type !== 'fault') return [];
     const to = healedAtMs.get(traceEvent.count) ?? endMs;
     const lanes = lanesOfFault(servers, traceEvent);
@@ -325,7 +325,7 @@ function lanesOfFault(servers: readonly ServerId[], { fault, server }: FaultEven
 }
 
 /** A client operation, from its call to its return. */
-export interface Bar {
+export interface OperationBar {
   readonly client: number;
   /** The display row. Each client has one, or more if its operations overlap. */
   readonly row: number;
@@ -342,7 +342,7 @@ export interface Bar {
 }
 
 /** Returns one bar for each operation, in history order. */
-function barsOf({ run: { history }, linearization }: Film): Bar[] {
+function barsOf({ run: { history }, linearization }: Film): OperationBar[] {
   const rows = rowsOf(history);
   return history.map((operation, index) => {
     const { client, input, called, returned, output, outcome } = operation;

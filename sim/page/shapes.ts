@@ -4,7 +4,7 @@
  */
 
 import { maxOf } from '../../machines/arrays.js';
-import type { Arrow, Bar, Lane, PageRun, RoleSpan } from './pageRun.js';
+import type { Arrow, Lane, OperationBar, PageRun, RoleSpan } from './pageRun.js';
 import { escapeXml, textWidth, wrapText } from './svgText.js';
 
 export interface ScaleOptions {
@@ -17,7 +17,7 @@ export interface ScaleOptions {
 }
 
 /** The minimum distance between ticks, in px. */
-const tickPx = 110;
+const tickSpacingPx = 110;
 
 /** Maps virtual time to x coordinates. */
 export class Scale {
@@ -47,7 +47,7 @@ export class Scale {
 
   /** Returns the ticks of the axis, at round times. */
   ticks(): { readonly x: number; readonly label: string }[] {
-    const step = roundUpStep(((this.to - this.from) * tickPx) / (this.right - this.left));
+    const step = roundUpStep(((this.to - this.from) * tickSpacingPx) / (this.right - this.left));
     const ticks: { x: number; label: string }[] = [];
     for (let ms = Math.ceil(this.from / step) * step; ms <= this.to; ms += step) {
       ticks.push({ x: this.x(ms), label: `${Math.round(ms * 1_000) / 1_000} ms` });
@@ -95,7 +95,7 @@ export function freeLabelX(
   { x, width, top, bottom }: LabelBox,
 ): number {
   const blocked = lines
-    .flatMap((line) => spanWithin(line, top, bottom))
+    .flatMap((line) => xRangeInStrip(line, top, bottom))
     .sort((a, b) => a[0] - b[0]);
   let freeX = x;
   for (const [from, to] of blocked) {
@@ -105,7 +105,7 @@ export function freeLabelX(
 }
 
 /** Returns the x range in which a line crosses a horizontal strip; empty if it does not. */
-function spanWithin(
+function xRangeInStrip(
   { x1, y1, x2, y2 }: LineSegment,
   top: number,
   bottom: number,
@@ -131,7 +131,7 @@ const lineHeight = 18;
 const detailLinesMax = 2;
 
 /** Summarizes the result of a run. */
-export function summary({ violation, seed, endMs }: PageRun): string {
+export function runSummary({ violation, seed, endMs }: PageRun): string {
   const verdict = violation === undefined ? 'All invariants held' : `Violated: ${violation.law}`;
   return `${verdict}; seed ${seed}, ${Math.round(endMs)} virtual ms`;
 }
@@ -143,7 +143,8 @@ export function headline(run: PageRun, { left, right }: HeadlineBounds) {
     `<text class="${kind}" x="${left}" y="${30 + (row + 1) * lineHeight}">` +
     `${escapeXml(line)}</text>`;
   if (violation === undefined) {
-    const title = `<text class="title held" x="${left}" y="28">${escapeXml(summary(run))}</text>`;
+    const title =
+      `<text class="title held" x="${left}" ` + `y="28">${escapeXml(runSummary(run))}</text>`;
     return { shapes: [title], bottom: 36 };
   }
   const verdict = `${violation.law} is violated`;
@@ -209,18 +210,18 @@ export interface MessageShapes {
 }
 
 export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): MessageShapes {
-  const significant = run.arrows.filter(({ event, at, sentAt, isLost, about }) => {
+  const significantArrows = run.arrows.filter(({ event, at, sentAt, isLost, about }) => {
     const isSignificant = run.events[event]!.says !== undefined || about === 'election';
     return scale.shows(sentAt, at) && (isSignificant || (isLost && about !== 'entries'));
   });
-  const drawn = downsample(significant).map(
+  const drawn = downsample(significantArrows).map(
     (arrow) => [arrow, segmentOf(arrow, scale, layout)] as const,
   );
   return {
     shapes: drawn.flatMap(([arrow, line]) => arrowShape(arrow, line)),
     lines: drawn.map(([, line]) => line),
     kinds: new Set(drawn.map(([arrow]) => kindOf(arrow))),
-    leftOut: significant.length - drawn.length,
+    leftOut: significantArrows.length - drawn.length,
   };
 }
 
@@ -228,9 +229,9 @@ export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): M
  * Reduces the number of arrows to the limit. First drops those that carry entries, since the drawn
  * logs show the same information. Then samples the rest evenly, to keep their relative density.
  */
-function downsample(significant: readonly Arrow[]): readonly Arrow[] {
-  if (significant.length <= arrowsMax) return significant;
-  const rest = significant.filter(({ about }) => about !== 'entries');
+function downsample(significantArrows: readonly Arrow[]): readonly Arrow[] {
+  if (significantArrows.length <= arrowsMax) return significantArrows;
+  const rest = significantArrows.filter(({ about }) => about !== 'entries');
   const keptFraction = Math.min(arrowsMax / rest.length, 1);
   return rest.filter(
     (_, index) => Math.floor((index + 1) * keptFraction) > Math.floor(index * keptFraction),
@@ -347,15 +348,15 @@ export function termShapes(
 ): string[] {
   return run.lanes.flatMap(({ spans }, lane) => {
     let lastTerm = 0;
-    let labelledTo = 0;
+    let lastLabelEndX = 0;
     return spans.flatMap(({ from, to, term }) => {
       const label = `term ${term}`;
       const width = textWidth(label);
       const y = laneY(layout, lane) - 10;
       const x = freeLabelX(layout.lines, { x: scale.x(from), width, top: y - 9, bottom: y + 2 });
-      if (!scale.shows(from, to) || term === lastTerm || x < labelledTo) return [];
+      if (!scale.shows(from, to) || term === lastTerm || x < lastLabelEndX) return [];
       lastTerm = term;
-      labelledTo = x + width;
+      lastLabelEndX = x + width;
       return [`<text class="small term" x="${x}" y="${y}">${label}</text>`];
     });
   });
@@ -363,7 +364,7 @@ export function termShapes(
 
 /** Draws the log length over time as an area, and the committed part on top of it. */
 function logShapes({ log }: Lane, scale: Scale, y: number, indexMax: number): string[] {
-  const area = (field: 'lastIndex' | 'commitIndex', name: string) => {
+  const areaShape = (field: 'lastIndex' | 'commitIndex', name: string) => {
     const bottom = y + logHeight;
     const yOf = (index: number) => Math.round((bottom - (logHeight * index) / indexMax) * 10) / 10;
     let pathData = `M${scale.left} ${bottom}`;
@@ -377,7 +378,7 @@ function logShapes({ log }: Lane, scale: Scale, y: number, indexMax: number): st
     }
     return isFlat ? [] : [`<path class="${name}Area" d="${pathData}H${scale.right}V${bottom}Z"/>`];
   };
-  return [...area('lastIndex', 'log'), ...area('commitIndex', 'committed')];
+  return [...areaShape('lastIndex', 'log'), ...areaShape('commitIndex', 'committed')];
 }
 
 /** Draws the faults: their names in rows above the lanes, and a tint over the affected lanes. */
@@ -435,13 +436,13 @@ export function barShapes(
     const labelLimitX = next === undefined ? scale.right : scale.x(next.from);
     return barShape(bar, scale, { y: top + bar.row * barHeight, end: run.endMs, labelLimitX });
   });
-  const rows = maxOf([-1, ...run.bars.map(({ row }) => row)]) + 1;
-  return { height: rows * barHeight, shapes: [...names, ...shapes] };
+  const rowCount = maxOf([-1, ...run.bars.map(({ row }) => row)]) + 1;
+  return { height: rowCount * barHeight, shapes: [...names, ...shapes] };
 }
 
 /** Draws one operation. Its label is drawn only if it ends before `labelLimitX`. */
 function barShape(
-  { outcome, from, to, title, output, moment, isStuck }: Bar,
+  { outcome, from, to, title, output, moment, isStuck }: OperationBar,
   scale: Scale,
   {
     y,

@@ -31,8 +31,8 @@ export function textWidth(content: string): number {
 export function wrapText(content: string, width: number): readonly string[] {
   const lines = [''];
   for (const word of content.split(' ')) {
-    const longer = `${lines.at(-1)!} ${word}`.trim();
-    if (textWidth(longer) <= width) lines[lines.length - 1] = longer;
+    const extendedLine = `${lines.at(-1)!} ${word}`.trim();
+    if (textWidth(extendedLine) <= width) lines[lines.length - 1] = extendedLine;
     else lines.push(word);
   }
   return lines.filter((line) => line !== '');

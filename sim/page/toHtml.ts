@@ -27,7 +27,7 @@ export function toHtml(film: Film, options: PageOptions = {}): string {
     ...toolbar(run),
     ...timeline(run),
     ...keyTable(),
-    `<script type="application/json" id="run">${scriptText(JSON.stringify(run))}</script>`,
+    `<script type="application/json" id="run">${escapeForScript(JSON.stringify(run))}</script>`,
     `<script type="module">\n${pageScript}</script>`,
     '</body>',
     '</html>',
@@ -36,7 +36,7 @@ export function toHtml(film: Film, options: PageOptions = {}): string {
 }
 
 /** Escapes `<`, so that the JSON cannot close its script element or open a comment. */
-function scriptText(json: string): string {
+function escapeForScript(json: string): string {
   return json.replaceAll('<', '\\u003c');
 }
 
@@ -79,7 +79,7 @@ function header(run: PageRun): string[] {
     ...(showsExplanation
       ? [`<p>The history is not linearizable: ${escapeXml(explanation)}</p>`]
       : []),
-    `<p class="facts">${escapeXml(statistics(run))}</p>`,
+    `<p class="facts">${escapeXml(runStatisticsText(run))}</p>`,
     ...(command === undefined ? [] : copyableCommand('command', command)),
     '<details><summary>Schedule</summary>',
     `<pre id="schedule" tabindex="0">${escapeXml(schedule)}</pre>`,
@@ -96,7 +96,7 @@ function copyableCommand(id: string, command: string): string[] {
   ];
 }
 
-function statistics({
+function runStatisticsText({
   seed,
   lanes,
   bars,

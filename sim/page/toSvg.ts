@@ -14,8 +14,8 @@ import {
   legend,
   markShapes,
   messageShapes,
+  runSummary,
   Scale,
-  summary,
   termShapes,
   violationLine,
   violationShapes,
@@ -45,11 +45,11 @@ export interface Annotations {
 }
 
 /** The width and margins of the diagram, in px. */
-const width = 880;
+const diagramWidth = 880;
 const margin = 14;
-const left = 54;
+const leftMargin = 54;
 /** The right margin, in px. It leaves space for the labels of the last events. */
-const right = margin + labelOverhangPx;
+const rightMargin = margin + labelOverhangPx;
 const laneHeight = 76;
 const barHeight = 17;
 const lineHeight = 18;
@@ -71,8 +71,13 @@ const eventsMax = 600;
 export function toSvg(film: Film, range?: TimeRange, annotations: Annotations = {}): string {
   const run = pageRun(film);
   const { from, to } = range ?? defaultRange(run);
-  const scale = new Scale({ from, to: Math.max(to, from + 1), left, right: width - right });
-  const edges = { left: margin, right: width - margin };
+  const scale = new Scale({
+    from,
+    to: Math.max(to, from + 1),
+    left: leftMargin,
+    right: diagramWidth - rightMargin,
+  });
+  const edges = { left: margin, right: diagramWidth - margin };
   const heading = headline(run, edges);
   const top = heading.bottom + 46;
   const bands = bandShapes(run, scale, { top, laneHeight });
@@ -86,14 +91,14 @@ export function toSvg(film: Film, range?: TimeRange, annotations: Annotations = 
   const noteLines = [...omissionNote(messages.leftOut), ...(annotations.notes ?? [])];
   const notes = noteShapes(noteLines, axisTop + axisHeight);
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${notes.bottom}" ` +
-      `width="${width}" height="${notes.bottom}" role="img">`,
-    `<title>${escapeXml(summary(run))}</title>`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${diagramWidth} ${notes.bottom}" ` +
+      `width="${diagramWidth}" height="${notes.bottom}" role="img">`,
+    `<title>${escapeXml(runSummary(run))}</title>`,
     `<style>${svgStyle()}</style>`,
-    `<rect class="paper" width="${width}" height="${notes.bottom}"/>`,
+    `<rect class="paper" width="${diagramWidth}" height="${notes.bottom}"/>`,
     ...heading.shapes,
     ...legend(messages.kinds, edges, heading.bottom + 18),
-    ...axis(scale, top, axisTop),
+    ...axisShapes(scale, top, axisTop),
     ...bands.shapes(lanesTop),
     ...laneShapes(run, scale, lanes),
     ...messages.shapes,
@@ -109,12 +114,12 @@ export function toSvg(film: Film, range?: TimeRange, annotations: Annotations = 
 
 function defaultRange({ violation, bands, events, endMs }: PageRun): TimeRange {
   if (violation === undefined) return { from: 0, to: endMs };
-  const first = bands[0]?.from ?? 0;
-  const earliest = events.at(-eventsMax)?.at ?? 0;
-  return { from: Math.max(earliest, first - (endMs - first) / 5), to: endMs };
+  const firstFaultMs = bands[0]?.from ?? 0;
+  const earliestShownMs = events.at(-eventsMax)?.at ?? 0;
+  return { from: Math.max(earliestShownMs, firstFaultMs - (endMs - firstFaultMs) / 5), to: endMs };
 }
 
-function axis(scale: Scale, from: number, to: number): string[] {
+function axisShapes(scale: Scale, from: number, to: number): string[] {
   return scale
     .ticks()
     .flatMap(({ x, label }) => [
@@ -132,7 +137,10 @@ function omissionNote(count: number): string[] {
 function noteShapes(notes: readonly string[], top: number) {
   const shapes = notes.map((note, line) => {
     const y = top + (line + 1) * lineHeight;
-    return `<text class="note" x="${left}" y="${y}" xml:space="preserve">${escapeXml(note)}</text>`;
+    return (
+      `<text class="note" x="${leftMargin}" y="${y}" ` +
+      `xml:space="preserve">${escapeXml(note)}</text>`
+    );
   });
   return { shapes, bottom: top + (notes.length === 0 ? 0 : notes.length * lineHeight + 12) };
 }

@@ -43,8 +43,8 @@ export class Clerks {
    */
   clerk(beside?: number): Clerk {
     const { servers } = this.#lab;
-    const round = this.#clerkCount++;
-    const client = round * servers + (beside ?? round % servers);
+    const clerkNumber = this.#clerkCount++;
+    const client = clerkNumber * servers + (beside ?? clerkNumber % servers);
     const session = new LabClient(this.#lab, client);
     return clerkOf((input) => this.#history.record(client, input, callStore(session, input)));
   }
@@ -67,7 +67,7 @@ export class Clerks {
 
 function* callStore(session: LabClient, input: KvInput): Task<KvValue> {
   const kind = input.type === 'get' ? 'query' : 'command';
-  const outcome = yield* session.ask(kind, jsonCodec.encode(input));
+  const outcome = yield* session.sendRequest(kind, jsonCodec.encode(input));
   assertThat(outcome.type === 'done', `${input.type}: ${outcome.type}`);
   return jsonCodec.decode(outcome.bytes) as KvValue;
 }

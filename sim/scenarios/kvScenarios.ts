@@ -17,7 +17,7 @@ const settledWithinMs = 10_000;
  * ten of our entries. Segments are small, because compaction deletes only whole segments and a
  * restart loads all that remain.
  */
-const limitedLog = {
+const smallLogSettings = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
   segmentBytes: 2_048,
 } as const;
@@ -47,9 +47,14 @@ interface RoundOptions {
  * optionally with partitions during a round and a restart of all servers after it. Clients pause
  * briefly between calls, since the cost of a simulation grows with its events.
  */
-function clerkRounds(row: string, name: string, options: RoundOptions): Scenario {
+function roundsScenario(row: string, name: string, options: RoundOptions): Scenario {
   const { servers = 5, unreliable = false, snapshots = false } = options;
-  const settings = { servers, unreliable, stateMachine: kvMachine, ...(snapshots && limitedLog) };
+  const settings = {
+    servers,
+    unreliable,
+    stateMachine: kvMachine,
+    ...(snapshots && smallLogSettings),
+  };
   return scenario(row, name, settings, (lab) => runRounds(lab, options));
 }
 
@@ -58,10 +63,10 @@ function runRounds(lab: Lab, options: RoundOptions): void {
   const reader = clerks.clerk();
   const clients = Array.from({ length: options.clients }, () => clerks.clerk());
   for (let round = 0; round < roundCount; round++) {
-    const appended = playRound(lab, options, clients);
+    const appendCounts = playRound(lab, options, clients);
     for (const client of clients.keys()) {
       const value = clerks.perform(reader.get(String(client)), settledWithinMs);
-      if (options.randomKeys !== true) checkTokens(client, value, appended[client]!);
+      if (options.randomKeys !== true) checkTokens(client, value, appendCounts[client]!);
     }
     if (options.snapshots === true) lab.checkRaftState(raftStateBytesMax);
   }
@@ -115,14 +120,14 @@ function* clientLoop(
   if (!randomKeys) yield* clerk.put(String(client), expected);
   while (!round.isOver) {
     const key = String(randomKeys ? lab.draw(clients) : client);
-    const next = token(client, appended[client]!);
+    const nextToken = token(client, appended[client]!);
     const drawn = lab.draw(1_000);
     if (drawn < 500) {
-      yield* clerk.append(key, next);
-      expected += next;
+      yield* clerk.append(key, nextToken);
+      expected += nextToken;
       appended[client]!++;
     } else if (randomKeys && drawn < 550) {
-      yield* clerk.put(key, next);
+      yield* clerk.put(key, nextToken);
       appended[client]!++;
     } else {
       const value = yield* clerk.get(key);
@@ -144,10 +149,10 @@ function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
 const smallStore = { servers: 3, stateMachine: kvMachine };
 const largeStore = { ...smallStore, servers: 5 };
 const unreliableStore = { ...smallStore, unreliable: true };
-const limitedStore = { ...smallStore, ...limitedLog };
+const limitedStore = { ...smallStore, ...smallLogSettings };
 
 /** Tests that a thousand sequential appends complete within 33.3 s. */
-const speed = scenario('K18', 'Speed', smallStore, runSpeedTest);
+const speedScenario = scenario('K18', 'Speed', smallStore, runSpeedTest);
 const speedWithSnapshots = scenario('K18B', 'SpeedWithSnapshots', limitedStore, runSpeedTest);
 
 function runSpeedTest(lab: Lab): void {
@@ -191,22 +196,22 @@ const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
   const clerks = new Clerks(lab);
   clerks.perform(clerks.clerk().put('1', '13'));
   const leader = lab.checkOneLeader();
-  const minority = [leader, lab.after(leader)];
+  const minority = [leader, lab.serverAfter(leader)];
   lab.partition(minority);
-  const majorityClerk = clerks.clerk(lab.after(leader, 2));
+  const majorityClerk = clerks.clerk(lab.serverAfter(leader, 2));
   clerks.perform(majorityClerk.put('1', '14'));
   clerks.checkValue(majorityClerk, '1', '14');
-  const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
-  const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
+  const putTask = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
+  const getTask = lab.spawn(clerks.clerk(minority[1]).get('1'));
   lab.sleep(labElectionTimeoutMs);
-  assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
+  assertThat(!putTask.isOver && !getTask.isOver, 'the minority responded');
   clerks.checkValue(majorityClerk, '1', '14');
   clerks.perform(majorityClerk.put('1', '16'));
   clerks.checkValue(majorityClerk, '1', '16');
-  assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
+  assertThat(!putTask.isOver && !getTask.isOver, 'the minority responded');
   lab.heal();
   lab.sleep(labElectionTimeoutMs);
-  lab.join([putting, getting], 3_000);
+  lab.join([putTask, getTask], 3_000);
   clerks.checkValue(clerks.clerk(), '1', '15');
   clerks.checkHistory(true);
 });
@@ -240,7 +245,7 @@ const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
  */
 const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
   const largest = { bytes: 0 };
-  watchSnapshots(lab, largest);
+  trackLargestSnapshot(lab, largest);
   const clerks = new Clerks(lab);
   const clerk = clerks.clerk();
   for (let i = 0; i < 200; i++) {
@@ -254,7 +259,7 @@ const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
   clerks.checkHistory();
 });
 
-function watchSnapshots(lab: Lab, largest: { bytes: number }): void {
+function trackLargestSnapshot(lab: Lab, largest: { bytes: number }): void {
   lab.checkOneLeader();
   for (const server of lab.numbers) {
     lab.actor(server)!.events$.subscribe((event) => {
@@ -271,31 +276,36 @@ const allFaults = { unreliable, restarts, partitions };
 const manyClients = { clients: 15, servers: 7, ...allFaults, randomKeys: true };
 
 export const kvScenarios: readonly Scenario[] = [
-  clerkRounds('K1', 'Basic', { clients: 1 }),
-  clerkRounds('K2', 'Concurrent', { clients: 5 }),
-  clerkRounds('K3', 'Unreliable', { clients: 5, unreliable }),
-  clerkRounds('K4', 'ManyPartitionsOneClient', { clients: 1, partitions }),
-  clerkRounds('K5', 'ManyPartitionsManyClients', { clients: 5, partitions }),
-  clerkRounds('K6', 'PersistOneClient', { clients: 1, restarts }),
-  clerkRounds('K7', 'PersistConcurrent', { clients: 5, restarts }),
-  clerkRounds('K8', 'PersistConcurrentUnreliable', { clients: 5, unreliable, restarts }),
-  clerkRounds('K9', 'PersistPartition', { clients: 5, restarts, partitions }),
-  clerkRounds('K10', 'PersistPartitionUnreliable', { clients: 5, ...allFaults }),
-  clerkRounds('K11', 'PersistPartitionUnreliableLinearizable', manyClients),
-  clerkRounds('K12', 'SnapshotRecover', { clients: 1, restarts, snapshots }),
-  clerkRounds('K13', 'SnapshotRecoverManyClients', { clients: 20, restarts, snapshots }),
-  clerkRounds('K14', 'SnapshotUnreliable', { clients: 5, unreliable, snapshots }),
-  clerkRounds('K15', 'SnapshotUnreliableRecover', { clients: 5, unreliable, restarts, snapshots }),
-  clerkRounds('K16', 'SnapshotUnreliableRecoverConcurrentPartition', {
+  roundsScenario('K1', 'Basic', { clients: 1 }),
+  roundsScenario('K2', 'Concurrent', { clients: 5 }),
+  roundsScenario('K3', 'Unreliable', { clients: 5, unreliable }),
+  roundsScenario('K4', 'ManyPartitionsOneClient', { clients: 1, partitions }),
+  roundsScenario('K5', 'ManyPartitionsManyClients', { clients: 5, partitions }),
+  roundsScenario('K6', 'PersistOneClient', { clients: 1, restarts }),
+  roundsScenario('K7', 'PersistConcurrent', { clients: 5, restarts }),
+  roundsScenario('K8', 'PersistConcurrentUnreliable', { clients: 5, unreliable, restarts }),
+  roundsScenario('K9', 'PersistPartition', { clients: 5, restarts, partitions }),
+  roundsScenario('K10', 'PersistPartitionUnreliable', { clients: 5, ...allFaults }),
+  roundsScenario('K11', 'PersistPartitionUnreliableLinearizable', manyClients),
+  roundsScenario('K12', 'SnapshotRecover', { clients: 1, restarts, snapshots }),
+  roundsScenario('K13', 'SnapshotRecoverManyClients', { clients: 20, restarts, snapshots }),
+  roundsScenario('K14', 'SnapshotUnreliable', { clients: 5, unreliable, snapshots }),
+  roundsScenario('K15', 'SnapshotUnreliableRecover', {
+    clients: 5,
+    unreliable,
+    restarts,
+    snapshots,
+  }),
+  roundsScenario('K16', 'SnapshotUnreliableRecoverConcurrentPartition', {
     clients: 5,
     ...allFaults,
     snapshots,
   }),
-  clerkRounds('K17', 'SnapshotUnreliableRecoverConcurrentPartitionLinearizable', {
+  roundsScenario('K17', 'SnapshotUnreliableRecoverConcurrentPartitionLinearizable', {
     ...manyClients,
     snapshots,
   }),
-  speed,
+  speedScenario,
   speedWithSnapshots,
   unreliableOneKey,
   onePartition,

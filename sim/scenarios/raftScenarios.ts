@@ -10,7 +10,7 @@ const raftStateBytesMax = 2_000;
 
 /** The settings of the snapshot tests. A server keeps no log entries that its snapshot covers. */
 const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } };
-const fiveUnreliable = { servers: 5, unreliable: true };
+const fiveUnreliableServers = { servers: 5, unreliable: true };
 
 /**
  * A leader is elected, and the term then stays the same on all servers. (In the labs, a change of
@@ -33,10 +33,10 @@ const reElection = scenario('R2', 'ReElection', { servers: 3 }, (lab) => {
   lab.checkOneLeader();
   lab.connect(first);
   const second = checkOnlyLeader(lab);
-  lab.disconnect(second, lab.after(second));
+  lab.disconnect(second, lab.serverAfter(second));
   lab.sleep(2 * labElectionTimeoutMs);
   lab.checkNoLeader();
-  lab.connect(lab.after(second));
+  lab.connect(lab.serverAfter(second));
   lab.checkOneLeader();
   lab.connect(second);
   checkOnlyLeader(lab);
@@ -85,8 +85,10 @@ const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (la
     const leader = lab.checkOneLeader();
     const first = lab.start(leader, 1);
     if (first === undefined) continue;
-    const started = [100, 101, 102, 103, 104].map((command) => lab.mustStart(leader, command));
-    const applied = started.map(({ index }) => lab.wait(index, lab.servers, first.term));
+    const started = [100, 101, 102, 103, 104].map((command) => lab.startOrFail(leader, command));
+    const applied = started.map(({ index }) =>
+      lab.waitUntilApplied(index, lab.servers, first.term),
+    );
     if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
     const missing = [100, 101, 102, 103, 104].filter((command) => !applied.includes(command));
     assertThat(missing.length === 0, `${missing.join(', ')} is not committed`);
@@ -108,8 +110,8 @@ const rpcCount = scenario('R13', 'Count', { servers: 3 }, (lab) => {
   assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
   const before = lab.rpcs;
   lab.sleep(labElectionTimeoutMs);
-  const idle = lab.rpcs - before;
-  assertThat(idle <= 60, `a second of idleness took ${idle} RPCs`);
+  const idleRpcCount = lab.rpcs - before;
+  assertThat(idleRpcCount <= 60, `a second of idleness took ${idleRpcCount} RPCs`);
 });
 
 /** Submits 12 commands and checks the message count. Returns false if the term kept changing. */
@@ -127,7 +129,7 @@ function agreeInOneTerm(lab: Lab): boolean {
     for (let i = 0; i < 10; i++) {
       const { index } = started[i]!;
       assertThat(index === first.index + 1 + i, `command ${i} was put at ${index}`);
-      const applied = lab.wait(index, lab.servers, first.term);
+      const applied = lab.waitUntilApplied(index, lab.servers, first.term);
       if (applied === undefined) break;
       assertThat(applied === commands[i], `another command is at ${index}`);
     }
@@ -155,13 +157,13 @@ function randomText(lab: Lab, length: number): string {
 const followerFailure = scenario('R6', 'FollowerFailure', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3);
   const leader = lab.checkOneLeader();
-  lab.disconnect(lab.after(leader));
+  lab.disconnect(lab.serverAfter(leader));
   lab.agreeOn(102, 2);
   lab.sleep(labElectionTimeoutMs);
   lab.agreeOn(103, 2);
-  const last = lab.checkOneLeader();
-  lab.disconnect(lab.after(last), lab.after(last, 2));
-  const { index } = lab.mustStart(last, 104);
+  const lastLeader = lab.checkOneLeader();
+  lab.disconnect(lab.serverAfter(lastLeader), lab.serverAfter(lastLeader, 2));
+  const { index } = lab.startOrFail(lastLeader, 104);
   assertThat(index === 4, `the command went to ${index}, not 4`);
   lab.sleep(2 * labElectionTimeoutMs);
   lab.checkUncommitted(4);
@@ -183,7 +185,7 @@ const leaderFailure = scenario('R7', 'LeaderFailure', { servers: 3 }, (lab) => {
 /** A follower that reconnects catches up. */
 const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3);
-  const follower = lab.after(lab.checkOneLeader());
+  const follower = lab.serverAfter(lab.checkOneLeader());
   lab.disconnect(follower);
   lab.agreeOn(102, 2);
   lab.agreeOn(103, 2);
@@ -203,14 +205,14 @@ const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
 const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
   lab.agreeOn(10, 5);
   const leader = lab.checkOneLeader();
-  const disconnected = [1, 2, 3].map((offset) => lab.after(leader, offset));
+  const disconnected = [1, 2, 3].map((offset) => lab.serverAfter(leader, offset));
   lab.disconnect(...disconnected);
-  const { index } = lab.mustStart(leader, 20);
+  const { index } = lab.startOrFail(leader, 20);
   assertThat(index === 2, `the command went to ${index}, not 2`);
   lab.sleep(2 * labElectionTimeoutMs);
   lab.checkUncommitted(2);
   lab.connect(...disconnected);
-  const next = lab.mustStart(lab.checkOneLeader(), 30).index;
+  const next = lab.startOrFail(lab.checkOneLeader(), 30).index;
   assertThat(next === 2 || next === 3, `the command went to ${next}, not 2 or 3`);
   lab.agreeOn(1_000, 5, true);
 });
@@ -220,7 +222,7 @@ const rejoinWithStaleEntries = scenario('R11', 'Rejoin', { servers: 3 }, (lab) =
   lab.agreeOn(101, 3, true);
   const first = lab.checkOneLeader();
   lab.disconnect(first);
-  for (const orphan of [102, 103, 104]) lab.mustStart(first, orphan);
+  for (const orphan of [102, 103, 104]) lab.startOrFail(first, orphan);
   lab.agreeOn(103, 2, true);
   const second = lab.checkOneLeader();
   lab.disconnect(second);
@@ -233,10 +235,10 @@ const rejoinWithStaleEntries = scenario('R11', 'Rejoin', { servers: 3 }, (lab) =
 });
 
 /** Logs that diverge by many entries over several terms converge quickly. */
-const backup = scenario('R12', 'Backup', { servers: 5 }, (lab) => {
+const divergentLogs = scenario('R12', 'Backup', { servers: 5 }, (lab) => {
   agreeRepeatedly(lab, 1, 5);
   const first = lab.checkOneLeader();
-  const [follower, ...others] = [1, 2, 3, 4].map((offset) => lab.after(first, offset));
+  const [follower, ...others] = [1, 2, 3, 4].map((offset) => lab.serverAfter(first, offset));
   lab.disconnect(...others);
   submitUncommittable(lab, first, 50);
   lab.sleep(500);
@@ -261,7 +263,7 @@ function agreeRepeatedly(lab: Lab, count: number, servers: number): void {
 
 /** Submits commands to a leader that cannot commit them. */
 function submitUncommittable(lab: Lab, leader: number, count: number): void {
-  for (let i = 0; i < count; i++) lab.mustStart(leader, lab.draw(2 ** 31));
+  for (let i = 0; i < count; i++) lab.startOrFail(leader, lab.draw(2 ** 31));
 }
 
 /**
@@ -281,9 +283,9 @@ const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.crash(second);
   lab.agreeOn(14, 2, true);
   lab.restart(second);
-  const applied = lab.wait(4, 3);
+  const applied = lab.waitUntilApplied(4, 3);
   assertThat(applied === 14, `${String(applied)} is at 4, not 14`);
-  const follower = lab.after(lab.checkOneLeader());
+  const follower = lab.serverAfter(lab.checkOneLeader());
   lab.crash(follower);
   lab.agreeOn(15, 2, true);
   lab.restart(follower);
@@ -299,7 +301,7 @@ const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   for (let round = 0; round < 5; round++) {
     lab.agreeOn(++command, 5, true);
     const leader = lab.checkOneLeader();
-    const [a, b, c, d] = [1, 2, 3, 4].map((offset) => lab.after(leader, offset));
+    const [a, b, c, d] = [1, 2, 3, 4].map((offset) => lab.serverAfter(leader, offset));
     lab.crash(a!, b!);
     lab.agreeOn(++command, 3, true);
     lab.crash(leader, c!, d!);
@@ -319,7 +321,7 @@ const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
 const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3, true);
   const leader = lab.checkOneLeader();
-  const [other, disconnected] = [lab.after(leader), lab.after(leader, 2)];
+  const [other, disconnected] = [lab.serverAfter(leader), lab.serverAfter(leader, 2)];
   lab.disconnect(disconnected);
   lab.agreeOn(102, 2, true);
   lab.crash(leader, other);
@@ -330,34 +332,34 @@ const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
   lab.agreeOn(104, 3, true);
 });
 
-const iterations = 1_000;
+const figure8Iterations = 1_000;
 
 /** Leaders crash repeatedly. Committed entries survive, and all servers agree in the end. */
 const figure8 = scenario('R17', 'Figure8', { servers: 5 }, (lab) => {
   lab.agreeOn(lab.draw(10_000), 1, true);
-  for (let i = 0; i < iterations; i++) {
+  for (let i = 0; i < figure8Iterations; i++) {
     const leader = submitEverywhere(lab);
     lab.sleep(pauseMs(lab));
     if (leader !== undefined) lab.crash(leader);
-    const returning = lab.draw(5);
-    if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(returning);
+    const serverToRestore = lab.draw(5);
+    if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(serverToRestore);
   }
   lab.restart(...lab.numbers);
   lab.agreeOn(lab.draw(10_000), 5, true);
 });
 
 /** Leaders are often disconnected and responses reordered. The network never becomes reliable. */
-const figure8Unreliable = scenario('R19', 'Figure8Unreliable', fiveUnreliable, (lab) => {
+const figure8Unreliable = scenario('R19', 'Figure8Unreliable', fiveUnreliableServers, (lab) => {
   lab.agreeOn(lab.draw(10_000), 1, true);
-  for (let i = 0; i < iterations; i++) {
+  for (let i = 0; i < figure8Iterations; i++) {
     if (i === 200) lab.setReordering(true);
     const leader = submitEverywhere(lab);
     lab.sleep(pauseMs(lab));
     if (leader !== undefined && lab.isConnected(leader) && lab.draw(1_000) < 500)
       lab.disconnect(leader);
-    const returning = lab.draw(5);
+    const serverToRestore = lab.draw(5);
     const connected = lab.numbers.filter((server) => lab.isConnected(server));
-    if (connected.length < 3) lab.connect(returning);
+    if (connected.length < 3) lab.connect(serverToRestore);
   }
   lab.connect(...lab.numbers);
   lab.agreeOn(lab.draw(10_000), 5, true);
@@ -381,15 +383,15 @@ function pauseMs(lab: Lab): number {
  * Submits rounds of five concurrent commands on an unreliable network. Once the network is reliable
  * again, all servers must agree on a final command.
  */
-const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliable, (lab) => {
-  const background = [];
+const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliableServers, (lab) => {
+  const backgroundTasks = [];
   for (let round = 1; round < 50; round++) {
     for (const j of [0, 1, 2, 3])
-      background.push(lab.spawn(lab.agreement(100 * round + j, 1, true)));
+      backgroundTasks.push(lab.spawn(lab.agreementTask(100 * round + j, 1, true)));
     lab.agreeOn(round, 1, true);
   }
   lab.setUnreliable(false);
-  lab.join(background, 15_000);
+  lab.join(backgroundTasks, 15_000);
   lab.agreeOn(100, 5, true);
 });
 
@@ -397,10 +399,10 @@ const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliable, (lab)
  * While servers crash, disconnect and restart at random, every command that a client saw committed
  * stays in the log.
  */
-const reliableChurn = scenario('R20', 'ReliableChurn', { servers: 5 }, churn);
-const unreliableChurn = scenario('R21', 'UnreliableChurn', fiveUnreliable, churn);
+const reliableChurn = scenario('R20', 'ReliableChurn', { servers: 5 }, runChurnTest);
+const unreliableChurn = scenario('R21', 'UnreliableChurn', fiveUnreliableServers, runChurnTest);
 
-function churn(lab: Lab): void {
+function runChurnTest(lab: Lab): void {
   const committed: number[] = [];
   const load = { isOver: false };
   const clients = [0, 1, 2].map((client) => lab.spawn(submitLoop(lab, client, committed, load)));
@@ -418,8 +420,8 @@ function churn(lab: Lab): void {
   lab.sleep(labElectionTimeoutMs);
   const last = lab.agreeOn(lab.draw(2 ** 31), 5, true);
   assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
-  const final = new Set(lab.applied.commands.slice(0, last));
-  const lost = committed.filter((command) => !final.has(command));
+  const finalCommands = new Set(lab.applied.commands.slice(0, last));
+  const lost = committed.filter((command) => !finalCommands.has(command));
   assertThat(committed.length > 0, 'no client has seen anything committed');
   assertThat(
     lost.length === 0,
@@ -494,7 +496,7 @@ function snapshotScenario(row: string, name: string, fault: VictimFault, unrelia
     agreeOnRandomCommand(lab, 3);
     let leader = lab.checkOneLeader();
     for (let i = 0; i < 30; i++) {
-      runIteration(lab, leader, i, fault);
+      runSnapshotIteration(lab, leader, i, fault);
       if (fault !== 'none') leader = lab.checkOneLeader();
     }
     assertThat(lab.applied.snapshots > 0, 'no snapshot was taken');
@@ -505,9 +507,9 @@ function snapshotScenario(row: string, name: string, fault: VictimFault, unrelia
  * Runs one iteration of a snapshot test: applies `fault` to a follower, and submits commands to the
  * leader. In every third iteration, the leader gets the fault and the follower gets the commands.
  */
-function runIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
+function runSnapshotIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
   const isLeaderVictim = i % 3 === 1;
-  const other = lab.after(leader);
+  const other = lab.serverAfter(leader);
   const victim = isLeaderVictim ? leader : other;
   const sender = isLeaderVictim ? other : leader;
   if (fault === 'cut') lab.disconnect(victim);
@@ -542,7 +544,7 @@ export const raftScenarios: readonly Scenario[] = [
   failNoAgree,
   concurrentStarts,
   rejoinWithStaleEntries,
-  backup,
+  divergentLogs,
   rpcCount,
   persist1,
   persist2,

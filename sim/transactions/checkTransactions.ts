@@ -39,8 +39,8 @@ export function checkTransactions(history: readonly Transaction[]): TransactionV
     return { verdict: 'violated', anomaly, explanation: line, witness: [] };
   }
   const graph = graphOf(history, versions);
-  const isOnCycle = findComponents(graph, ww | wr | rw | time).some((component) => component >= 0);
-  if (!isOnCycle) return { verdict: 'strictlySerializable' };
+  const hasCycle = findComponents(graph, ww | wr | rw | time).some((component) => component >= 0);
+  if (!hasCycle) return { verdict: 'strictlySerializable' };
   for (const { first, rest, nameOf } of cycleClasses) {
     const cycle = shortestCycle(graph, first, rest);
     if (cycle === undefined) continue;
@@ -53,19 +53,19 @@ export function checkTransactions(history: readonly Transaction[]): TransactionV
 
 function classifySingleAntiDependency(cycle: readonly WitnessStep[]): AnomalyName {
   const [first, second] = cycle;
-  const isUpdate =
+  const isLostUpdate =
     cycle.length === 2 && second!.why === 'written over' && first!.key === second!.key;
-  return isUpdate ? 'lost update' : 'read skew';
+  return isLostUpdate ? 'lost update' : 'read skew';
 }
 
 function classifyAntiDependencies(cycle: readonly WitnessStep[]): AnomalyName {
   const antiDependencyCount = cycle.filter(({ why }) => why === 'not seen').length;
   if (cycle.length === 2 && antiDependencyCount === 2) return 'write skew';
-  const isFork =
+  const isLongFork =
     antiDependencyCount === 2 &&
     cycle.length === 4 &&
     cycle.every(({ why }, i) => why !== cycle[(i + 1) % 4]!.why);
-  return isFork ? 'long fork' : 'anti-dependency cycle';
+  return isLongFork ? 'long fork' : 'anti-dependency cycle';
 }
 
 function witnessOf(graph: Graph, cycle: readonly CycleStep[]): readonly WitnessStep[] {
@@ -82,17 +82,18 @@ function dependencyOf(kind: number): DependencyKind {
   return entry![0] as DependencyKind;
 }
 
-const reasons: Readonly<Record<DependencyKind, (other: string, key: string) => string>> = {
-  'written over': (other, key) => `${other} appended to ${key} after it`,
-  read: (other, key) => `${other} saw what it appended to ${key}`,
-  'not seen': (other, key) => `${other} appended to ${key} what it did not see`,
-  time: (other) => `${other} began after it had ended`,
-};
+const dependencyReasons: Readonly<Record<DependencyKind, (other: string, key: string) => string>> =
+  {
+    'written over': (other, key) => `${other} appended to ${key} after it`,
+    read: (other, key) => `${other} saw what it appended to ${key}`,
+    'not seen': (other, key) => `${other} appended to ${key} what it did not see`,
+    time: (other) => `${other} began after it had ended`,
+  };
 
 function explainCycle(history: readonly Transaction[], witness: readonly WitnessStep[]): string {
   const lines = witness.map(({ transaction, why, key = '' }, i) => {
     const other = witness[(i + 1) % witness.length]!.transaction;
-    const reason = reasons[why](transactionName(history, other), key);
+    const reason = dependencyReasons[why](transactionName(history, other), key);
     return `${transactionName(history, transaction)} comes first, since ${reason}`;
   });
   return lines.join('; but ');

@@ -10,7 +10,7 @@ export interface CycleStep {
  * The maximum number of edges that the search may visit. The limit is checked only between rounds
  * of iterative deepening.
  */
-const stepsMax = 20_000_000;
+const edgeVisitsMax = 20_000_000;
 
 /**
  * Maps each node to its strongly connected component, or to -1 if the node is on no cycle. Uses an
@@ -20,7 +20,7 @@ export function findComponents(graph: Graph, kinds: number): Int32Array {
   const component = new Int32Array(graph.nodes).fill(-1);
   const search = new TarjanSearch(graph, kinds);
   for (let root = 0; root < graph.nodes; root++) {
-    for (const members of search.from(root)) {
+    for (const members of search.componentsFrom(root)) {
       if (members.length > 1) for (const member of members) component[member] = members[0]!;
     }
   }
@@ -34,41 +34,41 @@ class TarjanSearch {
    * `#discoveryOrder` holds the order in which each node was discovered, from 1. `#lowlinks` holds
    * each node's lowlink, as in Tarjan's algorithm.
    */
-  readonly #order: Int32Array;
-  readonly #low: Int32Array;
+  readonly #discoveryOrder: Int32Array;
+  readonly #lowlinks: Int32Array;
   readonly #nextEdge: Int32Array;
   readonly #isOnStack: Uint8Array;
   readonly #stack: number[] = [];
-  #count = 0;
+  #discoveredCount = 0;
 
   constructor(graph: Graph, kinds: number) {
     this.#graph = graph;
     this.#kinds = kinds;
-    this.#order = new Int32Array(graph.nodes);
-    this.#low = new Int32Array(graph.nodes);
+    this.#discoveryOrder = new Int32Array(graph.nodes);
+    this.#lowlinks = new Int32Array(graph.nodes);
     this.#nextEdge = graph.starts.slice(0, graph.nodes);
     this.#isOnStack = new Uint8Array(graph.nodes);
   }
 
   /** Yields the components that are reachable from `root`, unless it was already visited. */
-  *from(root: number): Generator<readonly number[]> {
-    if (this.#order[root] !== 0) return;
-    const path = [this.#enter(root)];
+  *componentsFrom(root: number): Generator<readonly number[]> {
+    if (this.#discoveryOrder[root] !== 0) return;
+    const path = [this.#discoverNode(root)];
     for (let node = path.at(-1); node !== undefined; node = path.at(-1)) {
       const unvisited = this.#nextUnvisited(node);
       if (unvisited !== undefined) {
-        path.push(this.#enter(unvisited));
+        path.push(this.#discoverNode(unvisited));
         continue;
       }
       path.pop();
       const parent = path.at(-1);
-      if (parent !== undefined) this.#lowerLowlink(parent, this.#low[node]!);
-      if (this.#low[node] === this.#order[node]) yield this.#popComponent(node);
+      if (parent !== undefined) this.#lowerLowlink(parent, this.#lowlinks[node]!);
+      if (this.#lowlinks[node] === this.#discoveryOrder[node]) yield this.#popComponent(node);
     }
   }
 
-  #enter(node: number): number {
-    this.#order[node] = this.#low[node] = ++this.#count;
+  #discoverNode(node: number): number {
+    this.#discoveryOrder[node] = this.#lowlinks[node] = ++this.#discoveredCount;
     this.#isOnStack[node] = 1;
     this.#stack.push(node);
     return node;
@@ -81,14 +81,14 @@ class TarjanSearch {
       const edge = this.#nextEdge[node]!++;
       if (!hasKind(this.#graph, edge, this.#kinds)) continue;
       const target = targets[edge]!;
-      if (this.#order[target] === 0) return target;
-      if (this.#isOnStack[target]) this.#lowerLowlink(node, this.#order[target]!);
+      if (this.#discoveryOrder[target] === 0) return target;
+      if (this.#isOnStack[target]) this.#lowerLowlink(node, this.#discoveryOrder[target]!);
     }
     return undefined;
   }
 
   #lowerLowlink(node: number, order: number): void {
-    this.#low[node] = Math.min(this.#low[node]!, order);
+    this.#lowlinks[node] = Math.min(this.#lowlinks[node]!, order);
   }
 
   #popComponent(node: number): readonly number[] {
@@ -122,20 +122,20 @@ export function shortestCycle(
   const pathSearch = new PathSearch(graph, component, rest);
   for (
     let depthMax = 2;
-    pathSearch.steps < stepsMax;
+    pathSearch.steps < edgeVisitsMax;
     depthMax = depthMax < 8 ? depthMax + 1 : depthMax * 2
   ) {
-    let isCut = false;
+    let hitDepthLimit = false;
     for (const node of starts) {
       if (node >= graph.transactions) continue;
       for (let edge = graph.starts[node]!; edge < graph.starts[node + 1]!; edge++) {
         if (!hasKind(graph, edge, first)) continue;
-        const pathBack = pathSearch.from(graph.targets[edge]!, node, depthMax);
-        if (pathBack === 'cut') isCut = true;
+        const pathBack = pathSearch.shortestPath(graph.targets[edge]!, node, depthMax);
+        if (pathBack === 'cut') hitDepthLimit = true;
         else if (pathBack !== undefined) return [{ node, edge }, ...pathBack];
       }
     }
-    if (!isCut) return undefined;
+    if (!hitDepthLimit) return undefined;
   }
   return undefined;
 }
@@ -151,16 +151,16 @@ class PathSearch {
    * `#predecessors` record how that search got there.
    */
   readonly #reachedIn: Int32Array;
-  readonly #edges: Int32Array;
+  readonly #incomingEdges: Int32Array;
   readonly #predecessors: Int32Array;
-  #search = 0;
+  #searchNumber = 0;
 
   constructor(graph: Graph, component: Int32Array, kinds: number) {
     this.#graph = graph;
     this.#component = component;
     this.#kinds = kinds;
     this.#reachedIn = new Int32Array(graph.nodes);
-    this.#edges = new Int32Array(graph.nodes);
+    this.#incomingEdges = new Int32Array(graph.nodes);
     this.#predecessors = new Int32Array(graph.nodes);
   }
 
@@ -168,10 +168,14 @@ class PathSearch {
    * Returns the shortest path from `start` to `goal`, undefined if there is none, or `'cut'` if the
    * search stopped at `depthMax`.
    */
-  from(start: number, goal: number, depthMax: number): readonly CycleStep[] | 'cut' | undefined {
+  shortestPath(
+    start: number,
+    goal: number,
+    depthMax: number,
+  ): readonly CycleStep[] | 'cut' | undefined {
     const { starts, targets } = this.#graph;
-    this.#search++;
-    this.#reachedIn[start] = this.#search;
+    this.#searchNumber++;
+    this.#reachedIn[start] = this.#searchNumber;
     let frontier = [start];
     for (let length = 1; frontier.length > 0; length++) {
       if (length >= depthMax) return 'cut';
@@ -181,10 +185,13 @@ class PathSearch {
           this.steps++;
           const target = targets[edge]!;
           if (this.#component[target] !== this.#component[goal]) continue;
-          if (this.#reachedIn[target] === this.#search || !hasKind(this.#graph, edge, this.#kinds))
+          if (
+            this.#reachedIn[target] === this.#searchNumber ||
+            !hasKind(this.#graph, edge, this.#kinds)
+          )
             continue;
-          this.#reachedIn[target] = this.#search;
-          this.#edges[target] = edge;
+          this.#reachedIn[target] = this.#searchNumber;
+          this.#incomingEdges[target] = edge;
           this.#predecessors[target] = node;
           if (target === goal) return this.#pathTo(goal, start);
           next.push(target);
@@ -199,7 +206,7 @@ class PathSearch {
     const path: CycleStep[] = [];
     for (let current = goal; current !== start; ) {
       const node = this.#predecessors[current]!;
-      path.push({ node, edge: this.#edges[current]! });
+      path.push({ node, edge: this.#incomingEdges[current]! });
       current = node;
     }
     return path.toReversed();

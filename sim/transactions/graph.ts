@@ -66,17 +66,22 @@ export function graphOf(
 ): Graph {
   const edges = new Edges();
   const keys = [...versions.keys()];
-  let nodes = history.length;
+  let nodeCount = history.length;
   for (const [keyIndex, key] of keys.entries()) {
-    addVersions(edges, versions.get(key)!, keyIndex, nodes);
-    nodes++;
+    addKeyEdges(edges, versions.get(key)!, keyIndex, nodeCount);
+    nodeCount++;
   }
-  nodes = addTime(edges, history, nodes);
-  return { transactions: history.length, nodes, keys, ...toSparseRows(edges, nodes) };
+  nodeCount = addRealTimeEdges(edges, history, nodeCount);
+  return {
+    transactions: history.length,
+    nodes: nodeCount,
+    keys,
+    ...toSparseRows(edges, nodeCount),
+  };
 }
 
 /** Adds one key's dependencies. `end` is the auxiliary node after its last observed version. */
-function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end: number): void {
+function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end: number): void {
   const { writers, readers, unseen } = versions;
   for (const [index, writer] of writers.entries()) {
     const next = writers[index + 1];
@@ -86,7 +91,7 @@ function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end:
   }
   const last = writers.at(-1);
   // If a reader also made an append that nobody observed, it must not get a path back to itself.
-  const isUnseen = new Set(unseen);
+  const unseenWriters = new Set(unseen);
   if (unseen.length > 0 && last !== undefined) {
     edges.add(last, end, edgeKind['written over'], keyIndex);
   }
@@ -95,7 +100,7 @@ function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end:
     const next = writers[index] ?? (unseen.length > 0 ? end : undefined);
     if (next === undefined) continue;
     for (const reader of versionReaders ?? []) {
-      if (next !== end || !isUnseen.has(reader)) {
+      if (next !== end || !unseenWriters.has(reader)) {
         edges.add(reader, next, edgeKind['not seen'], keyIndex);
       }
     }
@@ -106,7 +111,11 @@ function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end:
  * Adds the edges that order transactions in real time. New auxiliary nodes are numbered from
  * `firstNewNode`. Returns the new node count.
  */
-function addTime(edges: Edges, history: readonly Transaction[], first: number): number {
+function addRealTimeEdges(
+  edges: Edges,
+  history: readonly Transaction[],
+  firstNewNode: number,
+): number {
   const byEndTime = history.flatMap((transaction, index) => (isDone(transaction) ? [index] : []));
   byEndTime.sort((a, b) => history[a]!.returned! - history[b]!.returned!);
   const byStartTime = history
@@ -118,14 +127,20 @@ function addTime(edges: Edges, history: readonly Transaction[], first: number): 
       endedCount < byEndTime.length &&
       history[byEndTime[endedCount]!]!.returned! < history[index]!.called
     ) {
-      edges.add(byEndTime[endedCount]!, first + endedCount, edgeKind.time, -1);
+      edges.add(byEndTime[endedCount]!, firstNewNode + endedCount, edgeKind.time, -1);
       if (endedCount > 0)
-        edges.add(first + endedCount - 1, first + endedCount, auxiliaryEdge | edgeKind.time, -1);
+        edges.add(
+          firstNewNode + endedCount - 1,
+          firstNewNode + endedCount,
+          auxiliaryEdge | edgeKind.time,
+          -1,
+        );
       endedCount++;
     }
-    if (endedCount > 0) edges.add(first + endedCount - 1, index, auxiliaryEdge | edgeKind.time, -1);
+    if (endedCount > 0)
+      edges.add(firstNewNode + endedCount - 1, index, auxiliaryEdge | edgeKind.time, -1);
   }
-  return first + endedCount;
+  return firstNewNode + endedCount;
 }
 
 function toSparseRows({ from, to, kinds, keyIndexes }: Edges, nodes: number) {
@@ -174,7 +189,7 @@ export function versionsOf(
    * The last value that a transaction appended to a key, for each transaction that appended to that
    * key more than once.
    */
-  const lastOfWriter = new Map<string, ListValue>();
+  const lastValueByWriter = new Map<string, ListValue>();
   for (const [transaction, operation] of history.entries()) {
     const accesses = accessesOf(operation);
     if (typeof accesses === 'string') {
@@ -184,13 +199,13 @@ export function versionsOf(
       const keyAccesses: KeyAccesses = keys.get(key) ?? { writerOf: new Map(), reads: [] };
       keys.set(key, keyAccesses);
       for (const value of appended) keyAccesses.writerOf.set(value, transaction);
-      if (appended.length > 1) lastOfWriter.set(`${transaction} ${key}`, appended.at(-1)!);
+      if (appended.length > 1) lastValueByWriter.set(`${transaction} ${key}`, appended.at(-1)!);
       if (seen !== undefined) keyAccesses.reads.push({ transaction, seen });
     }
   }
   const versions = new Map<string, KeyVersions>();
   for (const [name, key] of keys) {
-    const keyVersions = versionsOfKey(name, key, history, lastOfWriter);
+    const keyVersions = versionsOfKey(name, key, history, lastValueByWriter);
     if ('anomaly' in keyVersions) return keyVersions;
     versions.set(name, keyVersions);
   }
@@ -201,10 +216,10 @@ function versionsOfKey(
   name: string,
   { writerOf, reads }: KeyAccesses,
   history: readonly Transaction[],
-  lastOfWriter: ReadonlyMap<string, ListValue>,
+  lastValueByWriter: ReadonlyMap<string, ListValue>,
 ): KeyVersions | BadRead {
   const longest = reads.reduce<readonly ListValue[]>(
-    (long, { seen }) => (seen.length > long.length ? seen : long),
+    (longestSoFar, { seen }) => (seen.length > longestSoFar.length ? seen : longestSoFar),
     [],
   );
   const readers: number[][] = [];
@@ -225,17 +240,17 @@ function versionsOfKey(
     if (!isSameList(seen, longest.slice(0, seen.length)) || new Set(seen).size < seen.length) {
       return badRead('incompatible order', `and another one reads ${listText(longest)}`);
     }
-    const writersLast =
-      last === undefined ? undefined : lastOfWriter.get(`${writerOf.get(last)} ${name}`);
-    if (writersLast !== undefined && writersLast !== last) {
-      return badRead('intermediate read', `without ${writersLast} of the same transaction`);
+    const writersLastValue =
+      last === undefined ? undefined : lastValueByWriter.get(`${writerOf.get(last)} ${name}`);
+    if (writersLastValue !== undefined && writersLastValue !== last) {
+      return badRead('intermediate read', `without ${writersLastValue} of the same transaction`);
     }
     (readers[seen.length] ??= []).push(transaction);
   }
   const writers = longest.map((value) => writerOf.get(value)!);
-  const isSeen = new Set(longest);
+  const seenValues = new Set(longest);
   const unseen = [...writerOf]
-    .filter(([value, writer]) => !isSeen.has(value) && history[writer]!.outcome === 'done')
+    .filter(([value, writer]) => !seenValues.has(value) && history[writer]!.outcome === 'done')
     .map(([, writer]) => writer);
   return { writers, readers, unseen: [...new Set(unseen)] };
 }

@@ -44,12 +44,12 @@ export function accessesOf(transaction: Transaction): readonly KeyAccess[] | str
     }
     const read = isDone(transaction) ? transaction.output?.[stepIndex] : undefined;
     if (read === undefined || read === null) continue;
-    const others = read.slice(0, read.length - appended.length);
-    const expected = [...(seen ?? others), ...appended];
+    const othersValues = read.slice(0, read.length - appended.length);
+    const expected = [...(seen ?? othersValues), ...appended];
     if (!isSameList(read, expected)) {
       return `reads ${listText(read)} of ${step.key}, and had to read ${listText(expected)}`;
     }
-    access.seen = others;
+    access.seen = othersValues;
   }
   return [...accesses].map(([key, { seen, appended }]) => ({ key, seen, appended }));
 }

@@ -104,9 +104,9 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
 
   async 'may be committed after a newer one'({ store, reopen }) {
     await openAndBootstrap(store);
-    const late = await beginSnapshot(store, baseAt(5));
+    const olderWriter = await beginSnapshot(store, baseAt(5));
     await writeSnapshot(store, baseAt(7), 'newer');
-    await resultOf((done) => late.commit(done));
+    await resultOf((done) => olderWriter.commit(done));
     const reopened = await reopen();
     check((await openStore(reopened)).snapshot?.index === 7, 'the newest wins');
   },
@@ -319,13 +319,19 @@ function entryWrites(from: number, to: number, { term = 1, number = from } = {})
  * Checks that the recovered state has a snapshot up to index `covered`, and a contiguous log up to
  * index `last`. Returns the log's base.
  */
-function checkSnapshotAndLog(recovered: Recovered, covered: number, last: number): LogBase {
+function checkSnapshotAndLog(recovered: Recovered, snapshotIndex: number, last: number): LogBase {
   const { base, entries: kept } = recovered;
-  check(recovered.snapshot?.index === covered, `snapshot ${recovered.snapshot?.index}`);
-  check(base.index <= covered, `the log starts after ${base.index}, the snapshot is at ${covered}`);
+  check(recovered.snapshot?.index === snapshotIndex, `snapshot ${recovered.snapshot?.index}`);
+  check(
+    base.index <= snapshotIndex,
+    `the log starts after ${base.index}, the snapshot is at ${snapshotIndex}`,
+  );
   const indexes = kept.map(({ index }) => index);
-  const wanted = Array.from({ length: last - base.index }, (_, i) => base.index + 1 + i);
-  check(String(indexes) === String(wanted), `entries ${String(indexes)} after ${base.index}`);
+  const expectedIndexes = Array.from({ length: last - base.index }, (_, i) => base.index + 1 + i);
+  check(
+    String(indexes) === String(expectedIndexes),
+    `entries ${String(indexes)} after ${base.index}`,
+  );
   return base;
 }
 

@@ -28,12 +28,18 @@ export function textEntry(
   return { ...proposal(kind, encodeUtf8(text)), index, term, stampMs: 0 };
 }
 
-export function entriesWrite(number: number, newEntries: readonly Entry[]): Write {
-  return { number, currentTerm: 0, votedFor: undefined, isVote: false, entries: newEntries };
+export function entriesWrite(writeNumber: number, newEntries: readonly Entry[]): Write {
+  return {
+    number: writeNumber,
+    currentTerm: 0,
+    votedFor: undefined,
+    isVote: false,
+    entries: newEntries,
+  };
 }
 
-export function voteWrite(number: number, currentTerm: number, votedFor?: string): Write {
-  return { number, currentTerm, votedFor, isVote: true, entries: [] };
+export function voteWrite(writeNumber: number, currentTerm: number, votedFor?: string): Write {
+  return { number: writeNumber, currentTerm, votedFor, isVote: true, entries: [] };
 }
 
 export function openStore(store: LogStore): Promise<Recovered> {
@@ -67,9 +73,9 @@ export function appendDurably(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     store.listen({
-      persisted(number) {
-        acknowledged.push(number);
-        if (number === writes.at(-1)!.number) resolve();
+      persisted(writeNumber) {
+        acknowledged.push(writeNumber);
+        if (writeNumber === writes.at(-1)!.number) resolve();
       },
       failed: reject,
       room: () => {},
@@ -94,11 +100,11 @@ export function checkRecovered(actual: Recovered, expected: Partial<Recovered> =
 
 function comparableText(recovered: Recovered): string {
   const { identity, currentTerm, votedFor, snapshot, base, entries, knownStores } = recovered;
-  const position = (logBase: LogBase | undefined) =>
+  const baseFields = (logBase: LogBase | undefined) =>
     logBase && [logBase.index, logBase.term, logBase.stampMs];
   return JSON.stringify({
-    snapshot: position(snapshot),
-    base: position(base),
+    snapshot: baseFields(snapshot),
+    base: baseFields(base),
     identity: identity && [identity.clusterId, identity.serverId, identity.storeId],
     currentTerm,
     votedFor,

@@ -46,11 +46,11 @@ async function runTest<Subject>(
   test: (subject: Subject) => Promise<void>,
 ): Promise<void> {
   let cleanUp = async (): Promise<void> => {};
-  const running = make().then((subject) => {
+  const runningTest = make().then((subject) => {
     cleanUp = () => end(subject);
     return test(subject);
   });
-  const [testResult] = await Promise.allSettled([withTimeout(running, bodyTimeoutMs)]);
+  const [testResult] = await Promise.allSettled([withTimeout(runningTest, bodyTimeoutMs)]);
   const [cleanupResult] = await Promise.allSettled([withTimeout(cleanUp(), cleanupTimeoutMs)]);
   for (const result of [testResult, cleanupResult])
     if (result.status === 'rejected') throw result.reason;

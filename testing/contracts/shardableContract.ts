@@ -5,7 +5,7 @@ import type { Shards } from '../../services/shardable/shardRanges.js';
 import { check } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 
-type Machine = Shardable<any, any, any, any>;
+type ShardableMachine = Shardable<any, any, any, any>;
 
 /** A shardable state machine, with a sample command and query for each shard. */
 export interface ShardableUnderTest<C = any, Q = any> {
@@ -77,12 +77,12 @@ export function shardableContract<C, Q>(runner: Runner, test: ShardableUnderTest
 /**
  * Returns the shard numbers that the tests use: the machine's first two shards and its last one.
  */
-function sampleShards({ shardCount }: Machine): readonly number[] {
+function sampleShards({ shardCount }: ShardableMachine): readonly number[] {
   check(shardCount >= 3, 'there are at least three shards');
   return [0, 1, shardCount - 1];
 }
 
-function populatedMachine({ make, write }: ShardableUnderTest): Machine {
+function populatedMachine({ make, write }: ShardableUnderTest): ShardableMachine {
   const machine = make();
   for (const [index, shard] of sampleShards(machine).entries()) {
     machine.apply(write(shard), entryAt(index + 1));
@@ -94,7 +94,11 @@ function entryAt(index: number): AppliedEntry {
   return { index, term: 1, at: index, random: () => 0.5 };
 }
 
-function* chunksOf(machine: Machine, shards: Shards, bytesMax: number): Generator<Uint8Array> {
+function* chunksOf(
+  machine: ShardableMachine,
+  shards: Shards,
+  bytesMax: number,
+): Generator<Uint8Array> {
   for (let from: Uint8Array | undefined; ; ) {
     const { piece, next }: ShardPiece = machine.give(shards, from, bytesMax);
     yield piece;
@@ -103,12 +107,12 @@ function* chunksOf(machine: Machine, shards: Shards, bytesMax: number): Generato
   }
 }
 
-const queryResult = ({ read }: ShardableUnderTest, machine: Machine, shard: number) =>
+const queryResult = ({ read }: ShardableUnderTest, machine: ShardableMachine, shard: number) =>
   JSON.stringify(machine.query!(read(shard)), (_, value: unknown) =>
     value instanceof Uint8Array ? [...value] : value,
   );
 
-const queryResults = (test: ShardableUnderTest, machine: Machine) =>
+const queryResults = (test: ShardableUnderTest, machine: ShardableMachine) =>
   sampleShards(machine)
     .map((shard) => queryResult(test, machine, shard))
     .join();

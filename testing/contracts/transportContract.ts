@@ -25,7 +25,7 @@ import {
 
 /** The leader term with which these tests open their streams of forwarded requests. */
 const leaderTerm = 3;
-const hasArrived = (responses: readonly ForwardAnswer[]) => responses.length > 0;
+const hasResponse = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
 /**
  * Tests that each request gets exactly one response, and that the response is `unknown` only if the
@@ -45,7 +45,7 @@ const responseTests: ContractTests<TransportPair> = {
       request.answer({ type: 'done', index: request.bytes[0]!, bytes: request.bytes });
       request.answer({ type: 'threw', message: 'answered twice' });
     }
-    await eventually(() => responses.every(hasArrived), 'all requests get a response');
+    await eventually(() => responses.every(hasResponse), 'all requests get a response');
     stream.close();
     checkAll(responses, (received) => received.length === 1, 'each request gets one response');
     const isMatched = responses.every(
@@ -82,15 +82,19 @@ const responseTests: ContractTests<TransportPair> = {
     const received = kinds.map((_, i) => sendRequest(stream, 'command', i));
     await eventually(() => arrived.length === kinds.length, 'all requests arrive');
     arrived.forEach((request, i) => request.answer(kinds[i]!));
-    await eventually(() => received.every(hasArrived), 'all responses arrive');
+    await eventually(() => received.every(hasResponse), 'all responses arrive');
     check(JSON.stringify(received.flat()) === JSON.stringify(kinds), 'responses are unchanged');
   },
 
   async 'never responds synchronously'(pair) {
     const { a } = pair;
-    const early = a.forward('b', leaderTerm);
+    const earlyStream = a.forward('b', leaderTerm);
     await openPair(pair);
-    for (const stream of [early, a.forward('b', leaderTerm), a.forward('nobody', leaderTerm)]) {
+    for (const stream of [
+      earlyStream,
+      a.forward('b', leaderTerm),
+      a.forward('nobody', leaderTerm),
+    ]) {
       const responses = sendRequest(stream, 'command', 1);
       check(responses.length === 0, 'no response arrives inside request');
       await eventually(() => responses.length > 0, 'the response arrives');
@@ -201,15 +205,19 @@ function typesOf(responses: readonly ForwardAnswer[]): string {
   return responses.map(({ type }) => type).join();
 }
 
-type Id = 'a' | 'b';
+type PairServerId = 'a' | 'b';
 
 /** Returns the addresses of the servers `ids`. */
-function serversOf(pair: TransportPair, ids: readonly Id[]): Record<string, string> {
+function serversOf(pair: TransportPair, ids: readonly PairServerId[]): Record<string, string> {
   return Object.fromEntries(ids.map((id) => [id, pair.options('a').servers[id]!]));
 }
 
 /** Returns the peer list to pass to `Transport.reach` for a cluster whose members are `ids`. */
-function reachOf(pair: TransportPair, ids: readonly Id[], changes: Partial<Reach> = {}): Reach {
+function reachOf(
+  pair: TransportPair,
+  ids: readonly PairServerId[],
+  changes: Partial<Reach> = {},
+): Reach {
   const servers = serversOf(pair, ids);
   return { servers, stores: {}, retired: [], level: 1, founding: '', index: 7, ...changes };
 }
@@ -224,12 +232,12 @@ function hasRejection(notices: readonly TransportNotice[], pattern: RegExp): boo
  */
 async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
   const responses: (Newcomer | Error)[] = [];
-  let isInside = true;
+  let isInsideMeet = true;
   pair.a.meet!('b', pair.options('b').servers.b!, (error, newcomer) => {
-    check(!isInside, 'meet does not call back synchronously');
+    check(!isInsideMeet, 'meet does not call back synchronously');
     responses.push(error ?? newcomer!);
   });
-  isInside = false;
+  isInsideMeet = false;
   await eventually(() => responses.length > 0, 'meet calls back');
   check(responses.length === 1, 'meet calls back once');
   return responses[0]!;
@@ -284,8 +292,8 @@ const reachTests: ContractTests<TransportPair> = {
     b.forwarded$.subscribe(() => requestCount++);
     a.forward('b', 1).request(sessionlessRequest('command'), ({ type }) => responses.push(type));
     await eventually(() => requestCount === 1, 'the request arrives');
-    let arrived = 0;
-    a.messages$.subscribe(() => arrived++);
+    let deliveredCount = 0;
+    a.messages$.subscribe(() => deliveredCount++);
     a.reach!(reachOf(pair, ['a'], { retired: ['b'] }));
     await eventually(() => {
       b.send('a', 0, heartbeat('b', 1));
@@ -293,7 +301,7 @@ const reachTests: ContractTests<TransportPair> = {
     }, 'b is notified of its removal');
     await eventually(() => responses.length > 0, 'the request gets a response');
     check(String(responses) === 'unknown', `the request is unknown, not ${String(responses)}`);
-    check(arrived === 0, 'nothing arrives from b');
+    check(deliveredCount === 0, 'nothing arrives from b');
   },
 
   async 'rejects a known peer whose store differs from the one in the log'(pair) {
@@ -345,13 +353,17 @@ const joiningTests: ContractTests<TransportPair> = {
   async 'reports in one line why a handshake failed'(pair) {
     if (pair.a.meet === undefined) return;
     await openPair(pair, { b: { clusterId: 'another' } });
-    const foreign = await handshake(pair);
-    const namesCluster = foreign instanceof Error && /cluster/u.test(foreign.message);
+    const otherClusterResult = await handshake(pair);
+    const namesCluster =
+      otherClusterResult instanceof Error && /cluster/u.test(otherClusterResult.message);
     check(namesCluster, 'the error names the cluster');
     await new Promise<void>((resolve) => pair.b.close(resolve));
-    const absent = await handshake(pair);
-    check(absent instanceof Error && /answer/u.test(absent.message), 'the error says "answer"');
-    check(!`${foreign}${absent}`.includes('\n'), 'a reason is one line');
+    const closedPeerResult = await handshake(pair);
+    check(
+      closedPeerResult instanceof Error && /answer/u.test(closedPeerResult.message),
+      'the error says "answer"',
+    );
+    check(!`${otherClusterResult}${closedPeerResult}`.includes('\n'), 'a reason is one line');
   },
 
   async 'exchanges messages with a joining server'(pair) {
@@ -396,7 +408,7 @@ const messageTests: ContractTests<TransportPair> = {
   async 'delivers nothing inside the call that sends'(pair) {
     await openPair(pair);
     let isSending = false;
-    let arrivedInside = 0;
+    let arrivalsDuringSend = 0;
     let arrivedAtA = 0;
     const send = (from: Transport, fromId: string, toId: string) => {
       isSending = true;
@@ -404,18 +416,18 @@ const messageTests: ContractTests<TransportPair> = {
       isSending = false;
     };
     pair.b.messages$.subscribe(() => {
-      if (isSending) arrivedInside++;
+      if (isSending) arrivalsDuringSend++;
       send(pair.b, 'b', 'a');
     });
     pair.a.messages$.subscribe(() => {
-      if (isSending) arrivedInside++;
+      if (isSending) arrivalsDuringSend++;
       arrivedAtA++;
     });
     await eventually(() => {
       send(pair.a, 'a', 'b');
       return arrivedAtA > 0;
     }, 'messages arrive both ways');
-    check(arrivedInside === 0, 'nothing arrives inside send');
+    check(arrivalsDuringSend === 0, 'nothing arrives inside send');
   },
 
   async 'silently drops messages to unknown or closed servers, and serves the others'(pair) {
@@ -452,18 +464,18 @@ const closingTests: ContractTests<TransportPair> = {
     const { a, b } = pair;
     await awaitConnection(b, 'b', a, 'a');
     const arrived = collect(a.messages$);
-    let notices = 0;
-    a.notices$.subscribe(() => notices++);
+    let noticeCount = 0;
+    a.notices$.subscribe(() => noticeCount++);
     b.send('a', 0, heartbeat('b', 1));
     await closeTransport(a);
-    const [messagesBefore, noticesBefore] = [arrived.length, notices];
+    const [messagesBefore, noticesBefore] = [arrived.length, noticeCount];
     for (let i = 0; i < 10; i++) {
       b.send('a', 0, heartbeat('b', 2));
       await sleepOneMs();
     }
     await closeTransport(b);
     check(arrived.length === messagesBefore, 'no message arrives');
-    check(notices === noticesBefore, 'no notice arrives');
+    check(noticeCount === noticesBefore, 'no notice arrives');
   },
 
   async 'may be closed twice, and calls each callback once'(pair) {
@@ -478,10 +490,10 @@ const closingTests: ContractTests<TransportPair> = {
 
   async 'may be closed before or during open'(pair) {
     await closeTransport(pair.b);
-    let opened = 0;
-    pair.a.open(pair.options('a'), () => opened++);
+    let openCallbackCount = 0;
+    pair.a.open(pair.options('a'), () => openCallbackCount++);
     await closeTransport(pair.a);
-    check(opened === 1, 'open has called back');
+    check(openCallbackCount === 1, 'open has called back');
   },
 };
 

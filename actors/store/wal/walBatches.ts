@@ -79,7 +79,7 @@ export class WalBatches {
    * The queued batches; never empty. Records go into the last one, as the earlier ones are full.
    */
   #queue: Batch[] = [emptyBatch()];
-  #recycled: Batch | undefined;
+  #reusableBatch: Batch | undefined;
 
   /**
    * Sizes batches so that each fits in a segment together with a checkpoint. The only exception is
@@ -158,8 +158,8 @@ export class WalBatches {
   }
 
   /** Marks the most recently added record as the last record of the given write. */
-  endWrite(number: number): void {
-    this.#queue.at(-1)!.lastWriteNumber = number;
+  endWrite(writeNumber: number): void {
+    this.#queue.at(-1)!.lastWriteNumber = writeNumber;
   }
 
   /**
@@ -192,7 +192,7 @@ export class WalBatches {
     batch.recordCount = 0;
     batch.lastWriteNumber = 0;
     batch.indexMax = 0;
-    this.#recycled = batch;
+    this.#reusableBatch = batch;
   }
 
   /** Drops all queued batches. */
@@ -228,8 +228,8 @@ export class WalBatches {
   }
 
   #newBatch(): Batch {
-    const batch = this.#recycled ?? emptyBatch();
-    this.#recycled = undefined;
+    const batch = this.#reusableBatch ?? emptyBatch();
+    this.#reusableBatch = undefined;
     return batch;
   }
 }

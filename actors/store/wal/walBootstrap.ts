@@ -89,9 +89,9 @@ function validateIdentity({ clusterId, storeId }: Identity): string | undefined 
 function removeLeftovers(disk: Disk, done: (error: Error | undefined) => void): void {
   disk.list((error, names) => {
     if (error !== undefined) return done(error);
-    const leftovers = names.filter((name) => segmentNumber(name) !== undefined);
+    const leftoverSegments = names.filter((name) => segmentNumber(name) !== undefined);
     const removeNext = (failure: Error | undefined): void => {
-      const name = failure === undefined ? leftovers.pop() : undefined;
+      const name = failure === undefined ? leftoverSegments.pop() : undefined;
       if (name === undefined) done(failure);
       else disk.remove(name, removeNext);
     };

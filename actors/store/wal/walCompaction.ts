@@ -65,7 +65,7 @@ export class WalCompaction {
     // Some file systems need free space even to delete a file. The next compaction retries.
     if (error !== undefined && isOutOfSpace(error)) return;
     if (error !== undefined) return this.#fail(error);
-    this.#segments.retry();
+    this.#segments.retrySpareCreation();
     this.removeNext();
   }
 }

@@ -83,8 +83,8 @@ export class FormatTooNew extends Error {
   }
 }
 
-export function segmentName(number: number): string {
-  return `wal-${String(number).padStart(10, '0')}.log`;
+export function segmentName(segmentNumber: number): string {
+  return `wal-${String(segmentNumber).padStart(10, '0')}.log`;
 }
 
 /** The inverse of {@link segmentName}. Returns undefined for any other file name. */
@@ -136,11 +136,11 @@ export function sealBatch(
   offset: number,
   seed: number,
 ): number {
-  const number = previous.number + 1;
+  const batchNumber = previous.number + 1;
   storeU32(batch, 0, batchMagic);
   storeU32(batch, 4, batch.length - batchHeaderBytes);
-  storeU32(batch, 8, number);
-  storeU32(batch, 12, Math.floor(number / 2 ** 32));
+  storeU32(batch, 8, batchNumber);
+  storeU32(batch, 12, Math.floor(batchNumber / 2 ** 32));
   storeU32(batch, 16, previous.segment);
   storeU32(batch, 20, previous.end);
   storeU32(batch, 24, previous.crc);

@@ -51,7 +51,7 @@ export class WalLog {
   readonly #listener: SegmentListener;
   #lastBatch: BatchEnd;
   /** Whether the latest batch failed for lack of space and has not been rewritten yet. */
-  #isStalled = false;
+  #isOutOfSpace = false;
   /**
    * Rewrites the batch that failed for lack of space. Undefined if there is no such batch, or while
    * it is being rewritten.
@@ -63,7 +63,7 @@ export class WalLog {
     const { disk, identity } = options;
     const listener: SegmentListener = {
       spaceChecked: (hasSpace, wasRequested) =>
-        options.listener.spaceChecked(hasSpace && !this.#isStalled, wasRequested),
+        options.listener.spaceChecked(hasSpace && !this.#isOutOfSpace, wasRequested),
       failed: (error) => options.listener.failed(error),
     };
     this.#listener = listener;
@@ -92,7 +92,7 @@ export class WalLog {
       segment.offset += bytes.length;
       segment.recordCount += batch.recordCount;
       if (batch.indexMax > segment.indexMax) segment.indexMax = batch.indexMax;
-      this.#write(segment.file, offset, bytes, (error) => {
+      this.#writeOrAwaitSpace(segment.file, offset, bytes, (error) => {
         if (error === undefined && this.segments.markDurable()) this.compaction.removeNext();
         done(error);
       });
@@ -112,7 +112,7 @@ export class WalLog {
     const retryWrite = this.#retryWrite;
     this.#retryWrite = undefined;
     if (retryWrite !== undefined) retryWrite();
-    else if (!this.#isStalled) this.segments.checkSpace();
+    else if (!this.#isOutOfSpace) this.segments.checkSpace();
   }
 
   /** Calls back once all files are closed and no deletion is in flight. */
@@ -122,21 +122,21 @@ export class WalLog {
     this.compaction.stop(() => this.identity.close(closeFiles));
   }
 
-  #write(
+  #writeOrAwaitSpace(
     file: DiskFile,
     offset: number,
     bytes: Uint8Array,
     done: (error: Error | undefined) => void,
   ): void {
     writeDurably(file, offset, bytes, (error) => {
-      const wasStalled = this.#isStalled;
-      this.#isStalled = error !== undefined && isOutOfSpace(error);
-      if (this.#isStalled) {
-        this.#retryWrite = () => this.#write(file, offset, bytes, done);
+      const wasOutOfSpace = this.#isOutOfSpace;
+      this.#isOutOfSpace = error !== undefined && isOutOfSpace(error);
+      if (this.#isOutOfSpace) {
+        this.#retryWrite = () => this.#writeOrAwaitSpace(file, offset, bytes, done);
         return this.#listener.spaceChecked(false, true);
       }
       done(error);
-      if (wasStalled && error === undefined && !this.#isClosed) this.segments.checkSpace();
+      if (wasOutOfSpace && error === undefined && !this.#isClosed) this.segments.checkSpace();
     });
   }
 
@@ -147,8 +147,8 @@ export class WalLog {
       writer.insert(batchHeaderBytes, this.#batches.encodeCheckpoint(batch.stateBefore));
     const bytes = writer.finish();
     const crc = sealBatch(bytes, this.#lastBatch, offset, this.#checksumSeed);
-    const number = this.#lastBatch.number + 1;
-    this.#lastBatch = { number, segment, end: offset + bytes.length, crc };
+    const batchNumber = this.#lastBatch.number + 1;
+    this.#lastBatch = { number: batchNumber, segment, end: offset + bytes.length, crc };
     return bytes;
   }
 }

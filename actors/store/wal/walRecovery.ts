@@ -144,11 +144,12 @@ class Recovery {
    * segment is created only after its predecessor has one.
    */
   #checkSegmentOrder(segment: SegmentImage, position: number): void {
-    const expected = this.#firstSegment + position;
-    if (segment.number !== expected) this.#throwDamaged(expected, 0, 'the file is missing');
-    if (position > 0 && this.#lastBatch.segment < expected - 1)
+    const expectedNumber = this.#firstSegment + position;
+    if (segment.number !== expectedNumber)
+      this.#throwDamaged(expectedNumber, 0, 'the file is missing');
+    if (position > 0 && this.#lastBatch.segment < expectedNumber - 1)
       this.#throwDamaged(
-        expected - 1,
+        expectedNumber - 1,
         segmentHeaderBytes,
         'no batch, although a later segment exists',
       );
@@ -162,9 +163,10 @@ class Recovery {
     const replay = this.#replay;
     const reconciled = reconcileWithSnapshot(replay, snapshot);
     if (reconciled !== undefined) return reconciled;
-    const newest =
+    const snapshotDescription =
       snapshot === undefined ? 'there is none' : `the newest ends at ${snapshot.index}`;
-    const problem = `the file is missing, and no snapshot covers its entries (${newest})`;
+    const problem =
+      'the file is missing, and no snapshot ' + `covers its entries (${snapshotDescription})`;
     if (replay.base === undefined) this.#throwDamaged(this.#firstSegment - 1, 0, problem);
     const file = `${this.#folder}/${snapshotFileName(replay.base, replay.group)}`;
     throw new StoreDamaged(file, 0, problem, folderRemedy);
@@ -227,18 +229,22 @@ class Recovery {
   }
 
   #checkBatchOrder(segment: number, offset: number, { number, previous }: BatchHeader): void {
-    if (this.#tornRange !== undefined) this.#throwNotTorn(segment, offset);
+    if (this.#tornRange !== undefined) this.#throwCorruptBatch(segment, offset);
     // The predecessor of the oldest remaining batch was in a deleted segment.
     if (this.#lastBatch === noBatch && segment > 1 && previous.segment === segment - 1)
       this.#lastBatch = { number: number - 1, ...previous };
-    const last = this.#lastBatch;
+    const previousBatch = this.#lastBatch;
     const isSuccessor =
-      number === last.number + 1 &&
-      previous.segment === last.segment &&
-      previous.end === last.end &&
-      previous.crc === last.crc;
+      number === previousBatch.number + 1 &&
+      previous.segment === previousBatch.segment &&
+      previous.end === previousBatch.end &&
+      previous.crc === previousBatch.crc;
     if (!isSuccessor)
-      this.#throwDamaged(segment, offset, `batch ${number} does not follow batch ${last.number}`);
+      this.#throwDamaged(
+        segment,
+        offset,
+        `batch ${number} does not follow batch ${previousBatch.number}`,
+      );
   }
 
   #readRecords(segment: number, reader: ByteReader): void {
@@ -273,7 +279,7 @@ class Recovery {
    * since that proves that they were once written completely.
    */
   #markTorn({ number, bytes }: SegmentImage, offset: number): undefined {
-    if (this.#tornRange !== undefined) this.#throwNotTorn(number, offset);
+    if (this.#tornRange !== undefined) this.#throwCorruptBatch(number, offset);
     let to = bytes.length;
     while (bytes[to - 1] === 0) to--;
     this.#tornRange = { segment: number, from: offset, to };
@@ -283,13 +289,13 @@ class Recovery {
       this.#lastBatch.number + 1,
       this.#checksumSeed,
     );
-    if (laterOffset !== undefined) this.#throwNotTorn(number, laterOffset);
+    if (laterOffset !== undefined) this.#throwCorruptBatch(number, laterOffset);
   }
 
   /**
    * Throws for a batch that looks partly written but must be corrupt, because more data follows it.
    */
-  #throwNotTorn(segment: number, laterOffset: number): never {
+  #throwCorruptBatch(segment: number, laterOffset: number): never {
     const { segment: tornSegment, from } = this.#tornRange!;
     this.#throwDamaged(
       tornSegment,

@@ -95,7 +95,7 @@ export class WalSegments {
    */
   canAccept(batch: Batch): boolean {
     // Leave space for a commit index record, which may be added when the batch is dequeued.
-    return this.#fits(batch, commitRecordBytes) || this.#spare !== undefined;
+    return this.#fitsCurrentSegment(batch, commitRecordBytes) || this.#spare !== undefined;
   }
 
   /**
@@ -103,7 +103,7 @@ export class WalSegments {
    * `canAccept(batch)`. A batch larger than a segment extends the file.
    */
   reserve(batch: Batch, done: (segment: Segment) => void): void {
-    if (this.#fits(batch)) return done(this.#current);
+    if (this.#fitsCurrentSegment(batch)) return done(this.#current);
     const { number, indexMax, recordCount, file } = this.#current;
     const spare = this.#spare!;
     file.close(() => {
@@ -149,7 +149,7 @@ export class WalSegments {
   }
 
   /** Starts creating the spare segment at full speed, because a batch is waiting for it. */
-  awaitSpare(): void {
+  prepareSpareUrgently(): void {
     this.#isSpareAwaited = true;
     this.prepareSpare();
   }
@@ -164,12 +164,12 @@ export class WalSegments {
   /** Retries creating the spare, if necessary, and always notifies the listener. */
   checkSpace(): void {
     this.#isReportRequested = true;
-    if (this.#spare === undefined) this.retry();
+    if (this.#spare === undefined) this.retrySpareCreation();
     else this.#reportSpace(undefined);
   }
 
   /** Retries creating the spare, for example after a deletion has freed space. */
-  retry(): void {
+  retrySpareCreation(): void {
     this.#isSpareAwaited ||= this.#isOutOfSpace || this.#isReportRequested;
     this.#isOutOfSpace = false;
     this.prepareSpare();
@@ -206,7 +206,7 @@ export class WalSegments {
   }
 
   /** Whether the batch fits in the current segment. */
-  #fits({ writer, recordCount }: Batch, extraBytes = 0): boolean {
+  #fitsCurrentSegment({ writer, recordCount }: Batch, extraBytes = 0): boolean {
     const { offset, capacity, recordCount: recordsBefore } = this.#current;
     if (offset + writer.length + extraBytes > capacity) return false;
     // On a full disk, ignore the record limit so that term and vote stay writable.

@@ -17,7 +17,7 @@ export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #group: number;
   /** The committed snapshots, newest first. */
-  readonly #committed: LogBase[];
+  readonly #committedSnapshots: LogBase[];
   readonly #handles = new Set<OpenHandle>();
   #writerCount = 0;
   #isClosed = false;
@@ -25,16 +25,16 @@ export class SnapshotFiles {
   constructor(disk: Disk, committed: readonly LogBase[], group = 0) {
     this.#disk = disk;
     this.#group = group;
-    this.#committed = [...committed].sort(newestFirst);
+    this.#committedSnapshots = [...committed].sort(newestFirst);
   }
 
   get newest(): LogBase | undefined {
-    return this.#committed[0];
+    return this.#committedSnapshots[0];
   }
 
   /** A snapshot other than the newest, which may be deleted; undefined if there is none. */
   get obsolete(): LogBase | undefined {
-    return this.#committed[1];
+    return this.#committedSnapshots[1];
   }
 
   /** See `LogStore.createSnapshot`. */
@@ -61,9 +61,9 @@ export class SnapshotFiles {
   }
 
   /** See `LogStore.openSnapshot`. */
-  open(requested: LogBase, done: Done<SnapshotReader>): void {
-    const base = this.#committed.find((snapshot) => isSameBase(snapshot, requested));
-    const name = snapshotFileName(base ?? requested, this.#group);
+  open(requestedBase: LogBase, done: Done<SnapshotReader>): void {
+    const base = this.#committedSnapshots.find((snapshot) => isSameBase(snapshot, requestedBase));
+    const name = snapshotFileName(base ?? requestedBase, this.#group);
     if (base === undefined)
       return done(new Error(`${this.#disk.place}/${name} does not exist`), noReader);
     if (this.#isClosed) return done(this.#closedError(), noReader);
@@ -83,8 +83,8 @@ export class SnapshotFiles {
 
   /** Durably deletes a snapshot. */
   remove(base: LogBase, done: (error: Error | undefined) => void): void {
-    const position = this.#committed.indexOf(base);
-    this.#committed.splice(position, 1);
+    const position = this.#committedSnapshots.indexOf(base);
+    this.#committedSnapshots.splice(position, 1);
     this.#disk.remove(snapshotFileName(base, this.#group), (error) => {
       // ENOENT is harmless: a duplicate of this obsolete snapshot was already deleted.
       if (error === undefined || (error as { code?: unknown }).code === 'ENOENT')
@@ -124,9 +124,9 @@ export class SnapshotFiles {
   }
 
   #addCommitted(base: LogBase): void {
-    const others = this.#committed.filter((snapshot) => !isSameBase(snapshot, base));
-    this.#committed.splice(0, Number.POSITIVE_INFINITY, ...others, base);
-    this.#committed.sort(newestFirst);
+    const others = this.#committedSnapshots.filter((snapshot) => !isSameBase(snapshot, base));
+    this.#committedSnapshots.splice(0, Number.POSITIVE_INFINITY, ...others, base);
+    this.#committedSnapshots.sort(newestFirst);
   }
 
   #createReader(file: ReadableFile, name: string): SnapshotReader {

@@ -60,8 +60,8 @@ class WalStore implements LogStore {
   #isBusy = false;
 
   #listener: StoreListener | undefined;
-  #durableNumber = 0;
-  #reportedNumber = 0;
+  #lastDurableWrite = 0;
+  #lastReportedWrite = 0;
   #hasSpace = true;
   #failure: Error | undefined;
   #isClosed = false;
@@ -80,7 +80,7 @@ class WalStore implements LogStore {
     const finish = (error: Error | undefined, recovered: Recovered): void => {
       this.#isBusy = false;
       done(error, recovered);
-      this.#advance();
+      this.#writeAndReport();
     };
     const unlockAndFail = (error: Error): void => this.#unlock(() => finish(error, emptyRecovered));
     this.#disk.prepare((lockError, release) => {
@@ -126,7 +126,7 @@ class WalStore implements LogStore {
         });
       }
       done(error);
-      this.#advance();
+      this.#writeAndReport();
     });
   }
 
@@ -196,7 +196,7 @@ class WalStore implements LogStore {
   /** Resets the state so that a closed store can be reopened, for example after a bootstrap. */
   #reset(): void {
     this.#batches = this.#batches.emptyCopy(this.#limits);
-    this.#durableNumber = this.#reportedNumber = 0;
+    this.#lastDurableWrite = this.#lastReportedWrite = 0;
     this.#hasSpace = true;
     this.#isClosed = this.#isEmpty = false;
     this.#failure = this.#listener = undefined;
@@ -265,9 +265,9 @@ class WalStore implements LogStore {
   /** Starts writing the next batch, unless one is in flight or no segment can take it yet. */
   #writeNextBatch(): void {
     const log = this.#log;
-    const next = this.#batches.next;
-    if (this.#isBusy || log === undefined || next === undefined) return;
-    if (!log.segments.canAccept(next)) return log.segments.awaitSpare();
+    const nextBatch = this.#batches.next;
+    if (this.#isBusy || log === undefined || nextBatch === undefined) return;
+    if (!log.segments.canAccept(nextBatch)) return log.segments.prepareSpareUrgently();
     this.#isBusy = true;
     const batch = this.#batches.take();
     log.write(batch, (error) => this.#onBatchWritten(batch, error));
@@ -276,22 +276,22 @@ class WalStore implements LogStore {
   #onBatchWritten(batch: Batch, error: Error | undefined): void {
     this.#isBusy = false;
     if (error !== undefined) return this.#fail(error);
-    if (batch.lastWriteNumber > 0) this.#durableNumber = batch.lastWriteNumber;
+    if (batch.lastWriteNumber > 0) this.#lastDurableWrite = batch.lastWriteNumber;
     this.#batches.recycle(batch);
-    this.#advance();
+    this.#writeAndReport();
   }
 
   /**
    * Starts the next disk operations, and then reports the durable writes to the listener. Doing it
    * in this order keeps the disk busy while the listener runs.
    */
-  #advance(): void {
+  #writeAndReport(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#writeNextBatch();
     // With a synchronous disk, a nested call may already have reported later batches.
-    if (this.#durableNumber > this.#reportedNumber && this.#failure === undefined) {
-      this.#reportedNumber = this.#durableNumber;
-      this.#listener?.persisted(this.#reportedNumber);
+    if (this.#lastDurableWrite > this.#lastReportedWrite && this.#failure === undefined) {
+      this.#lastReportedWrite = this.#lastDurableWrite;
+      this.#listener?.persisted(this.#lastReportedWrite);
     }
     this.#closeIfIdle();
   }
@@ -302,7 +302,7 @@ class WalStore implements LogStore {
     if (shouldReport && this.#failure === undefined && !this.#isClosed)
       this.#listener?.room(hasSpace);
     // A full disk lifts the limit on records per segment, so a waiting batch may fit now.
-    this.#advance();
+    this.#writeAndReport();
   }
 
   #fail(error: Error): void {

@@ -33,7 +33,7 @@ export interface NameServices {
 export const lateMs = 200;
 
 /** The lookup state and the last result of one host name. */
-interface Name {
+interface HostEntry {
   /**
    * The result that callers get if the next lookup is late. Undefined until the first lookup ends.
    */
@@ -47,9 +47,9 @@ interface Name {
 /** Shares and limits the lookups of host names. */
 export class HostResolver {
   readonly #services: NameServices;
-  readonly #names = new Map<string, Name>();
+  readonly #hostEntries = new Map<string, HostEntry>();
   /** Names whose last lookup timed out and that wait to be looked up again, oldest first. */
-  readonly #deferred = new Set<string>();
+  readonly #deferredHosts = new Set<string>();
 
   constructor(services: NameServices) {
     this.#services = services;
@@ -59,52 +59,52 @@ export class HostResolver {
   resolve(host: string, done: OnResolved): void {
     const family = isIP(host);
     if (family !== 0) return process.nextTick(done, [{ address: host, family }]);
-    const name = this.#names.get(host) ?? newName();
-    this.#names.set(host, name);
-    if (name.state === 'idle') this.#refresh(host, name);
-    if (name.state === 'pending' || name.fallback === undefined) name.waiters.push(done);
-    else process.nextTick(done, name.fallback);
+    const entry = this.#hostEntries.get(host) ?? newHostEntry();
+    this.#hostEntries.set(host, entry);
+    if (entry.state === 'idle') this.#refresh(host, entry);
+    if (entry.state === 'pending' || entry.fallback === undefined) entry.waiters.push(done);
+    else process.nextTick(done, entry.fallback);
   }
 
-  #refresh(host: string, name: Name): void {
-    const inFlight = [...this.#names.values()].filter(({ state }) => state !== 'idle');
-    if (name.hasTimedOut && inFlight.some(({ hasTimedOut }) => hasTimedOut))
-      return void this.#deferred.add(host);
-    this.#deferred.delete(host);
-    name.state = 'pending';
-    const isNew = name.fallback === undefined && host !== 'localhost';
-    if (isNew && inFlight.length > 0) this.#services.probe(host, () => this.#lookUp(host, name));
-    else this.#lookUp(host, name);
+  #refresh(host: string, entry: HostEntry): void {
+    const inFlight = [...this.#hostEntries.values()].filter(({ state }) => state !== 'idle');
+    if (entry.hasTimedOut && inFlight.some(({ hasTimedOut }) => hasTimedOut))
+      return void this.#deferredHosts.add(host);
+    this.#deferredHosts.delete(host);
+    entry.state = 'pending';
+    const isNew = entry.fallback === undefined && host !== 'localhost';
+    if (isNew && inFlight.length > 0) this.#services.probe(host, () => this.#lookUp(host, entry));
+    else this.#lookUp(host, entry);
   }
 
-  #lookUp(host: string, name: Name): void {
+  #lookUp(host: string, entry: HostEntry): void {
     const timer = setTimeout(() => {
-      name.state = 'late';
-      notifyWaiters(name);
+      entry.state = 'late';
+      notifyWaiters(entry);
     }, lateMs);
     this.#services.lookup(host, (resolution) => {
       clearTimeout(timer);
       const hasFailed = !Array.isArray(resolution);
       const isTemporary = hasFailed && resolution.code !== 'ENOTFOUND';
-      if (!isTemporary || !Array.isArray(name.fallback)) name.fallback = resolution;
-      name.hasTimedOut = hasFailed && name.state === 'late';
-      name.state = 'idle';
-      notifyWaiters(name);
+      if (!isTemporary || !Array.isArray(entry.fallback)) entry.fallback = resolution;
+      entry.hasTimedOut = hasFailed && entry.state === 'late';
+      entry.state = 'idle';
+      notifyWaiters(entry);
       // No caller waits for the deferred lookups, so they must not keep the process alive.
-      if (this.#deferred.size > 0) setTimeout(() => this.#refreshDeferred(), 0).unref();
+      if (this.#deferredHosts.size > 0) setTimeout(() => this.#refreshDeferred(), 0).unref();
     });
   }
 
   #refreshDeferred(): void {
-    for (const host of this.#deferred) this.#refresh(host, this.#names.get(host)!);
+    for (const host of this.#deferredHosts) this.#refresh(host, this.#hostEntries.get(host)!);
   }
 }
 
-function newName(): Name {
+function newHostEntry(): HostEntry {
   return { fallback: undefined, hasTimedOut: false, state: 'idle', waiters: [] };
 }
 
-function notifyWaiters({ fallback, waiters }: Name): void {
+function notifyWaiters({ fallback, waiters }: HostEntry): void {
   if (fallback !== undefined) for (const done of waiters.splice(0)) done(fallback);
 }
 

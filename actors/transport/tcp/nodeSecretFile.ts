@@ -22,7 +22,9 @@ export function readSecretFile(path: string): string {
  * LF. It also restores ASCII text from UTF-16 or UTF-32 that was decoded as UTF-8.
  */
 export function normalizeSecret(text: string): string {
-  const narrow = text.includes('\0') ? text.replaceAll('\0', '').replace(/^\uFFFD{2}/u, '') : text;
-  const lines = narrow.split(/[\r\n]/u).map((line) => line.trim());
+  const textWithoutNuls = text.includes('\0')
+    ? text.replaceAll('\0', '').replace(/^\uFFFD{2}/u, '')
+    : text;
+  const lines = textWithoutNuls.split(/[\r\n]/u).map((line) => line.trim());
   return lines.filter((line) => line !== '').join('\n');
 }

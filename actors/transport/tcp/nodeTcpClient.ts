@@ -113,16 +113,16 @@ class TcpClient implements TcpClientPort {
   readonly #silenceMs: number;
   readonly #watchHoldMs: number;
   /** Requests queued for the next connection. */
-  #queued: [ForwardRequest, ResponseCallback][] = [];
+  #queuedRequests: [ForwardRequest, ResponseCallback][] = [];
   #queuedBytes = 0;
-  #queuedWatches = 0;
+  #queuedWatchCount = 0;
   #stream: TcpForwardStream | undefined;
   /**
    * Streams to previously used servers that still have pending requests. Each maps to the timer
    * that closes it if the responses take too long.
    */
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
-  readonly #stayMs: number;
+  readonly #switchIntervalMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;
   #backoffMs: number;
   #retryTimer: NodeJS.Timeout | undefined;
@@ -151,7 +151,7 @@ class TcpClient implements TcpClientPort {
     this.#unverifiedLimits = { ...this.#limits, handshakeMs };
     const { reconnectMinMs: min = 20, reconnectMaxMs: max = 500 } = options;
     this.#reconnectDelayMs = { min, max };
-    this.#stayMs = options.stayMs ?? 1_000;
+    this.#switchIntervalMs = options.stayMs ?? 1_000;
     this.#silenceMs = options.silenceMs ?? 10_000;
     this.#watchHoldMs = options.watchHoldMs ?? watchLimits.holdMs;
     this.#backoffMs = 2 * min;
@@ -162,14 +162,14 @@ class TcpClient implements TcpClientPort {
     if (this.#stream !== undefined) return this.#send(this.#stream, request, done);
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     const isWatch = request.kind === 'watch';
-    const queuedRequests = this.#queued.length - this.#queuedWatches;
-    if (isWatch && this.#queuedWatches >= watchesMax)
+    const nonWatchCount = this.#queuedRequests.length - this.#queuedWatchCount;
+    if (isWatch && this.#queuedWatchCount >= watchesMax)
       return respondAsync(done, tooManyWatches(this.#limits));
-    if ((!isWatch && queuedRequests >= requestsMax) || this.#queuedBytes > queueBytesMax)
+    if ((!isWatch && nonWatchCount >= requestsMax) || this.#queuedBytes > queueBytesMax)
       return respondAsync(done, transportResponses.overloaded);
-    this.#queued.push([request, done]);
+    this.#queuedRequests.push([request, done]);
     this.#queuedBytes += request.bytes.length;
-    if (isWatch) this.#queuedWatches++;
+    if (isWatch) this.#queuedWatchCount++;
     if (this.#retryTimer === undefined) this.#dial();
   }
 
@@ -187,12 +187,12 @@ class TcpClient implements TcpClientPort {
 
   #dial(): void {
     this.#retryTimer = undefined;
-    const address = this.#addresses.next();
-    const dialed = dial(address, this.#credentials, this.#limits.messageBytesMax);
+    const address = this.#addresses.nextAddress();
+    const outgoing = dial(address, this.#credentials, this.#limits.messageBytesMax);
     this.#socketCount++;
-    dialed.socket.once('close', () => this.#onSocketClosed());
+    outgoing.socket.once('close', () => this.#onSocketClosed());
     const limits = this.#addresses.isUnverified(address) ? this.#unverifiedLimits : this.#limits;
-    const stream = new TcpForwardStream(dialed, this.#createHandshake(), limits, 0, {
+    const stream = new TcpForwardStream(outgoing, this.#createHandshake(), limits, 0, {
       onResponse: () => this.#onResponse(address),
       onEnd: (reason) => this.#onStreamEnded(stream, address, reason),
     });
@@ -238,10 +238,10 @@ class TcpClient implements TcpClientPort {
   }
 
   #takeQueued(): [ForwardRequest, ResponseCallback][] {
-    const queued = this.#queued;
-    this.#queued = [];
+    const queued = this.#queuedRequests;
+    this.#queuedRequests = [];
     this.#queuedBytes = 0;
-    this.#queuedWatches = 0;
+    this.#queuedWatchCount = 0;
     return queued;
   }
 
@@ -256,7 +256,11 @@ class TcpClient implements TcpClientPort {
   #switchServer(stream: TcpForwardStream): void {
     const nowMs = performance.now();
     const isOnlyServer = this.#addresses.isSingle;
-    if (stream !== this.#stream || isOnlyServer || nowMs < this.#lastSwitchMs + this.#stayMs)
+    if (
+      stream !== this.#stream ||
+      isOnlyServer ||
+      nowMs < this.#lastSwitchMs + this.#switchIntervalMs
+    )
       return;
     this.#lastSwitchMs = nowMs;
     this.#stream = undefined;
@@ -295,8 +299,8 @@ class TcpClient implements TcpClientPort {
     }
     // Check again after at most `silenceMs`. A request may be sent meanwhile, and its timeout is
     // shorter than that of the pending watches.
-    const nextMs = Math.min(remainingMs, this.#silenceMs);
-    this.#silenceTimer = setTimeout(() => this.#checkSilence(), nextMs);
+    const nextCheckMs = Math.min(remainingMs, this.#silenceMs);
+    this.#silenceTimer = setTimeout(() => this.#checkSilence(), nextCheckMs);
   }
 
   #onSocketClosed(): void {

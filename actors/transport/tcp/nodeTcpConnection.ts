@@ -168,12 +168,12 @@ export class TcpConnection {
 
   /** Sends a handshake frame immediately, ahead of any buffered frames. */
   writeNow(write: (writer: ByteWriter) => void): void {
-    this.#socket.write(frameOf(write));
+    this.#socket.write(encodeFrame(write));
   }
 
   /** Sends a final frame and half-closes the socket. */
   endWith(write: (writer: ByteWriter) => void): void {
-    this.#socket.end(frameOf(write));
+    this.#socket.end(encodeFrame(write));
   }
 
   /**
@@ -242,8 +242,12 @@ export class TcpConnection {
   #drainQueue(bytesMax: number): void {
     if (this.#isEnded || this.#isAwaitingHandshake) return;
     const [socket, queue] = [this.#socket, this.#queue];
-    const bytesMin = queue.bytes - bytesMax;
-    while (!queue.isEmpty && queue.bytes > bytesMin && socket.writableLength <= socketBytesMax) {
+    const targetQueueBytes = queue.bytes - bytesMax;
+    while (
+      !queue.isEmpty &&
+      queue.bytes > targetQueueBytes &&
+      socket.writableLength <= socketBytesMax
+    ) {
       // Batch the writes, so that the peer is not woken up for just a frame header.
       socket.cork();
       for (const bytes of queue.shift()) socket.write(bytes);
@@ -306,7 +310,7 @@ export class TcpConnection {
   }
 }
 
-function frameOf(write: (writer: ByteWriter) => void): Uint8Array {
+function encodeFrame(write: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter();
   const start = beginFrame(writer);
   write(writer);

@@ -45,14 +45,14 @@ export class TcpContext implements TcpContextOptions {
 
   /** Dials `address` and tracks the socket. `peer` is omitted for a server that is not a member. */
   dial(address: Address, peer?: ServerId): OutgoingConnection {
-    const dialed = dial(address, this.credentials, this.limits.messageBytesMax);
-    dialed.connection.peer = peer;
-    this.track(dialed.socket, dialed.connection);
-    return dialed;
+    const outgoing = dial(address, this.credentials, this.limits.messageBytesMax);
+    outgoing.connection.peer = peer;
+    this.trackSocket(outgoing.socket, outgoing.connection);
+    return outgoing;
   }
 
   /** Tracks a socket, and its connection if it has one, until the socket closes. */
-  track(socket: Socket, connection?: TcpConnection): void {
+  trackSocket(socket: Socket, connection?: TcpConnection): void {
     this.#sockets.set(socket, connection);
     socket.on('close', () => {
       this.#sockets.delete(socket);
@@ -61,7 +61,7 @@ export class TcpContext implements TcpContextOptions {
   }
 
   /** Returns the servers with an open connection in either direction. */
-  peers(): readonly ServerId[] {
+  connectedPeers(): readonly ServerId[] {
     return [...this.#sockets.values()].flatMap((connection) => connection?.peer ?? []);
   }
 

@@ -39,7 +39,7 @@ export class TcpForwardSource implements ConnectionHandler {
   /**
    * Callbacks that wait for room in the send buffer, which frees up as the peer reads responses.
    */
-  #awaitingCapacity: (() => void)[] = [];
+  #capacityCallbacks: (() => void)[] = [];
 
   constructor(
     connection: TcpConnection,
@@ -74,9 +74,9 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 
   onDrain(): void {
-    const waiting = this.#awaitingCapacity;
-    this.#awaitingCapacity = [];
-    for (const run of waiting) this.whenWritable(run);
+    const waitingCallbacks = this.#capacityCallbacks;
+    this.#capacityCallbacks = [];
+    for (const run of waitingCallbacks) this.whenWritable(run);
     this.#applyBackpressure();
   }
 
@@ -86,15 +86,15 @@ export class TcpForwardSource implements ConnectionHandler {
    */
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
-    if (this.#hasCapacity && this.#awaitingCapacity.length === 0) run();
-    else this.#awaitingCapacity.push(run);
+    if (this.#hasCapacity && this.#capacityCallbacks.length === 0) run();
+    else this.#capacityCallbacks.push(run);
   }
 
   onEnd(reason: string, isProtocolError: boolean): void {
     if (isProtocolError) this.#reportError(reason);
     const callbacks = [...this.#disconnectCallbacks.values()];
     this.#disconnectCallbacks.clear();
-    this.#awaitingCapacity = [];
+    this.#capacityCallbacks = [];
     for (const run of callbacks) run();
   }
 
@@ -161,7 +161,7 @@ export class TcpForwardSource implements ConnectionHandler {
     const connection = this.#connection;
     if (connection.isEnded) return;
     const { queueBytesMax } = this.#options.limits;
-    const isDrained = this.#hasCapacity && this.#awaitingCapacity.length === 0;
+    const isDrained = this.#hasCapacity && this.#capacityCallbacks.length === 0;
     connection.setReading(isDrained && this.#pendingRequests.bytes <= queueBytesMax);
   }
 }

@@ -120,9 +120,9 @@ export class TcpForwardStream implements ForwardStream {
     const id = this.#pending.add(this.#withCounting(request.kind, isBackground, onResponse));
     const { bytes } = request;
     const { length } = bytes;
-    const isLong = length >= largePayloadBytesMin;
-    encodeForwardRequest(connection.beginFrame(), id, this.#term, request, !isLong);
-    if (isLong ? connection.endLongFrame(bytes) : connection.endFrame()) return;
+    const hasLargePayload = length >= largePayloadBytesMin;
+    encodeForwardRequest(connection.beginFrame(), id, this.#term, request, !hasLargePayload);
+    if (hasLargePayload ? connection.endLongFrame(bytes) : connection.endFrame()) return;
     const { messageBytesMax } = this.#limits;
     const reason = `a request of ${length} bytes exceeds the message limit of ${messageBytesMax}`;
     queueMicrotask(() => this.#pending.settle(id, { type: 'notDone', reason }));
@@ -180,9 +180,9 @@ export class TcpForwardStream implements ForwardStream {
     this.#isEnded = true;
     // If the handshake did not complete, no request was sent, so all of them fail with `notDone`.
     for (const [, onResponse] of this.#heldRequests.splice(0))
-      respondAsync(onResponse, notConnected(reason));
+      respondAsync(onResponse, notConnectedResponse(reason));
     this.#pending.settleAll(
-      this.#isEstablished ? transportResponses.streamEnded : notConnected(reason),
+      this.#isEstablished ? transportResponses.streamEnded : notConnectedResponse(reason),
     );
     this.#listener.onEnd?.(reason);
   }
@@ -193,7 +193,7 @@ function isMembersLongPoll({ kind, sequence }: ForwardRequest): boolean {
   return kind === 'members' && sequence > 0;
 }
 
-function notConnected(reason: string): ForwardAnswer {
+function notConnectedResponse(reason: string): ForwardAnswer {
   return { type: 'notDone', reason: `${transportResponses.notConnected.reason}: ${reason}` };
 }
 

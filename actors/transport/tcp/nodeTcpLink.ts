@@ -26,7 +26,7 @@ export type CandidateAddresses = readonly [Address, ...Address[]];
 /** Sends messages to one server, and keeps reconnecting until it is closed. */
 export class TcpLink {
   readonly #context: TcpContext;
-  readonly #to: ServerId;
+  readonly #peerId: ServerId;
   #addresses: CandidateAddresses;
   /** Index of the address being dialed. */
   #addressIndex = 0;
@@ -43,7 +43,7 @@ export class TcpLink {
 
   constructor(context: TcpContext, to: ServerId, addresses: CandidateAddresses) {
     this.#context = context;
-    this.#to = to;
+    this.#peerId = to;
     this.#addresses = addresses;
     this.#backoffMs = context.limits.reconnectMinMs;
     this.#dial();
@@ -85,7 +85,7 @@ export class TcpLink {
     this.#silentSinceMs = undefined;
     if (!this.#isEstablished || this.#hasReceived) return;
     this.#hasReceived = true;
-    this.#context.errorReporter.forget(this.#to);
+    this.#context.errorReporter.forget(this.#peerId);
   }
 
   /**
@@ -128,10 +128,10 @@ export class TcpLink {
     this.#retryTimer = undefined;
     this.#silentSinceMs = undefined;
     const { handshake, limits } = this.#context;
-    const outgoing = this.#context.dial(this.address, this.#to);
+    const outgoing = this.#context.dial(this.address, this.#peerId);
     const { connection } = outgoing;
     this.#connection = connection;
-    const dialer = handshake.dialerHandshake('raft', this.#to);
+    const dialer = handshake.dialerHandshake('raft', this.#peerId);
     runDialerHandshake(outgoing, dialer, limits.handshakeMs, (rejection) => {
       if (rejection !== undefined) return this.#onConnectionLost(connection, rejection);
       this.#isEstablished = true;
@@ -183,7 +183,7 @@ export class TcpLink {
   }
 
   #reportError(reason: string): void {
-    this.#context.errorReporter.add(this.#to, reason);
+    this.#context.errorReporter.add(this.#peerId, reason);
   }
 }
 
@@ -208,7 +208,7 @@ function isUrgent(message: Message, oldestQueuedIndex: number): boolean {
 }
 
 /** Returns an error message if the address must not be dialed. */
-export type AddressValidator = (label: string, address: Address) => string | undefined;
+export type AddressValidator = (addressLabel: string, address: Address) => string | undefined;
 
 /** The links of one transport, by server id. Kept in sync with the membership. */
 export class TcpLinks {
@@ -233,7 +233,7 @@ export class TcpLinks {
    */
   reconcile(): void {
     const { knownServers } = this.#context.handshake;
-    for (const id of new Set([...this.#links.keys(), ...this.#context.peers()])) {
+    for (const id of new Set([...this.#links.keys(), ...this.#context.connectedPeers()])) {
       if (knownServers.isAllowed(id)) continue;
       this.#links.get(id)?.close();
       this.#links.delete(id);
@@ -273,12 +273,12 @@ export class TcpLinks {
 
   /** Parses and validates an address. Reports an invalid one, and returns undefined for it. */
   #parseDialable(id: ServerId, text: string): Address | undefined {
-    const label = `of server ${id}`;
+    const addressLabel = `of server ${id}`;
     const address = parseAddress(text);
     const error =
       address === undefined
-        ? invalidAddressMessage(label, text)
-        : this.#validateAddress(label, address);
+        ? invalidAddressMessage(addressLabel, text)
+        : this.#validateAddress(addressLabel, address);
     if (error === undefined) return address;
     this.#context.errorReporter.add(id, error);
     return undefined;

@@ -60,8 +60,10 @@ export class TcpListener {
       if (!Array.isArray(resolution)) return onListenError(resolution);
       // Avoid link-local IPv6 addresses, which cannot be bound without naming their network
       // interface.
-      const usable = resolution.find((candidate) => !/^fe[89ab].:/iu.test(candidate.address));
-      const bound = { host: (usable ?? resolution[0]!).address, port: address.port };
+      const bindableAddress = resolution.find(
+        (candidate) => !/^fe[89ab].:/iu.test(candidate.address),
+      );
+      const bound = { host: (bindableAddress ?? resolution[0]!).address, port: address.port };
       server.listen(bound, () => {
         server.off('error', onListenError);
         server.on('error', (error) => this.#reportError(error.message));
@@ -84,8 +86,9 @@ export class TcpListener {
     const warn = (): void => this.#reportError(loopbackNameMessage(address, bound));
     if (peers.length === 0) warn();
     for (const { host, port } of peers) {
-      hostResolver.resolve(host, (found) => {
-        if (!Array.isArray(found) || !isLoopback({ host: found[0]!.address, port })) warn();
+      hostResolver.resolve(host, (resolution) => {
+        if (!Array.isArray(resolution) || !isLoopback({ host: resolution[0]!.address, port }))
+          warn();
       });
     }
   }
@@ -113,7 +116,7 @@ export class TcpListener {
     // apply to this connection.
     server.prependListener('connection', (socket) => {
       socket.on('error', () => {});
-      this.#context.track(socket);
+      this.#context.trackSocket(socket);
       this.#unauthenticated.add(socket);
       credentials.reloadIfDue();
       if (credentials.generation === generation) return;
@@ -131,7 +134,7 @@ export class TcpListener {
   #startHandshake(socket: Socket, peerIdentity: PeerIdentity): void {
     const { messageBytesMax } = this.#context.limits;
     const connection = new TcpConnection(socket, messageBytesMax);
-    this.#context.track(socket, connection);
+    this.#context.trackSocket(socket, connection);
     const { remoteHost } = connection;
     const checkCapacity = (hello: Hello) => this.#checkCapacity(hello);
     runListenerHandshake(

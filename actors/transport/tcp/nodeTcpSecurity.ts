@@ -23,10 +23,10 @@ export function validatePlainText(
   addresses: Iterable<readonly [string, Address]>,
 ): string | undefined {
   if (tls !== undefined || plainTextBeyondLoopback) return undefined;
-  for (const [label, address] of addresses) {
+  for (const [addressLabel, address] of addresses) {
     if (isLoopback(address)) continue;
     return (
-      `the address ${label}, ${address.host}:${address.port}, is beyond this machine, and ` +
+      `the address ${addressLabel}, ${address.host}:${address.port}, is beyond this machine, and ` +
       'the traffic would be unprotected; give tls (ca, cert and key), or, in a fully ' +
       'trusted network, set plainTextBeyondLoopback'
     );
@@ -56,9 +56,9 @@ export function createTokenCheck({
 /** Returns an error message if `token` has an invalid length. */
 export function validateToken(token: string | undefined): string | undefined {
   if (token === undefined) return undefined;
-  const bytes = new TextEncoder().encode(token).length;
-  if (bytes > 0 && bytes <= tokenBytesMax) return undefined;
-  return `a token must have 1 to ${tokenBytesMax} bytes, but this one has ${bytes}`;
+  const byteCount = new TextEncoder().encode(token).length;
+  if (byteCount > 0 && byteCount <= tokenBytesMax) return undefined;
+  return `a token must have 1 to ${tokenBytesMax} bytes, but this one has ${byteCount}`;
 }
 
 function digest(text: string): Buffer {

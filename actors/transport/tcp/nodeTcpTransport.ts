@@ -48,8 +48,8 @@ class TcpTransport implements Transport {
   readonly #options: TcpOptions;
   readonly #limits: TcpLimits;
   readonly #forwardLimits: StreamLimits;
-  readonly #incoming = new Map<ServerId, TcpConnection>();
-  readonly #duplicateIds = new DuplicateIdDetector();
+  readonly #incomingConnections = new Map<ServerId, TcpConnection>();
+  readonly #duplicateIdDetector = new DuplicateIdDetector();
   readonly #retainer = new BufferRetainer();
   readonly #closeCallbacks: (() => void)[] = [];
   #state: 'new' | 'opening' | 'open' | 'closing' | 'closed' = 'new';
@@ -107,12 +107,12 @@ class TcpTransport implements Transport {
 
   meet(serverId: ServerId, address: string, done: ProbeCallback): void {
     if (this.#state !== 'open') return failAsync(done, 'this transport is not open');
-    const label = `of server ${serverId}`;
+    const addressLabel = `of server ${serverId}`;
     const parsed = validateAddress(address) === undefined ? parseAddress(address) : undefined;
     const error =
       parsed === undefined
-        ? invalidAddressMessage(label, address)
-        : this.#validateAddress(label, parsed);
+        ? invalidAddressMessage(addressLabel, address)
+        : this.#validateAddress(addressLabel, parsed);
     if (error !== undefined) return queueMicrotask(() => done(new RangeError(error)));
     probeJoiningServer(this.#context!, serverId, parsed!, done);
   }
@@ -166,8 +166,8 @@ class TcpTransport implements Transport {
     );
     const limits = this.#limits;
     this.#context = new TcpContext({ limits, handshake, errorReporter, credentials });
-    this.#links = new TcpLinks(this.#context, options.serverId, (label, address) =>
-      this.#validateAddress(label, address),
+    this.#links = new TcpLinks(this.#context, options.serverId, (addressLabel, address) =>
+      this.#validateAddress(addressLabel, address),
     );
     this.#listener = this.#createListener(this.#context);
     const peers = Object.entries(options.servers).flatMap(([id, text]) =>
@@ -229,19 +229,19 @@ class TcpTransport implements Transport {
       onFragment: () => this.pieces$.next(from),
       onEnd: (reason, isProtocolError) => {
         if (isProtocolError) this.#context!.errorReporter.add(from, reason);
-        if (this.#incoming.get(from) !== connection) return;
-        this.#incoming.delete(from);
+        if (this.#incomingConnections.get(from) !== connection) return;
+        this.#incomingConnections.delete(from);
         this.endings$.next(from);
       },
     };
     // A peer that redials has abandoned its previous connection, even if that still looks open.
-    const previous = this.#incoming.get(from);
-    this.#incoming.set(from, connection);
+    const previous = this.#incomingConnections.get(from);
+    this.#incomingConnections.set(from, connection);
     if (previous !== undefined) this.#replaceConnection(from, previous, connection);
   }
 
   #replaceConnection(from: ServerId, previous: TcpConnection, { remoteHost }: TcpConnection): void {
-    const warning = this.#duplicateIds.recordReplacement(
+    const warning = this.#duplicateIdDetector.recordReplacement(
       from,
       previous.remoteHost,
       remoteHost,
@@ -254,10 +254,10 @@ class TcpTransport implements Transport {
   #shutDown(): void {
     this.#state = 'closing';
     this.#links!.close();
-    let openCount = 2;
+    let openPartCount = 2;
     const onPartClosed = () => {
-      openCount--;
-      if (openCount === 0) this.#markClosed();
+      openPartCount--;
+      if (openPartCount === 0) this.#markClosed();
     };
     this.#listener!.close(onPartClosed);
     this.#context!.close(onPartClosed);
@@ -269,8 +269,8 @@ class TcpTransport implements Transport {
   }
 
   /** Returns an error message if the address must not be used without TLS. */
-  #validateAddress(label: string, address: Address): string | undefined {
-    return validatePlainText(this.#options, [[label, address]]);
+  #validateAddress(addressLabel: string, address: Address): string | undefined {
+    return validatePlainText(this.#options, [[addressLabel, address]]);
   }
 
   #emitNotice(notice: TransportNotice): void {

@@ -160,7 +160,7 @@ function defectsOf(material: TlsMaterial): ReadonlyMap<string, string> {
 }
 
 function validateOwner(
-  { options, chain: [own] }: TlsMaterial,
+  { options, chain: [ownCertificate] }: TlsMaterial,
   clusterId: string,
   serverId: ServerId,
 ): string | undefined {
@@ -168,9 +168,9 @@ function validateOwner(
   if (options.cert === undefined || options.key === undefined)
     return `a server needs a certificate for ${name} and its key; give tls both cert and key`;
   const subject = describePart(options, 'cert');
-  if (own === undefined) return `${subject} is empty`;
+  if (ownCertificate === undefined) return `${subject} is empty`;
   if (options.key === '') return `${describePart(options, 'key')} is empty`;
-  const { subjectAltName = 'none', validTo } = own;
+  const { subjectAltName = 'none', validTo } = ownCertificate;
   if (!isCertified(serverNamesIn(subjectAltName), clusterId, serverId))
     return `${subject} is not for ${name}: its names are ${subjectAltName}`;
   if (Date.parse(validTo) < Date.now())

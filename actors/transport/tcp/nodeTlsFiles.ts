@@ -17,17 +17,23 @@ export interface TlsOptions {
   readonly clientCa?: string | undefined;
 }
 
-type Part = keyof TlsOptions;
+type TlsPart = keyof TlsOptions;
 
 /** Maps loaded options to the paths of their files, so that error messages can name the files. */
 const pathsByOptions = new WeakMap<TlsOptions, TlsOptions>();
 
 /** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
 export function tlsFiles(paths: TlsOptions): () => TlsOptions {
-  const read = (path: string | undefined) => (path === undefined ? undefined : readPem(path));
+  const readOptionalPem = (path: string | undefined) =>
+    path === undefined ? undefined : readPem(path);
   return () => {
     const { ca, cert, key, clientCa } = paths;
-    const options = { ca: readPem(ca), cert: read(cert), key: read(key), clientCa: read(clientCa) };
+    const options = {
+      ca: readPem(ca),
+      cert: readOptionalPem(cert),
+      key: readOptionalPem(key),
+      clientCa: readOptionalPem(clientCa),
+    };
     pathsByOptions.set(options, paths);
     return options;
   };
@@ -48,7 +54,7 @@ const partNames = {
 } as const;
 
 /** Names a part of the options for an error message, such as `the key in s1.key`. */
-export function describePart(options: TlsOptions, part: Part): string {
+export function describePart(options: TlsOptions, part: TlsPart): string {
   const path = pathsByOptions.get(options)?.[part];
   return path === undefined ? partNames[part] : `${partNames[part]} in ${path}`;
 }
@@ -83,7 +89,7 @@ export function parseTls(options: TlsOptions): TlsMaterial {
 const certificatePattern =
   /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/gu;
 
-function parseCertificates(options: TlsOptions, part: Part): X509Certificate[] {
+function parseCertificates(options: TlsOptions, part: TlsPart): X509Certificate[] {
   const blocks = String(options[part]).match(certificatePattern);
   if (blocks === null) throw formatError(options, part);
   try {
@@ -101,7 +107,7 @@ function parseKey(options: TlsOptions): KeyObject {
   }
 }
 
-function formatError(options: TlsOptions, part: Part): Error {
+function formatError(options: TlsOptions, part: TlsPart): Error {
   const cause = describeFormat(String(options[part]), part === 'key');
   return new Error(`${describePart(options, part)} ${cause}`);
 }
@@ -120,8 +126,8 @@ function describeFormat(text: string, isKey: boolean): string {
     return 'is encrypted; remove its passphrase with "openssl pkey"';
   const expected = isKey ? 'PRIVATE KEY' : 'CERTIFICATE';
   if (text.includes(`${expected}-----`)) return 'is damaged; copy it again';
-  const label = /-----BEGIN ([\w ]+)-----/u.exec(text)?.[1];
-  return label === undefined ? 'is not in PEM form' : `has the type ${label}, not ${expected}`;
+  const pemType = /-----BEGIN ([\w ]+)-----/u.exec(text)?.[1];
+  return pemType === undefined ? 'is not in PEM form' : `has the type ${pemType}, not ${expected}`;
 }
 
 function isTruncated(text: string): boolean {
@@ -136,32 +142,43 @@ function isTruncated(text: string): boolean {
 export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyMap<string, string> {
   const { options, chain, serverCas, clientCas } = material;
   const defects = new Map<string, string>();
-  const add = (kind: string, part: Part, cause: string | undefined | false): void => {
+  const addDefect = (kind: string, part: TlsPart, cause: string | undefined | false): void => {
     if (cause) defects.set(`${part} ${kind}`, `${describePart(options, part)} ${cause}`);
   };
   for (const part of ['ca', 'clientCa', 'cert', 'key'] as const) {
     const text = String(options[part]);
-    add('format', part, (text === '' || isTruncated(text)) && describeFormat(text, false));
+    addDefect('format', part, (text === '' || isTruncated(text)) && describeFormat(text, false));
   }
-  const addValidity = (part: Part, certificates: readonly X509Certificate[] = []): void => {
-    const causes = certificates.map(validatePeriod);
-    add('period', part, !causes.includes(undefined) && causes[0]);
+  const checkValidityPeriod = (
+    part: TlsPart,
+    certificates: readonly X509Certificate[] = [],
+  ): void => {
+    const causes = certificates.map(validateDates);
+    addDefect('period', part, !causes.includes(undefined) && causes[0]);
   };
-  addValidity('ca', serverCas);
-  addValidity('clientCa', clientCas);
-  addValidity('cert', chain.slice(0, 1));
-  const [own] = chain;
-  if (own === undefined || !isServer) return defects;
+  checkValidityPeriod('ca', serverCas);
+  checkValidityPeriod('clientCa', clientCas);
+  checkValidityPeriod('cert', chain.slice(0, 1));
+  const [ownCertificate] = chain;
+  if (ownCertificate === undefined || !isServer) return defects;
   // If a client CA is configured, peers require that a server CA signed the certificate directly,
   // so intermediates do not count. See `TlsCredentials.identify`.
   const issuers = clientCas === undefined ? [...serverCas, ...chain.slice(1)] : serverCas;
   const cause = `is not signed by ${describePart(options, 'ca')}`;
   const hint = 'or a certificate in between is missing or expired';
-  add('issuer', 'cert', !isTrusted(own, issuers, serverCas) && `${cause}, ${hint}`);
+  addDefect(
+    'issuer',
+    'cert',
+    !isTrusted(ownCertificate, issuers, serverCas) && `${cause}, ${hint}`,
+  );
   // A certificate without the extended key usage extension may be used for anything.
-  const usages = (own.keyUsage as readonly string[] | undefined) ?? tlsUsages;
+  const usages = (ownCertificate.keyUsage as readonly string[] | undefined) ?? tlsUsages;
   const lacksUsage = tlsUsages.some((usage) => !usages.includes(usage));
-  add('usage', 'cert', lacksUsage && 'needs the extended key usages serverAuth and clientAuth');
+  addDefect(
+    'usage',
+    'cert',
+    lacksUsage && 'needs the extended key usages serverAuth and clientAuth',
+  );
   return defects;
 }
 
@@ -171,7 +188,7 @@ export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyM
  */
 const tlsUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 
-function validatePeriod({ validFrom, validTo }: X509Certificate): string | undefined {
+function validateDates({ validFrom, validTo }: X509Certificate): string | undefined {
   if (Date.parse(validTo) < Date.now()) return `expired on ${validTo}`;
   return Date.parse(validFrom) > Date.now() ? `is not valid before ${validFrom}` : undefined;
 }
@@ -185,9 +202,9 @@ function isTrusted(
   const isRoot = certificate.subject === certificate.issuer;
   if (isRoot && cas.some(({ raw }) => raw.equals(certificate.raw))) return true;
   return issuers.some((issuer) => {
-    if (!isSignedBy(certificate, [issuer]) || validatePeriod(issuer) !== undefined) return false;
-    const remaining = issuers.filter((other) => other !== issuer);
-    return isTrusted(issuer, remaining, cas);
+    if (!isSignedBy(certificate, [issuer]) || validateDates(issuer) !== undefined) return false;
+    const remainingIssuers = issuers.filter((other) => other !== issuer);
+    return isTrusted(issuer, remainingIssuers, cas);
   });
 }
 

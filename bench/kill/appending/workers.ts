@@ -46,18 +46,18 @@ export class Workers {
   /** Waits for the appends in flight, up to a timeout, and closes all connections. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    const ended = Promise.all(this.#loops);
-    await Promise.race([ended, sleep(drainTimeoutMs)]);
+    const loopsEnded = Promise.all(this.#loops);
+    await Promise.race([loopsEnded, sleep(drainTimeoutMs)]);
     for (const appender of this.#appenders.values()) appender.close();
-    await ended;
+    await loopsEnded;
   }
 
   async #appendRepeatedly(name: string, workerIndex: number, appender: Appender): Promise<void> {
     const { history, seed, pauseMs } = this.#options;
     for (let count = 0; !this.#isStopped && (await appender.whenReady()); count++) {
       const random = draw(seed, randomStreams.key, workerIndex, count);
-      const sent = history.send(name, tagKeys[random % tagKeyCount]!);
-      history.settle(sent, await appender.append(sent.key, sent.tag));
+      const sent = history.recordSend(name, tagKeys[random % tagKeyCount]!);
+      history.recordOutcome(sent, await appender.append(sent.key, sent.tag));
       if (pauseMs > 0) await sleep(pauseMs);
     }
   }

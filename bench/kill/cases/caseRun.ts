@@ -71,7 +71,7 @@ async function runRaftchartTrial(
     const verifyBackground = ({ source, values }: Reading) =>
       background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
     const violations = [
-      ...verifyReadings(result.history.sent, readings.map(tagsOnly)),
+      ...verifyReadings(result.history.sent, readings.map(withOnlyTagKeys)),
       ...readings.flatMap(verifyBackground),
     ];
     return { ...result, violations };
@@ -79,7 +79,7 @@ async function runRaftchartTrial(
 }
 
 /** Keeps only the keys that the workers appended to, and drops those of the background load. */
-function tagsOnly({ source, values }: Reading): Reading {
+function withOnlyTagKeys({ source, values }: Reading): Reading {
   return { source, values: new Map([...values].filter(([key]) => tagKeys.includes(key))) };
 }
 
@@ -139,7 +139,7 @@ const etcdClient: SystemClient = {
  * random election timeouts in [t, 2t], so over a few kills their gaps can differ by a factor of two
  * purely by chance.
  */
-const ratioMax = 2;
+const gapRatioMax = 2;
 
 /** The longest gaps of a trial: intervals in which no write was acknowledged. */
 export interface Interruptions {
@@ -151,7 +151,7 @@ export interface Interruptions {
   readonly overallMs: number;
 }
 
-const titles = [
+const interruptionTitles = [
   ['afterKillMs', 'after a leader kill'],
   ['overallMs', 'overall'],
 ] as const;
@@ -171,14 +171,14 @@ export function interruptionsOf({
   );
   const firstMs = acknowledgedMs[0] ?? 0;
   const allGaps = gapsWithin(acknowledgedMs, firstMs, gaps.at(-1)?.round.endedMs ?? firstMs);
-  const longest = (candidates: typeof allGaps) =>
+  const longestGapMs = (candidates: typeof allGaps) =>
     candidates.reduce((ms, gap) => Math.max(ms, gapMs(gap)), 0);
-  return { afterKillMs: longest(gapsAfterKills), overallMs: longest(allGaps) };
+  return { afterKillMs: longestGapMs(gapsAfterKills), overallMs: longestGapMs(allGaps) };
 }
 
 /** Formats the longest interruptions of both systems side by side. etcd's column may be empty. */
 export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions): string[] {
-  const rows = titles.map(([kind, title]) => [
+  const rows = interruptionTitles.map(([kind, title]) => [
     title,
     ...[raftchart, etcd].map((system) => system?.[kind].toFixed(0) ?? '-'),
   ]);
@@ -189,11 +189,11 @@ export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions
  * Returns a message for each of raftchart's interruptions that is too long compared with etcd's.
  */
 export function verifyInterruptions(raftchart: Interruptions, etcd: Interruptions): string[] {
-  return titles.flatMap(([kind, title]) => {
+  return interruptionTitles.flatMap(([kind, title]) => {
     const [raftchartMs, etcdMs] = [raftchart[kind], etcd[kind]];
-    if (raftchartMs <= ratioMax * etcdMs) return [];
+    if (raftchartMs <= gapRatioMax * etcdMs) return [];
     return [
-      `gaps at most ${ratioMax} times as long as in etcd: violated ${title}: ` +
+      `gaps at most ${gapRatioMax} times as long as in etcd: violated ${title}: ` +
         `${raftchartMs.toFixed(0)} ms, and ${etcdMs.toFixed(0)} ms in etcd`,
     ];
   });

@@ -49,14 +49,14 @@ export interface BackgroundLoad {
   verify(values: ReadonlyMap<string, string>): readonly string[];
 }
 
-const valueBytes = 4 * 2 ** 20;
+const bigValueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
 /**
  * Number of GETs that each slow reader sends. Together, their responses exceed what a server may
  * buffer for one client.
  */
-const unreadCount = 8;
+const getsPerSlowReader = 8;
 /** How long a slow reader stays connected before a new one replaces it. */
 const slowReaderLifetimeMs = 5_000;
 /** Delay between a writer's consecutive writes, and before a retry after any failure. */
@@ -93,13 +93,18 @@ async function startBigValues(context: BackgroundContext): Promise<BackgroundLoa
     }
   };
   const runSlowReader = async (port: number): Promise<void> => {
-    const requestedKeys = Array.from({ length: unreadCount }, (_, i) => keys[i % keys.length]!);
+    const requestedKeys = Array.from(
+      { length: getsPerSlowReader },
+      (_, i) => keys[i % keys.length]!,
+    );
     const reader = await context.client.openSlowReader(port, requestedKeys);
     for (let ms = 0; ms < slowReaderLifetimeMs && !isStopped; ms += pauseMs) await sleep(pauseMs);
     reader.close();
   };
   const loops = [
-    ...bigKeys.map((bigKey) => repeatOnFollower((port) => writeNext(context.client, port, bigKey))),
+    ...bigKeys.map((bigKey) =>
+      repeatOnFollower((port) => writeNextBigValue(context.client, port, bigKey)),
+    ),
     ...Array.from({ length: slowReaderCount }, () => repeatOnFollower(runSlowReader)),
   ];
   return {
@@ -113,11 +118,15 @@ async function startBigValues(context: BackgroundContext): Promise<BackgroundLoa
 }
 
 async function followerPort({ cluster }: BackgroundContext): Promise<number> {
-  const [follower] = cluster.others(serverIndexOf((await cluster.leader()).id));
+  const [follower] = cluster.otherMembers(serverIndexOf((await cluster.leader()).id));
   return cluster.clientPorts[follower!]!;
 }
 
-async function writeNext(client: SystemClient, port: number, bigKey: BigKey): Promise<void> {
+async function writeNextBigValue(
+  client: SystemClient,
+  port: number,
+  bigKey: BigKey,
+): Promise<void> {
   const writeNumber = ++bigKey.sent;
   bigKey.unknown.add(writeNumber);
   await client.set(port, bigKey.key, bigValue(bigKey.key, writeNumber));
@@ -128,7 +137,7 @@ async function writeNext(client: SystemClient, port: number, bigKey: BigKey): Pr
 /** Returns the value of the write with this number; 0 is the empty initial value. */
 export function bigValue(key: string, writeNumber: number): string {
   if (writeNumber === 0) return '';
-  return `${key}.${writeNumber};`.padEnd(valueBytes, 'x');
+  return `${key}.${writeNumber};`.padEnd(bigValueBytes, 'x');
 }
 
 /**
@@ -143,13 +152,13 @@ export function verifyBigKeys(
     return ['no big value was acknowledged'];
   }
   return bigKeys.flatMap(({ key, acknowledged, unknown }) => {
-    const allowed = [acknowledged, ...unknown];
+    const allowedWrites = [acknowledged, ...unknown];
     const value = values.get(key) ?? '';
-    if (allowed.some((writeNumber) => value === bigValue(key, writeNumber))) return [];
+    if (allowedWrites.some((writeNumber) => value === bigValue(key, writeNumber))) return [];
     return [
       `acknowledged big values are present: violated: ${key} has ${value.length} ` +
         `characters starting with ${JSON.stringify(value.slice(0, 20))}; expected write ` +
-        allowed.join(' or '),
+        allowedWrites.join(' or '),
     ];
   });
 }
@@ -168,16 +177,16 @@ async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<Backgr
     keys,
     stop: async () => {},
     verify(values) {
-      const expired = keys.filter((key) => values.get(key) !== key);
-      if (expired.length === 0) return [];
-      const count = `${expired.length} of ${expiringKeyCount}`;
-      return [`${count} keys expired too soon: ${expired[0]} is the first`];
+      const expiredKeys = keys.filter((key) => values.get(key) !== key);
+      if (expiredKeys.length === 0) return [];
+      const count = `${expiredKeys.length} of ${expiringKeyCount}`;
+      return [`${count} keys expired too soon: ${expiredKeys[0]} is the first`];
     },
   };
 }
 
 const syncDelayMs = 150;
-const intervalMs = 500;
+const clockJumpIntervalMs = 500;
 /** A raised request size limit for etcd, whose default is too small for the big values. */
 const etcdRequestBytesMax = 16 * 2 ** 20;
 
@@ -196,8 +205,10 @@ export const killCases = {
         : { unsupportedReason: 'strace is not installed, or may not trace', isUnfair: true },
   },
   'clock-jumps': {
-    description: `the wall clock of each server jumps every ${intervalMs} ms, by up to two hours`,
-    preload: new URL(`jumpingClock.js?ms=${intervalMs}`, import.meta.url),
+    description:
+      'the wall clock of each server jumps every ' +
+      `${clockJumpIntervalMs} ms, by up to two hours`,
+    preload: new URL(`jumpingClock.js?ms=${clockJumpIntervalMs}`, import.meta.url),
     startBackground: writeExpiringKeys,
     // Clock jumps should not affect raftchart, so comparing with an undisturbed etcd is fair.
     etcd: () => ({ unsupportedReason: 'changing its clock requires root' }),

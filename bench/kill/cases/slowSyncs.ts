@@ -25,18 +25,18 @@ function wrapCallback(args: readonly unknown[], wrap: (done: Callback) => Callba
   return [...args.slice(0, -1), wrap(args.at(-1) as Callback)];
 }
 
-const delayed =
+const delayCallback =
   (done: Callback): Callback =>
   (...results) =>
     void setTimeout(done, syncDelayMs, ...results);
 
 for (const name of ['fsync', 'fdatasync'] as const) {
   patchFs(name, (original) => (...args) => {
-    original(...wrapCallback(args, delayed));
+    original(...wrapCallback(args, delayCallback));
   });
 }
 patchFs('write', (original) => (...args) => {
-  original(...(dsyncDescriptors.has(args[0]) ? wrapCallback(args, delayed) : args));
+  original(...(dsyncDescriptors.has(args[0]) ? wrapCallback(args, delayCallback) : args));
 });
 patchFs('open', (original) => (...args) => {
   const isDsync = (Number(args[1]) & fs.constants.O_DSYNC) !== 0;

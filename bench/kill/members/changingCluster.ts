@@ -27,7 +27,7 @@ export class ChangingCluster extends ProcessCluster {
    */
   readonly #serverArgs: string[][] = [];
   /** The servers that should be running, including those that are joining or being removed. */
-  readonly #running = new Set<ServerIndex>();
+  readonly #runningServers = new Set<ServerIndex>();
   #members: readonly ServerIndex[] = [];
   #lastRestart = Promise.resolve();
 
@@ -54,7 +54,7 @@ export class ChangingCluster extends ProcessCluster {
   }
 
   override get running(): readonly ServerIndex[] {
-    return [...this.#running];
+    return [...this.#runningServers];
   }
 
   addressOf(server: ServerIndex): string {
@@ -62,7 +62,7 @@ export class ChangingCluster extends ProcessCluster {
   }
 
   override start(server: ServerIndex, bootstrap = false): void {
-    this.#running.add(server);
+    this.#runningServers.add(server);
     super.start(server, bootstrap);
   }
 
@@ -73,13 +73,13 @@ export class ChangingCluster extends ProcessCluster {
   }
 
   /** Starts new servers, which then wait to be added. */
-  async join(count: number): Promise<readonly ServerIndex[]> {
+  async startJoiningServers(count: number): Promise<readonly ServerIndex[]> {
     const members = this.#members.map((member) => this.addressOf(member)).join(',');
-    const first = this.#clientPorts.length;
+    const firstNewServer = this.#clientPorts.length;
     const ports = await freePorts(count * 2);
     pushAll(this.#clientPorts, ports.slice(0, count));
     pushAll(this.#raftPorts, ports.slice(count));
-    const newServers = Array.from({ length: count }, (_, i) => first + i);
+    const newServers = Array.from({ length: count }, (_, i) => firstNewServer + i);
     for (const server of newServers) {
       this.#serverArgs[server] = [`--join=${members}`, `--listen=${this.addressOf(server)}`];
       this.start(server);
@@ -98,9 +98,9 @@ export class ChangingCluster extends ProcessCluster {
     // Remove the server from `#running` both before and after any restart in progress, because that
     // restart would add it again. The restarted server then learns that it was removed from the
     // cluster.
-    this.#running.delete(server);
+    this.#runningServers.delete(server);
     await this.#lastRestart;
-    this.#running.delete(server);
+    this.#runningServers.delete(server);
     const child = this.processOf(server)!;
     const exitCode = await waitFor(
       `the exit of removed server ${serverIdOf(server)}`,

@@ -18,12 +18,12 @@ export interface MemberStep {
 type StepKind = 'replace' | 'remove' | 'add';
 
 /** One cycle of membership changes: three replacements, then resizing to 1, 3, 5 and 3 members. */
-const cycle: readonly StepKind[] = [
+const changeCycle: readonly StepKind[] = [
   ...(['replace', 'replace', 'replace'] as const),
   ...(['remove', 'remove', 'add', 'add', 'remove', 'remove'] as const),
 ];
 
-export const stepsPerCycle = cycle.length;
+export const stepsPerCycle = changeCycle.length;
 
 const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 0, add: 2 };
 
@@ -32,7 +32,7 @@ const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 
  * leader and a follower.
  */
 export function memberStep(index: number): MemberStep {
-  const kindOf = (i: number): StepKind => cycle[i % cycle.length]!;
+  const kindOf = (i: number): StepKind => changeCycle[i % changeCycle.length]!;
   const kind = kindOf(index);
   if (kind === 'add') return { joining: joiningCounts.add };
   const earlierKinds = Array.from({ length: index }, (_, i) => kindOf(i));
@@ -95,7 +95,7 @@ export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]
     `${command}${removedLeader ? ' (leader)' : ''}`.padEnd(46),
     `${memberCount} members`,
     `${((endedMs - beganMs) / 1_000).toFixed(2).padStart(5)} s`,
-    `gap ${gapOf(round, acknowledgedMs).toFixed(0).padStart(5)} ms`,
+    `gap ${longestGapMsOf(round, acknowledgedMs).toFixed(0).padStart(5)} ms`,
     `stall ${stallMs.toFixed(0).padStart(3)} ms`,
     ...(errors.length === 0 ? [] : [`retried ${errors.length} times`]),
   ].join('  ');
@@ -108,12 +108,15 @@ export function membersSummary(
 ): string[] {
   const rows = [false, true].flatMap((withKills) =>
     [true, false].map((removedLeader) => {
-      const matching = rounds.filter(
+      const matchingRounds = rounds.filter(
         (round) => round.withKills === withKills && round.removedLeader === removedLeader,
       );
-      const longest = maxOf([0, ...matching.map((round) => gapOf(round, acknowledgedMs))]);
+      const longestMs = maxOf([
+        0,
+        ...matchingRounds.map((round) => longestGapMsOf(round, acknowledgedMs)),
+      ]);
       const label = `${removedLeader ? 'the leader' : 'a follower or no server'} was removed`;
-      return [label, withKills ? 'yes' : 'no', String(matching.length), longest.toFixed(0)];
+      return [label, withKills ? 'yes' : 'no', String(matchingRounds.length), longestMs.toFixed(0)];
     }),
   );
   const errorCounts = new Map<string, number>();
@@ -140,7 +143,7 @@ export function verifyMemberGaps(
 ): readonly string[] {
   return rounds.flatMap((round) => {
     const noiseMs = Math.max(noiseFactor * baselineGapMs, round.stallMs);
-    const excessMs = gapOf(round, acknowledgedMs) - noiseMs;
+    const excessMs = longestGapMsOf(round, acknowledgedMs) - noiseMs;
     const limitMs = gapMsMax[round.removedLeader ? 'leader' : 'follower'];
     if (round.withKills || excessMs < limitMs) return [];
     const noiseText = `beyond ${noiseMs.toFixed(0)} ms of machine noise`;
@@ -151,6 +154,9 @@ export function verifyMemberGaps(
   });
 }
 
-function gapOf({ beganMs, endedMs }: MemberRound, acknowledgedMs: readonly number[]): number {
+function longestGapMsOf(
+  { beganMs, endedMs }: MemberRound,
+  acknowledgedMs: readonly number[],
+): number {
   return gapMs(longestGap(acknowledgedMs, beganMs, endedMs));
 }

@@ -102,7 +102,7 @@ async function runChanges(context: RunContext, options: KillOptions) {
     await killer.stop();
   }
   print(`${killer.kills} kills`);
-  await cluster.caughtUp();
+  await cluster.waitUntilCaughtUp();
   return { baselineGapMs, rounds, violations: await verifyClientsRecover(context) };
 }
 
@@ -118,9 +118,9 @@ async function measureBaselineGap({ acknowledgedMs }: AppendHistory): Promise<nu
 async function runChange(context: RunContext, stepIndex: number) {
   const { cluster, folder, stallMonitor } = context;
   const step = memberStep(stepIndex);
-  const joining = await cluster.join(step.joining);
+  const joining = await cluster.startJoiningServers(step.joining);
   const leader = serverIndexOf((await cluster.leader()).id);
-  const follower = cluster.others(leader)[0] ?? leader;
+  const follower = cluster.otherMembers(leader)[0] ?? leader;
   const leaving = step.leaving && { leader, follower }[step.leaving];
   stallMonitor.takeLongestMs();
   const beganMs = performance.now();

@@ -21,7 +21,7 @@ import { CounterClients, readCounters, SlotCounters } from './slotCounters.js';
 const groupCount = 3;
 const clientCount = 64;
 /** Maximum number of slots per move. */
-const slotsMax = 4_096;
+const slotsPerMoveMax = 4_096;
 /** Timeout for the first acknowledgement, and for fetching the shard plan. */
 const waitTimeoutMs = 30_000;
 /** The error of `shards move` if the slots have already arrived at the destination group. */
@@ -42,7 +42,7 @@ export async function runShards(options: KillOptions, folder: string, print: Pri
     const onAcknowledged = () => void acknowledgedMs.push(performance.now());
     const clientOptions = { ports, counters, clients: clientCount, seed, pauseMs, onAcknowledged };
     const counterClients = new CounterClients(clientOptions);
-    const accounts = new Accounts(ports, seed, pauseMs);
+    const accounts = new BankWorkload(ports, seed, pauseMs);
     print(`${clientCount} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
     try {
       await waitFor('an acknowledgement', waitTimeoutMs, () => acknowledgedMs[0]);
@@ -54,7 +54,7 @@ export async function runShards(options: KillOptions, folder: string, print: Pri
     print(`${done} acknowledged, ${notDone} not done, ${unknown} unknown`);
     print(accounts.summary);
     // The process that was killed last may not be listening yet.
-    await cluster.caughtUp();
+    await cluster.waitUntilCaughtUp();
     const violations = [...accounts.violations];
     for (const port of ports) pushAll(violations, counters.verify(await readCounters(port)));
     return [...new Set(violations)];
@@ -99,15 +99,17 @@ async function moveRepeatedly(
 async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: number) {
   const random = (drawIndex: number) => draw(seed, randomStreams.slots, moveIndex, drawIndex);
   const first = random(0) % slotCount;
-  const last = Math.min(slotCount - 1, first + (random(1) % slotsMax));
-  const candidates = await waitFor('the plan', waitTimeoutMs, () => groupsWithout(cluster, first));
+  const last = Math.min(slotCount - 1, first + (random(1) % slotsPerMoveMax));
+  const candidates = await waitFor('the plan', waitTimeoutMs, () =>
+    groupsNotOwning(cluster, first),
+  );
   return { first, last, group: candidates[random(2) % candidates.length]! };
 }
 
 /**
  * Returns the groups that do not own `slot` in the shard plan. Asks the first server that responds.
  */
-async function groupsWithout(cluster: RaftchartCluster, slot: number) {
+async function groupsNotOwning(cluster: RaftchartCluster, slot: number) {
   for (const port of cluster.clientPorts) {
     const plan = await fetchGroups(port).catch(() => undefined);
     const candidates = plan?.filter(
@@ -126,7 +128,7 @@ const responseTimeoutMs = 10_000;
 const retryDelayMs = 10;
 
 /** The bank workload: transfers between accounts in all groups must never change the total. */
-class Accounts {
+class BankWorkload {
   readonly #ports: readonly number[];
   readonly #seed: number;
   readonly #pauseMs: number;
@@ -140,9 +142,9 @@ class Accounts {
     this.#ports = ports;
     this.#seed = seed;
     this.#pauseMs = pauseMs;
-    this.#loops = Array.from({ length: senderCount + readerCount }, (_, client) =>
-      this.#runClient(client, (redis, random) =>
-        client < senderCount ? this.#transfer(redis, random) : this.#readTotal(redis),
+    this.#loops = Array.from({ length: senderCount + readerCount }, (_, clientIndex) =>
+      this.#runClient(clientIndex, (redis, random) =>
+        clientIndex < senderCount ? this.#transfer(redis, random) : this.#readTotal(redis),
       ),
     );
   }
@@ -169,12 +171,12 @@ class Accounts {
   }
 
   async #runClient(
-    client: number,
+    clientIndex: number,
     operation: (redis: Redis, random: number) => Promise<void>,
   ): Promise<void> {
-    for (let connection = 0; !this.#isStopped; connection++) {
+    for (let connectionIndex = 0; !this.#isStopped; connectionIndex++) {
       const random = (count: number) =>
-        draw(this.#seed, randomStreams.account, client, connection, count);
+        draw(this.#seed, randomStreams.account, clientIndex, connectionIndex, count);
       const port = this.#ports[random(0) % this.#ports.length]!;
       const redis = await connectRedis(port, responseTimeoutMs);
       if (redis === undefined) {
@@ -199,8 +201,8 @@ class Accounts {
     const to = accounts[(random + 1 + ((random >>> 8) % (accounts.length - 1))) % accounts.length]!;
     const amount = 1 + ((random >>> 16) % 100);
     const results = await redis.multi().decrby(from, amount).incrby(to, amount).exec();
-    const failed = results?.find(([error]) => error !== null);
-    if (failed !== undefined) throw failed[0]!;
+    const failedResult = results?.find(([error]) => error !== null);
+    if (failedResult !== undefined) throw failedResult[0]!;
     this.#transferCount++;
   }
 

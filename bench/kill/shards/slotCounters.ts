@@ -43,10 +43,10 @@ export class SlotCounters {
     this.counts[outcome.type]++;
     if (outcome.type === 'unknown') this.#unknownCounts[slot]!++;
     if (outcome.type !== 'done') return;
-    const returned = this.#returnedValues[slot]!;
-    if (returned.has(outcome.value))
+    const returnedValues = this.#returnedValues[slot]!;
+    if (returnedValues.has(outcome.value))
       this.#duplicates.push(`${counterKeys[slot]} = ${outcome.value}`);
-    returned.add(outcome.value);
+    returnedValues.add(outcome.value);
   }
 
   /** Checks the final `values`, indexed by slot, and returns a line for each violated guarantee. */
@@ -57,11 +57,11 @@ export class SlotCounters {
       if (min <= value && value <= max) return [];
       return [`${counterKeys[slot]} is ${value}; expected ${min} to ${max}`];
     });
-    const examples = {
+    const casesByGuarantee = {
       'every counter is exact': wrongCounters,
       'each value is returned once': this.#duplicates,
     };
-    return Object.entries(examples).flatMap(([guarantee, cases]) =>
+    return Object.entries(casesByGuarantee).flatMap(([guarantee, cases]) =>
       cases.length === 0 ? [] : violationLine(guarantee, cases),
     );
   }
@@ -123,19 +123,20 @@ export class CounterClients {
 
   async #runClient(client: number): Promise<void> {
     const { ports, seed } = this.#options;
-    for (let connection = 0; !this.#isStopped; connection++) {
-      const random = draw(seed, randomStreams.server, client, connection);
+    for (let connectionIndex = 0; !this.#isStopped; connectionIndex++) {
+      const random = draw(seed, randomStreams.server, client, connectionIndex);
       const redis = await connectRedis(ports[random % ports.length]!, responseTimeoutMs);
       if (redis === undefined) await sleep(retryDelayMs);
-      else await this.#incrementUntilError(client, connection, redis);
+      else await this.#incrementUntilError(client, connectionIndex, redis);
       redis?.disconnect();
     }
   }
 
-  async #incrementUntilError(client: number, connection: number, redis: Redis) {
+  async #incrementUntilError(client: number, connectionIndex: number, redis: Redis) {
     const { counters, seed, pauseMs, onAcknowledged } = this.#options;
     for (let count = 0; !this.#isStopped; count++) {
-      const slot = draw(seed, randomStreams.key, client, connection, count) % counterKeys.length;
+      const slot =
+        draw(seed, randomStreams.key, client, connectionIndex, count) % counterKeys.length;
       const outcome = await redis.incr(counterKeys[slot]!).then(
         (value): IncrementOutcome => ({ type: 'done', value }),
         (error): IncrementOutcome => ({ type: outcomeTypeOf(error) }),

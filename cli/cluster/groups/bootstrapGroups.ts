@@ -10,7 +10,7 @@ import { maxOf } from '../../../machines/arrays.js';
 import { groupName } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
-import { bootstrapServers, emptyServers } from '../bootstrapCluster.js';
+import { bootstrapServers, findEmptyServers } from '../bootstrapCluster.js';
 import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
 import { groupPort } from './groupPorts.js';
 
@@ -19,10 +19,10 @@ export async function countExistingGroups({ servers }: ClusterPlan): Promise<num
   const inspections = servers.map(({ folder }) =>
     promisify(inspectGroups)(folder).catch(throwAsCliError),
   );
-  const numbers = (await Promise.all(inspections))
+  const groupNumbers = (await Promise.all(inspections))
     .flat()
     .map(({ number: groupNumber }) => groupNumber);
-  return maxOf([1, ...numbers]);
+  return maxOf([1, ...groupNumbers]);
 }
 
 /** Returns the plan of one group, with that group's name, ports and folders. */
@@ -48,19 +48,20 @@ export function planOfGroup(
  */
 export async function bootstrapGroups(
   plan: ClusterPlan,
-  count: number,
+  groupCount: number,
 ): Promise<readonly string[]> {
   const warnings: string[] = [];
-  for (let groupNumber = 2; groupNumber <= count; groupNumber++) {
+  for (let groupNumber = 2; groupNumber <= groupCount; groupNumber++) {
     const group = planOfGroup(plan, groupNumber);
-    const empty = await emptyServers(group);
-    if (empty.length === 0) continue;
-    const bootstrapped = group.servers.filter((server) => !empty.includes(server));
+    const serversWithoutData = await findEmptyServers(group);
+    if (serversWithoutData.length === 0) continue;
+    const bootstrapped = group.servers.filter((server) => !serversWithoutData.includes(server));
     const isNew = (await Promise.all(bootstrapped.map(hasNeverRun))).every(Boolean);
-    if (isNew) await bootstrapServers(group, empty);
+    if (isNew) await bootstrapServers(group, serversWithoutData);
     else
       warnings.push(
-        `${empty.map(({ folder }) => folder).join(' and ')}: no data of ${group.cluster}`,
+        `${serversWithoutData.map(({ folder }) => folder).join(' and ')}: ` +
+          `no data of ${group.cluster}`,
       );
   }
   return warnings;
@@ -76,10 +77,14 @@ async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
  * Returns the requested number of groups, or by default the number that exist. Throws if fewer are
  * requested than exist.
  */
-export function resolveGroupCount(existing: number, requested: number | undefined): number {
-  if (requested === undefined || requested >= existing) return requested ?? existing;
+export function resolveGroupCount(
+  existingCount: number,
+  requestedCount: number | undefined,
+): number {
+  if (requestedCount === undefined || requestedCount >= existingCount)
+    return requestedCount ?? existingCount;
   const remedy =
     'to have fewer, start all of them, move the keys of the last one to the others with ' +
-    `"raftchart shards remove", and then remove its folders, groups/${existing}`;
-  throw new CliError(`this cluster has ${existing} groups, not ${requested}; ${remedy}`);
+    `"raftchart shards remove", and then remove its folders, groups/${existingCount}`;
+  throw new CliError(`this cluster has ${existingCount} groups, not ${requestedCount}; ${remedy}`);
 }

@@ -47,10 +47,10 @@ export function groupAddresses(
  */
 export function assertNoPortCollisions(
   servers: Readonly<Record<ServerId, string>>,
-  groups: number,
+  groupCount: number,
 ): void {
   const ownerByAddress = new Map<string, string>();
-  for (let groupNumber = 1; groupNumber <= groups; groupNumber++) {
+  for (let groupNumber = 1; groupNumber <= groupCount; groupNumber++) {
     for (const [id, address] of Object.entries(groupAddresses(servers, groupNumber))) {
       const owner = ownerByAddress.get(address.toLowerCase());
       ownerByAddress.set(address.toLowerCase(), id);

@@ -34,13 +34,13 @@ export async function selectGroups(
  * Translates the ports in a membership change from those of the first group to those of `group`.
  */
 export function changeForGroup(group: string | undefined, change: MembersChange): MembersChange {
-  const number = groupNumber(group ?? '');
-  const translate = (servers: Readonly<Record<ServerId, string>> | undefined) =>
-    servers === undefined ? {} : groupAddresses(servers, number);
+  const targetGroupNumber = groupNumber(group ?? '');
+  const translatePorts = (servers: Readonly<Record<ServerId, string>> | undefined) =>
+    servers === undefined ? {} : groupAddresses(servers, targetGroupNumber);
   const { add, move, remove } = change;
   return {
-    ...(add && { add: translate(add) }),
+    ...(add && { add: translatePorts(add) }),
     ...(remove && { remove }),
-    ...(move && { move: translate(move) }),
+    ...(move && { move: translatePorts(move) }),
   };
 }

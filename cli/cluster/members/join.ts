@@ -37,8 +37,8 @@ const retryDelayMs = 50;
  */
 export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
-  const otherGroups = [...colocatedGroups(report, plan)].map((number) =>
-    optionsForGroup(options, number),
+  const otherGroups = [...colocatedGroupNumbers(report, plan)].map((groupOrdinal) =>
+    optionsForGroup(options, groupOrdinal),
   );
   const reports = [
     report,
@@ -62,31 +62,34 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
 }
 
 /** Returns the numbers of the additional groups that the first group's processes also host. */
-function colocatedGroups(
+function colocatedGroupNumbers(
   { members }: MembersReport,
   plan: ShardConfiguration | undefined,
 ): ReadonlySet<number> {
   const groups = { ...plan?.leaving, ...plan?.groups };
-  const numbers = Object.entries(groups).flatMap(([name, servers]) => {
-    const number = groupNumber(name);
+  const groupNumbers = Object.entries(groups).flatMap(([name, servers]) => {
+    const groupOrdinal = groupNumber(name);
     const addresses = Object.values(
-      groupAddresses(Object.fromEntries(members.map(({ id, address }) => [id, address])), number),
+      groupAddresses(
+        Object.fromEntries(members.map(({ id, address }) => [id, address])),
+        groupOrdinal,
+      ),
     );
     const isListed = (address: string) => servers.some((other) => isSameAddress(other, address));
-    return number > 1 && addresses.some(isListed) ? number : [];
+    return groupOrdinal > 1 && addresses.some(isListed) ? groupOrdinal : [];
   });
-  return new Set(numbers);
+  return new Set(groupNumbers);
 }
 
 /** Derives the options with which this server joins an additional group. */
-function optionsForGroup(options: JoinClusterOptions, number: number): JoinClusterOptions {
+function optionsForGroup(options: JoinClusterOptions, groupOrdinal: number): JoinClusterOptions {
   const { cluster, data, join: servers, address } = options;
   return {
     ...options,
-    cluster: groupName(cluster, number),
-    data: groupFolder(data, number),
-    join: servers.map((server) => groupAddress(server, number)),
-    address: groupAddresses({ own: address }, number)['own']!,
+    cluster: groupName(cluster, groupOrdinal),
+    data: groupFolder(data, groupOrdinal),
+    join: servers.map((server) => groupAddress(server, groupOrdinal)),
+    address: groupAddresses({ own: address }, groupOrdinal)['own']!,
   };
 }
 
@@ -95,8 +98,8 @@ export async function fetchMembership(options: JoinClusterOptions) {
   const port = openClientPort(options);
   try {
     const report = decodeReport(await requestWithRetry(port, options, 'members', new Uint8Array()));
-    const isFirst = groupNumber(options.cluster) === 1;
-    const status = isFirst
+    const isFirstGroup = groupNumber(options.cluster) === 1;
+    const status = isFirstGroup
       ? await requestWithRetry(port, options, 'query', slotCodec.statusQuery)
       : emptyBytes;
     return { report, plan: (slotCodec.readAnswer(status) as ShardStatus | undefined)?.plan };
@@ -135,26 +138,26 @@ function requestWithRetry(
   return new Promise((resolve, reject) => {
     const errorByPeer = new Map<string, string>();
     let hasFailed = false;
-    const fail = (): void => {
+    const rejectAsUnreachable = (): void => {
       hasFailed = true;
       clearTimeout(timer);
       const reasons = [...errorByPeer].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');
       const timeoutText = `no response from ${addresses.map(addressText).join(', ')}`;
       reject(new CliError(`cannot reach any server of --join: ${reasons || timeoutText}`));
     };
-    const timer = setTimeout(fail, responseTimeoutMs);
+    const timer = setTimeout(rejectAsUnreachable, responseTimeoutMs);
     port.notices$.subscribe((notice) => {
       if (notice.type !== 'refused') return;
       errorByPeer.set(notice.peer, notice.reason.replace(/; trying the next server$/u, ''));
       const failedServers = [...errorByPeer.keys()].filter((peer) => peer !== 'tls');
-      if (failedServers.length >= addresses.length) fail();
+      if (failedServers.length >= addresses.length) rejectAsUnreachable();
     });
-    const send = (): void => {
+    const sendRequest = (): void => {
       const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
       port.request(request, (response) => {
         // The server was unreachable; the retry goes to the next one.
         if (response.type === 'notDone' && !hasFailed) {
-          setTimeout(send, retryDelayMs);
+          setTimeout(sendRequest, retryDelayMs);
           return;
         }
         clearTimeout(timer);
@@ -162,6 +165,6 @@ function requestWithRetry(
         else reject(new CliError(response.type === 'threw' ? response.message : response.reason));
       });
     };
-    send();
+    sendRequest();
   });
 }

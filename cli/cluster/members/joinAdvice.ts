@@ -41,13 +41,15 @@ export function joinInstructions(
   report: MembersReport | undefined,
   server: JoiningServer,
 ): readonly string[] {
-  const owner = report?.members.find(
+  const addressOwner = report?.members.find(
     ({ id, address }) => id !== server.id && isSameAddress(address, server.address),
   );
-  const place = owner === undefined ? '' : ` in place of ${owner.id}, whose address this is`;
+  const replacementText =
+    addressOwner === undefined ? '' : ` in place of ${addressOwner.id}, whose address this is`;
   return [
-    `Waiting to be added to the cluster${place}. Run this, with the Redis address of any member:`,
-    `  ${memberCommand(report, server, owner?.id)}`,
+    `Waiting to be added to the cluster${replacementText}. ` +
+      'Run this, with the Redis address of any member:',
+    `  ${memberCommand(report, server, addressOwner?.id)}`,
   ];
 }
 
@@ -71,11 +73,11 @@ function reportedRedisAddress(
   replacedId: ServerId | undefined,
 ): string | undefined {
   const member = members.find(({ id }) => id !== replacedId && Object.hasOwn(fronts, id));
-  const front = member && parseAddress(fronts[member.id]!);
-  if (front === undefined) return undefined;
-  const isWildcard = ['0.0.0.0', '::'].includes(front.host);
-  const { host } = (isWildcard ? parseAddress(member!.address) : undefined) ?? front;
-  return addressText({ ...front, host });
+  const redisAddress = member && parseAddress(fronts[member.id]!);
+  if (redisAddress === undefined) return undefined;
+  const isWildcard = ['0.0.0.0', '::'].includes(redisAddress.host);
+  const { host } = (isWildcard ? parseAddress(member!.address) : undefined) ?? redisAddress;
+  return addressText({ ...redisAddress, host });
 }
 
 /**
@@ -83,6 +85,10 @@ function reportedRedisAddress(
  * the manual use.
  */
 function likelyRedisAddress({ join, address }: JoiningServer): string {
-  const contact = join.find((other) => !isSameAddress(addressText(other), address)) ?? join[0]!;
-  return addressText({ ...contact, port: Math.max(1, contact.port - raftPortOffset) });
+  const contactAddress =
+    join.find((other) => !isSameAddress(addressText(other), address)) ?? join[0]!;
+  return addressText({
+    ...contactAddress,
+    port: Math.max(1, contactAddress.port - raftPortOffset),
+  });
 }

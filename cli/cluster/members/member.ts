@@ -57,9 +57,14 @@ export async function changeMembers(change: MembersChange, options: MemberOption
   try {
     const groups = await selectGroups(options);
     for (const group of groups) {
-      const [groupChange, name] =
+      const [groupChange, groupLabel] =
         groups.length === 1 ? [change, ''] : [changeForGroup(group, change), group];
-      const view = await changeGroup(groupChange, { ...options, group }, stopSignals.signal, name);
+      const view = await changeGroup(
+        groupChange,
+        { ...options, group },
+        stopSignals.signal,
+        groupLabel,
+      );
       views.set(group, view);
     }
     if (options.json === true) printDocument(views);
@@ -86,18 +91,18 @@ async function changeGroup(
   change: MembersChange,
   options: MemberOptions,
   signal: AbortSignal,
-  name: string | undefined,
+  groupLabel: string | undefined,
 ): Promise<MembersView> {
-  const before = await fetchMembersView(options);
-  const isRequested = reflectsChange(before, change);
-  const index = isRequested ? before.index : await startChange(change, before, options);
-  const after = await waitUntilSettled(index, options, signal);
-  if (!reflectsChange(after, change))
-    throw new CliError(`the change was reverted: ${describeMembers(after)}`);
-  const outcome = isRequested && isSettled(before) ? 'already done' : 'done';
-  const parts = [name || [], outcome, describeMembers(after)].flat();
+  const viewBefore = await fetchMembersView(options);
+  const isRequested = reflectsChange(viewBefore, change);
+  const index = isRequested ? viewBefore.index : await startChange(change, viewBefore, options);
+  const viewAfter = await waitUntilSettled(index, options, signal);
+  if (!reflectsChange(viewAfter, change))
+    throw new CliError(`the change was reverted: ${describeMembers(viewAfter)}`);
+  const outcome = isRequested && isSettled(viewBefore) ? 'already done' : 'done';
+  const parts = [groupLabel || [], outcome, describeMembers(viewAfter)].flat();
   if (options.json !== true) console.log(parts.join(': '));
-  return after;
+  return viewAfter;
 }
 
 const describeMembers = (view: MembersView): string =>

@@ -21,7 +21,7 @@ export function addMemberCommands(
   const member = raftchart
     .command('member')
     .description('show or change the members of a running cluster');
-  const subcommand = (name: string, description: string): Command =>
+  const addSubcommand = (name: string, description: string): Command =>
     addConnectOptions(member.command(name).description(description))
       .option('--json', 'print the final membership as one JSON document')
       .option(
@@ -30,24 +30,24 @@ export function addMemberCommands(
           'these servers',
         groupValue,
       );
-  subcommand('list', 'list the members and their replication lag').action(
+  addSubcommand('list', 'list the members and their replication lag').action(
     (options: MemberOptions) => actions.listMembers(options),
   );
-  subcommand('add', 'add a server: it catches up as a learner, and then votes')
+  addSubcommand('add', 'add a server: it catches up as a learner, and then votes')
     .argument('<id=host:port>', newServerHelp, serversValue)
     .action((add: Addresses, options: MemberOptions) => actions.changeMembers({ add }, options));
-  subcommand('remove', 'remove a server permanently; its id cannot be reused')
+  addSubcommand('remove', 'remove a server permanently; its id cannot be reused')
     .argument('<id>', 'the server to remove', serverIdValue)
     .action((id: ServerId, options: MemberOptions) =>
       actions.changeMembers({ remove: [id] }, options),
     );
-  subcommand('replace', 'replace a server, lost or running, with a new one in a single change')
+  addSubcommand('replace', 'replace a server, lost or running, with a new one in a single change')
     .argument('<id>', 'the server to remove', serverIdValue)
     .argument('<id=host:port>', newServerHelp, serversValue)
     .action((id: ServerId, add: Addresses, options: MemberOptions) =>
       actions.changeMembers({ add, remove: [id] }, options),
     );
-  subcommand('move', 'change the address of a server')
+  addSubcommand('move', 'change the address of a server')
     .argument('<id=host:port>', 'the server, and its new address', serversValue)
     .action((move: Addresses, options: MemberOptions) => actions.changeMembers({ move }, options));
 }

@@ -29,8 +29,10 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
     connect.map((address) => fetchViewFrom(address, options)),
   );
   const views = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
-  const [best] = views.sort((a, b) => b.index - a.index || followerCount(b) - followerCount(a));
-  if (best !== undefined) return best;
+  const [newestView] = views.sort(
+    (a, b) => b.index - a.index || followerCount(b) - followerCount(a),
+  );
+  if (newestView !== undefined) return newestView;
   throw (results.find((result) => result.status === 'rejected') as PromiseRejectedResult).reason;
 }
 

@@ -19,7 +19,7 @@ import { serversOf } from '../../../machines/configuration.js';
 import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { wrapText } from '../../terminal/wrapText.js';
-import { folderContent } from '../bootstrapCluster.js';
+import { readFolderContent } from '../bootstrapCluster.js';
 
 export interface RecoverOptions {
   /** The folder of the surviving server. */
@@ -79,7 +79,7 @@ async function recoverGroup(
 
 async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
   // Check for an empty or missing folder first, because `surveyFolder` would create a missing one.
-  const content = await folderContent(folder);
+  const content = await readFolderContent(folder);
   const survey =
     content.type === 'empty'
       ? undefined
@@ -126,19 +126,23 @@ function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
 function lossLines({ survey }: SurveyedFolder): string[] {
   const { identity, last, commitIndex } = survey;
   const id = identity.serverId;
-  const firstUncertain = commitIndex + 1;
-  const uncertain =
-    firstUncertain === last.index
-      ? `entry ${firstUncertain}`
-      : `entries ${firstUncertain} to ${last.index}`;
+  const firstUncertainIndex = commitIndex + 1;
+  const uncertainEntriesText =
+    firstUncertainIndex === last.index
+      ? `entry ${firstUncertainIndex}`
+      : `entries ${firstUncertainIndex} to ${last.index}`;
   return [
     '',
     `If ${id} continues alone`,
-    ...bullet(`entries after ${last.index} are lost, even if they were acknowledged to clients`),
-    ...(firstUncertain > last.index
+    ...bulletLines(
+      `entries after ${last.index} are lost, even if they were acknowledged to clients`,
+    ),
+    ...(firstUncertainIndex > last.index
       ? []
-      : bullet(`${uncertain} will be committed, even if clients were notified of a failure`)),
-    ...bullet(
+      : bulletLines(
+          `${uncertainEntriesText} will be committed, even if clients were notified of a failure`,
+        )),
+    ...bulletLines(
       `${otherMembersText(survey)} can never come back ` +
         `under the same id; new servers can join ${id}`,
     ),
@@ -151,12 +155,14 @@ function adviceLines({ survey }: SurveyedFolder): string[] {
   return [
     '',
     'First',
-    ...bullet('look for the other folders: nothing is lost if a majority of the servers can start'),
-    ...bullet(
+    ...bulletLines(
+      'look for the other folders: nothing is lost if a majority of the servers can start',
+    ),
+    ...bulletLines(
       'of several folders, recover the one whose last entry has the highest term, and ' +
         'among those the highest index',
     ),
-    ...bullet(
+    ...bulletLines(
       `remove the old folders of ${otherMembersText(survey)}: if a majority of them starts while ` +
         `${id} is down, they revive the old cluster beside this one`,
     ),
@@ -174,7 +180,7 @@ function nextStepLines({ survey }: SurveyedFolder): string[] {
   ];
 }
 
-function bullet(text: string): string[] {
+function bulletLines(text: string): string[] {
   return wrapText(`- ${text}`, '  ');
 }
 

@@ -37,13 +37,13 @@ export async function showShards(options: ShardsOptions): Promise<void> {
 export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
   const stopSignals = new StopSignals();
   try {
-    const before = await fetchShardsView(options);
-    const isRequested = isPlanned(before, event);
-    if (isRequested && event.type === 'move' && hasArrived(before, event)) {
-      throw new CliError(`${slotsText(event)} in ${event.group} already`);
+    const viewBefore = await fetchShardsView(options);
+    const isRequested = isPlanned(viewBefore, event);
+    if (isRequested && event.type === 'move' && ownsSlotsAlready(viewBefore, event)) {
+      throw new CliError(`${slotsWithVerb(event)} in ${event.group} already`);
     }
-    const plan = isRequested ? before.plan : await changePlan(event, before, options);
-    printView(await waitUntilSettled(plan, options, stopSignals.signal), options);
+    const planNumber = isRequested ? viewBefore.plan : await changePlan(event, viewBefore, options);
+    printView(await waitUntilSettled(planNumber, options, stopSignals.signal), options);
   } finally {
     stopSignals.dispose();
   }
@@ -77,7 +77,10 @@ function isPlanned({ groups, left }: ShardsView, event: ShardsEvent): boolean {
   }
 }
 
-function hasArrived({ groups }: ShardsView, event: Shards & { readonly group: string }): boolean {
+function ownsSlotsAlready(
+  { groups }: ShardsView,
+  event: Shards & { readonly group: string },
+): boolean {
   const group = groups.find(({ name }) => name === event.group);
   return group?.ranges.some((range) => isWithin(event, range)) ?? false;
 }
@@ -86,14 +89,14 @@ function isWithin({ first, last }: Shards, range: Shards): boolean {
   return range.first <= first && last <= range.last;
 }
 
-const slotsText = ({ first, last }: Shards): string =>
+const slotsWithVerb = ({ first, last }: Shards): string =>
   first === last ? `slot ${first} is` : `slots ${first} to ${last} are`;
 
 /**
  * Waits until the groups have carried out the shard plan with the given number, or a later plan.
  */
 async function waitUntilSettled(
-  plan: number,
+  planNumber: number,
   options: ShardsOptions,
   signal: AbortSignal,
 ): Promise<ShardsView> {
@@ -109,7 +112,7 @@ async function waitUntilSettled(
       const view = await fetchShardsView(options);
       totalSlots = Math.max(totalSlots, slotsToMove(view));
       const text =
-        view.plan < plan
+        view.plan < planNumber
           ? 'the plan is being sent to the groups'
           : progressText(view, totalSlots, performance.now() - startedMs);
       if (text !== undefined) return printProgress(text);

@@ -5,7 +5,7 @@ import type { Actions } from '../../actions.js';
 import { addressesValue, addressText, groupValue } from '../../optionValues.js';
 import type { ShardsOptions } from './shards.js';
 
-type Groups = Readonly<Record<string, readonly string[]>>;
+type AddressesByGroup = Readonly<Record<string, readonly string[]>>;
 
 interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
@@ -23,30 +23,33 @@ export function addShardsCommands(
   const shards = raftchart
     .command('shards')
     .description('show or change how the keys are divided among groups of servers');
-  const subcommand = (name: string, description: string): Command =>
+  const addSubcommand = (name: string, description: string): Command =>
     addConnectOptions(shards.command(name).description(description)).option(
       '--json',
       'print the final state as one JSON document',
     );
-  subcommand('status', 'show the groups, their slots and the moves in progress').action(
+  addSubcommand('status', 'show the groups, their slots and the moves in progress').action(
     (options: ShardsOptions) => actions.showShards(options),
   );
-  subcommand('add', 'add a running group, and rebalance the slots')
+  addSubcommand('add', 'add a running group, and rebalance the slots')
     .argument(
       '<name=addresses>',
       'the group and its servers: main/2=host:port,host:port,...',
       newGroupValue,
     )
-    .action((groups: Groups, options: ShardsOptions) =>
+    .action((groups: AddressesByGroup, options: ShardsOptions) =>
       actions.changeShards({ type: 'join', groups }, options),
     );
-  subcommand('remove', 'move all slots of a group to the others, and remove it')
+  addSubcommand('remove', 'move all slots of a group to the others, and remove it')
     .argument('<group>', 'name of the group, such as main/2', groupValue)
     .option('--accept-loss', 'the group is permanently lost: abandon its keys')
     .action((group: string, { acceptLoss, ...options }: RemoveOptions) =>
       actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups: [group] }, options),
     );
-  subcommand('move', 'move slots to another group; adding or removing a group rebalances all slots')
+  addSubcommand(
+    'move',
+    'move slots to another group; adding or removing a group rebalances all slots',
+  )
     .argument('<slots>', 'a slot or a range, such as 0-99', slotsValue)
     .argument('<group>', 'the destination group', groupValue)
     .action((slots: Shards, group: string, options: ShardsOptions) =>
@@ -55,7 +58,7 @@ export function addShardsCommands(
 }
 
 /** Parses `main/2=host:port,host:port`. */
-export function newGroupValue(text: string): Groups {
+export function newGroupValue(text: string): AddressesByGroup {
   const [name = '', addresses = ''] = text.split(/=(.*)/su);
   if (addresses === '') {
     throw new InvalidArgumentError('Name the group and its servers: main/2=host:port,host:port.');

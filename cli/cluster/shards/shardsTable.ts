@@ -52,10 +52,10 @@ function blockedTransactionLines(groups: readonly ShardGroupReport[]): string[] 
   return groups.flatMap(({ name, waiting }) =>
     waiting.map(({ slots, forMs, groups: participants }) => {
       const others = participants.filter((group) => group !== name);
-      const awaited = others.filter((group) => unreachable.has(group));
+      const unreachableOthers = others.filter((group) => unreachable.has(group));
       const seconds = countText(Math.floor(forMs / 1_000), 'second');
       const lockText = `${countText(slots, 'slot')} of ${name} locked for ${seconds}`;
-      const awaitedText = (awaited.length > 0 ? awaited : others).join(' and ');
+      const awaitedText = (unreachableOthers.length > 0 ? unreachableOthers : others).join(' and ');
       return `${lockText} by a transaction, which waits for ${awaitedText}`;
     }),
   );
@@ -82,9 +82,9 @@ export function progressText(report: ShardsReport, totalSlots: number, elapsedMs
   // stopped before that, the removal would stall.
   if (remainingSlots === 0)
     return leavingGroup && `the groups confirm that nothing is left in ${leavingGroup.name}`;
-  const moved = Math.max(0, totalSlots - remainingSlots);
-  const text = `${moved.toLocaleString('en-US')} of ${countText(totalSlots, 'slot')} moved`;
-  if (moved === 0) return text;
-  const seconds = Math.ceil((elapsedMs * remainingSlots) / moved / 1_000);
+  const movedSlots = Math.max(0, totalSlots - remainingSlots);
+  const text = `${movedSlots.toLocaleString('en-US')} of ${countText(totalSlots, 'slot')} moved`;
+  if (movedSlots === 0) return text;
+  const seconds = Math.ceil((elapsedMs * remainingSlots) / movedSlots / 1_000);
   return `${text}, about ${countText(seconds, 'second')} left`;
 }

@@ -21,9 +21,9 @@ class DefiniteOutcomesWatch implements Watch {
     'a client moved': 0,
   };
   /** The index at which each command was executed, keyed by each of its ids. */
-  readonly #applied = new Map<string, number>();
+  readonly #executedAtIndex = new Map<string, number>();
   /** Maps each command that was reported as not done to the client that received the report. */
-  readonly #notDone = new Map<string, number>();
+  readonly #notDoneClients = new Map<string, number>();
   readonly #lastExecuted = new Map<ServerId, string>();
 
   executed(server: ServerId, index: number, term: number): string | undefined {
@@ -50,24 +50,29 @@ class DefiniteOutcomesWatch implements Watch {
     if (outcome === 'unknown') this.sometimes['a request was unknown']++;
     else if (outcome === 'done') {
       this.sometimes['a command was done']++;
-      const indexes = names.map((name) => this.#applied.get(commandKey(name)));
-      if (indexes.some((at) => at !== undefined && at === (index ?? at))) return undefined;
+      const indexes = names.map((name) => this.#executedAtIndex.get(commandKey(name)));
+      if (
+        indexes.some(
+          (appliedIndex) => appliedIndex !== undefined && appliedIndex === (index ?? appliedIndex),
+        )
+      )
+        return undefined;
       return `client ${client} got done for entry ${index}, where its command was not applied`;
     } else {
       this.sometimes['a command was not done']++;
       for (const name of names) {
-        const appliedAt = this.#applied.get(commandKey(name));
+        const appliedAt = this.#executedAtIndex.get(commandKey(name));
         if (appliedAt !== undefined)
           return `client ${client} got not done for a command applied at ${appliedAt}`;
-        this.#notDone.set(commandKey(name), client);
+        this.#notDoneClients.set(commandKey(name), client);
       }
     }
     return undefined;
   }
 
   #recordExecution(server: ServerId, name: string, index: number): string | undefined {
-    this.#applied.set(name, index);
-    const client = this.#notDone.get(name);
+    this.#executedAtIndex.set(name, index);
+    const client = this.#notDoneClients.get(name);
     if (client === undefined) return undefined;
     return `${server} applied at ${index} a command for which client ${client} got not done`;
   }

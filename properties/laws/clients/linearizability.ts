@@ -26,17 +26,21 @@ export function linearizability<S, I, O>(
     const cached = verdicts.get(history);
     if (cached !== undefined) return cached;
     // A query without a response has no result and no effect, so it can be dropped.
-    const relevant = history.filter((item) => item.kind === 'command' || isDone(item));
-    const verdict = checkLinearizable(relevant as readonly Operation<I, O>[], model, limits);
+    const relevantOperations = history.filter((item) => item.kind === 'command' || isDone(item));
+    const verdict = checkLinearizable(
+      relevantOperations as readonly Operation<I, O>[],
+      model,
+      limits,
+    );
     verdicts.set(history, verdict);
     return verdict;
   };
-  return [linearizable(verdictOf), decidable(verdictOf)];
+  return [linearizabilityLaw(verdictOf), decidabilityLaw(verdictOf)];
 }
 
 type VerdictOf = (history: readonly Operation[]) => Verdict;
 
-function linearizable(verdictOf: VerdictOf): Law {
+function linearizabilityLaw(verdictOf: VerdictOf): Law {
   return {
     name: 'Linearizability',
     sentence: 'One total order of all operations explains every result that clients received.',
@@ -63,7 +67,7 @@ function linearizable(verdictOf: VerdictOf): Law {
   };
 }
 
-function decidable(verdictOf: VerdictOf): Law {
+function decidabilityLaw(verdictOf: VerdictOf): Law {
   return {
     name: 'Linearizability (undecided)',
     sentence: 'The linearizability check finishes within its limits.',
@@ -84,10 +88,10 @@ function isDone({ outcome, returned }: Operation): boolean {
 
 /** Whether any two operations overlap in time. */
 function hasOverlap(history: readonly Operation[]): boolean {
-  let untilMs = Number.NEGATIVE_INFINITY;
+  let latestReturnMs = Number.NEGATIVE_INFINITY;
   for (const { called, returned = Number.POSITIVE_INFINITY } of history) {
-    if (called < untilMs) return true;
-    untilMs = Math.max(untilMs, returned);
+    if (called < latestReturnMs) return true;
+    latestReturnMs = Math.max(latestReturnMs, returned);
   }
   return false;
 }

@@ -18,9 +18,9 @@ class OncePerRequestWatch implements Watch {
   readonly sometimes = { 'a request of a session was executed': 0 };
   /** The index of the last entry that each server's state machine executed. */
   readonly #lastExecuted = new Map<ServerId, number>();
-  readonly #executed = new Set<string>();
+  readonly #executedIds = new Set<string>();
   /** For requests that were sent under several ids, maps each id to the request's number. */
-  readonly #requests = new Map<string, number>();
+  readonly #requestNumbers = new Map<string, number>();
   /** For each request that was sent under several ids, the id under which it was executed. */
   readonly #executedAs = new Map<number, string>();
   #requestCount = 0;
@@ -33,29 +33,29 @@ class OncePerRequestWatch implements Watch {
     const { index, sessionId } = entry;
     if (sessionId === 0 || this.#lastExecuted.get(server) !== index) return undefined;
     const name = describeCommand(entry);
-    if (this.#executed.has(name)) return undefined;
-    this.#executed.add(name);
+    if (this.#executedIds.has(name)) return undefined;
+    this.#executedIds.add(name);
     this.sometimes['a request of a session was executed']++;
     return this.#recordExecution(name);
   }
 
   client(event: ObservedClientEvent): string | undefined {
     if (event.type !== 'settled' || event.names.length < 2) return undefined;
-    const request = this.#requestCount++;
+    const requestNumber = this.#requestCount++;
     for (const commandName of event.names) {
       const name = describeCommand(commandName);
-      this.#requests.set(name, request);
-      const violation = this.#executed.has(name) ? this.#recordExecution(name) : undefined;
+      this.#requestNumbers.set(name, requestNumber);
+      const violation = this.#executedIds.has(name) ? this.#recordExecution(name) : undefined;
       if (violation !== undefined) return violation;
     }
     return undefined;
   }
 
   #recordExecution(name: string): string | undefined {
-    const request = this.#requests.get(name);
-    if (request === undefined) return undefined;
-    const earlierName = this.#executedAs.get(request) ?? name;
-    this.#executedAs.set(request, earlierName);
+    const requestNumber = this.#requestNumbers.get(name);
+    if (requestNumber === undefined) return undefined;
+    const earlierName = this.#executedAs.get(requestNumber) ?? name;
+    this.#executedAs.set(requestNumber, earlierName);
     return earlierName === name
       ? undefined
       : `one request was executed as ${earlierName} and as ${name}`;

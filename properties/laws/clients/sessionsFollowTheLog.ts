@@ -59,7 +59,8 @@ class SessionsWatch implements Watch {
     if (actual === 'expired' && session !== undefined) this.#expire(sessionId);
     const expected =
       session === undefined || actual === 'expired' ? 'expired' : expectedOutcome(session, entry);
-    if (session !== undefined && actual !== 'expired') this.#touch(sessionId, session, entry);
+    if (session !== undefined && actual !== 'expired')
+      this.#recordSessionUse(sessionId, session, entry);
     if (actual === expected) return undefined;
     const name = `command ${sequence} of session ${sessionId}, entry ${index},`;
     return `${name} got ${actual} from ${server}, where the log says ${expected}`;
@@ -73,7 +74,7 @@ class SessionsWatch implements Watch {
     }
   }
 
-  #touch(id: number, session: Session, entry: Entry): void {
+  #recordSessionUse(id: number, session: Session, entry: Entry): void {
     const { firstUnacknowledged, sequence, index } = entry;
     session.firstUnacknowledged = Math.max(session.firstUnacknowledged, firstUnacknowledged);
     if (expectedOutcome(session, entry) === index) session.applied.set(sequence, index);

@@ -37,15 +37,15 @@ class DurableCommitsWatch implements Watch {
   }
 
   folderReplaced(server: ServerId): void {
-    this.#disks.forget(server);
+    this.#disks.markDamaged(server);
     this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: ServerStep): string | undefined {
     for (const { entries, base } of this.#disks.step(server, step)) {
-      const first = base !== undefined ? base.index + 1 : entries[0]?.index;
-      if (first === undefined || first >= this.#terms.length) continue;
-      const violation = this.#checkDurableFrom(first);
+      const firstIndex = base !== undefined ? base.index + 1 : entries[0]?.index;
+      if (firstIndex === undefined || firstIndex >= this.#terms.length) continue;
+      const violation = this.#checkDurableFrom(firstIndex);
       if (violation !== undefined) return violation;
     }
     const { commitIndex, leadership } = step.after.context;
@@ -62,17 +62,17 @@ class DurableCommitsWatch implements Watch {
     if (commitIndex >= this.#terms.length) this.#voters = voterSetsOf(configuration);
     const isOwnDurable = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
     if (!isOwnDurable) this.sometimes['a leader committed before its own disk had it']++;
-    const first = Math.max(this.#terms.length, log.firstIndex);
-    for (let index = first; index <= commitIndex; index++) {
+    const firstIndex = Math.max(this.#terms.length, log.firstIndex);
+    for (let index = firstIndex; index <= commitIndex; index++) {
       this.#terms[index] = log.termAt(index)!;
       this.sometimes['an entry was durable on a quorum']++;
     }
-    return this.#checkDurableFrom(first);
+    return this.#checkDurableFrom(firstIndex);
   }
 
   /** Checks that the committed entries from index `first` on are durable on a quorum. */
-  #checkDurableFrom(first: number): string | undefined {
-    for (let index = first; index < this.#terms.length; index++) {
+  #checkDurableFrom(firstIndex: number): string | undefined {
+    for (let index = firstIndex; index < this.#terms.length; index++) {
       const term = this.#terms[index];
       if (term === undefined) continue;
       const hasEntry = (id: ServerId) =>

@@ -111,7 +111,7 @@ export class DurableDisks {
   }
 
   /** Marks a disk as damaged. Its model is kept, since a running server still writes to it. */
-  forget(server: ServerId): void {
+  markDamaged(server: ServerId): void {
     this.#damagedServers.add(server);
   }
 
@@ -124,13 +124,13 @@ export class DurableDisks {
       const { pending } = this.#diskOf(server, before!.context);
       for (const effect of effects) if (effect.type === 'persist') pending.push(effect);
     }
-    return event?.type === 'persisted' ? this.#persisted(server, event.number) : noWrites;
+    return event?.type === 'persisted' ? this.#markDurable(server, event.number) : noWrites;
   }
 
-  #persisted(server: ServerId, number: number): readonly Persist[] {
+  #markDurable(server: ServerId, writeNumber: number): readonly Persist[] {
     const disk = this.#disks.get(server);
     if (disk === undefined) return noWrites;
-    const firstPending = disk.pending.findIndex((write) => write.number > number);
+    const firstPending = disk.pending.findIndex((write) => write.number > writeNumber);
     const durable = disk.pending.splice(0, firstPending < 0 ? disk.pending.length : firstPending);
     for (const write of durable) disk.apply(write);
     return durable;

@@ -32,7 +32,7 @@ class DurableVotesWatch implements Watch {
   }
 
   folderReplaced(server: ServerId): void {
-    this.#disks.forget(server);
+    this.#disks.markDamaged(server);
     this.#damagedServers.add(server);
   }
 

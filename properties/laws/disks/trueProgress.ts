@@ -29,16 +29,16 @@ class TrueProgressWatch implements Watch {
   }
 
   folderReplaced(server: ServerId): void {
-    this.#disks.forget(server);
+    this.#disks.markDamaged(server);
     this.#damagedServers.add(server);
   }
 
   step(server: ServerId, step: ServerStep): string | undefined {
     this.#disks.step(server, step);
     const { leadership, currentTerm } = step.after.context;
-    const { leadership: previous, currentTerm: wasTerm } = step.before!.context;
+    const { leadership: previous, currentTerm: previousTerm } = step.before!.context;
     if (leadership === undefined || leadership === previous) return undefined;
-    const before = currentTerm === wasTerm ? previous : undefined;
+    const before = currentTerm === previousTerm ? previous : undefined;
     return (
       this.#checkOwnEntries(server, step, leadership) ??
       this.#checkFollowers(server, before, step.after.context)

@@ -53,15 +53,15 @@ class WholeRecoveryWatch implements Watch {
     if (expected === undefined) return undefined;
     const { currentTerm, votedFor, base, entries, snapshot = logStart } = recovered;
     const log = Log.empty(base).append(entries);
-    const starting = { currentTerm, votedFor, log, snapshot: { base: snapshot } };
+    const startingState = { currentTerm, votedFor, log, snapshot: { base: snapshot } };
     this.sometimes['a copy was recovered when a segment had begun or gone']++;
-    return countSurvivingWrites(expected, starting) === undefined
-      ? this.#describeMismatch(server, expected, starting)
+    return countSurvivingWrites(expected, startingState) === undefined
+      ? this.#describeMismatch(server, expected, startingState)
       : undefined;
   }
 
   folderReplaced(server: ServerId): void {
-    this.#disks.forget(server);
+    this.#disks.markDamaged(server);
   }
 
   tornTailCut(): void {

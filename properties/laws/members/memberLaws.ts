@@ -14,34 +14,38 @@ import { voterSetsOf } from './voterSets.js';
 const retiredForGood: Law = {
   name: 'Retired for Good',
   sentence: 'The id of a removed server never becomes a member again.',
-  watch: () => new RetiredWatch(),
+  watch: () => new RetiredIdsWatch(),
 };
 
-class RetiredWatch implements Watch {
+class RetiredIdsWatch implements Watch {
   readonly sometimes = { 'a server was removed for good': 0 };
   /** The ids of all removed servers, according to the latest committed configuration. */
   #retired: readonly ServerId[] = [];
-  #index = 0;
+  #committedConfigIndex = 0;
   /** The configuration that was checked most recently. */
   #lastChecked: Configuration | undefined;
 
   step(server: ServerId, { after }: ServerStep): string | undefined {
     const { configuration: config, commitIndex } = after.context;
-    if (config === this.#lastChecked || config.index <= this.#index || commitIndex < config.index)
+    if (
+      config === this.#lastChecked ||
+      config.index <= this.#committedConfigIndex ||
+      commitIndex < config.index
+    )
       return undefined;
     this.#lastChecked = config;
-    const present = [...config.members, ...config.outgoing].map(({ id }) => id);
-    const returned = this.#retired.find((id) => present.includes(id));
-    if (returned !== undefined)
-      return `${returned} was removed, and is a member again at ${config.index}`;
-    const forgotten = this.#retired.find((id) => !config.retired.includes(id));
-    if (forgotten !== undefined) {
-      return `${server} does not know at ${config.index} that ${forgotten} was removed`;
+    const memberIds = [...config.members, ...config.outgoing].map(({ id }) => id);
+    const reusedId = this.#retired.find((id) => memberIds.includes(id));
+    if (reusedId !== undefined)
+      return `${reusedId} was removed, and is a member again at ${config.index}`;
+    const forgottenId = this.#retired.find((id) => !config.retired.includes(id));
+    if (forgottenId !== undefined) {
+      return `${server} does not know at ${config.index} that ${forgottenId} was removed`;
     }
     if (config.retired.length > this.#retired.length)
       this.sometimes['a server was removed for good']++;
     this.#retired = config.retired;
-    this.#index = config.index;
+    this.#committedConfigIndex = config.index;
     return undefined;
   }
 }
@@ -98,12 +102,12 @@ class OneChangeWatch implements Watch {
       if (commitIndex < leadership.noOpIndex) return `${description} before its no-op commits`;
       const next = decodeConfiguration(entry.index, entry.bytes);
       if (!shareVoterSet(previous, next)) return `${description} without a shared voter set`;
-      this.#count(previous, next, leadership.noOpIndex);
+      this.#countSituations(previous, next, leadership.noOpIndex);
     }
     return undefined;
   }
 
-  #count(previous: Configuration, next: Configuration, noOpIndex: number): void {
+  #countSituations(previous: Configuration, next: Configuration, noOpIndex: number): void {
     const { sometimes } = this;
     sometimes['members changed']++;
     const isLearning = previous.members.some(({ role }) => role === 'learner');
@@ -138,8 +142,8 @@ const onlyVotersLead: Law = {
       sometimes,
       step(server, { before, after }) {
         const { currentTerm, leadership, votedFor, configuration } = after.context;
-        const { currentTerm: wasTerm, leadership: previousLeadership } = before!.context;
-        const startsCampaign = currentTerm > wasTerm && votedFor === server;
+        const { currentTerm: previousTerm, leadership: previousLeadership } = before!.context;
+        const startsCampaign = currentTerm > previousTerm && votedFor === server;
         const isElected = leadership !== undefined && previousLeadership === undefined;
         if (!startsCampaign && !isElected) return undefined;
         if (!isVoter(after.context)) {

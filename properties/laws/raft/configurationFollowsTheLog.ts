@@ -43,11 +43,11 @@ class ConfigurationWatch implements Watch {
     for (const effect of effects) {
       if (effect.type === 'persist' && updateIndexes(indexes, effect)) hasChanged = true;
     }
-    const latest = indexes.at(-1);
+    const latestIndex = indexes.at(-1);
     while (indexes.length > 0 && indexes[0]! <= current.log.base.index) indexes.shift();
     // The latest configuration may have been compacted; the snapshot then holds it.
-    const isCovered = indexes.at(-1) !== latest || previous.snapshot !== current.snapshot;
-    if (!hasChanged && !isCovered && previous.configuration === current.configuration)
+    const isFromSnapshot = indexes.at(-1) !== latestIndex || previous.snapshot !== current.snapshot;
+    if (!hasChanged && !isFromSnapshot && previous.configuration === current.configuration)
       return undefined;
     return this.#checkLatest(server, current, indexes);
   }
@@ -68,11 +68,12 @@ class ConfigurationWatch implements Watch {
 
   #checkLatest(server: ServerId, context: ServerContext, indexes: readonly number[]) {
     const { log, snapshot, configuration } = context;
-    const latest = indexes.at(-1);
+    const latestIndex = indexes.at(-1);
     let expected = snapshot.configuration;
-    if (latest === undefined) this.sometimes['a server used the configuration of its snapshot']++;
-    else expected = decodeConfiguration(latest, log.entryAt(latest)!.bytes);
-    const source = latest === undefined ? 'of its snapshot' : 'at the end of its log';
+    if (latestIndex === undefined)
+      this.sometimes['a server used the configuration of its snapshot']++;
+    else expected = decodeConfiguration(latestIndex, log.entryAt(latestIndex)!.bytes);
+    const source = latestIndex === undefined ? 'of its snapshot' : 'at the end of its log';
     if (configurationText(configuration) !== configurationText(expected)) {
       return `${server} uses the configuration of entry ${configuration.index}, not that ${source}`;
     }
@@ -90,9 +91,9 @@ function updateIndexes(indexes: number[], { base, entries }: Persist): boolean {
   const first = entries[0]?.index ?? Number.POSITIVE_INFINITY;
   while (indexes.length > 0 && indexes.at(-1)! >= first) indexes.pop();
   const isTruncated = indexes.length < countBefore;
-  const remaining = indexes.length;
+  const remainingCount = indexes.length;
   for (const { kind, index } of entries) if (kind === 'configuration') indexes.push(index);
-  return isTruncated || indexes.length > remaining;
+  return isTruncated || indexes.length > remainingCount;
 }
 
 /**

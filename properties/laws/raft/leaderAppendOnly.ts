@@ -75,12 +75,16 @@ class LeaderAppendOnlyWatch implements Watch {
  */
 function matchesCopy(copy: LeaderLogCopy, log: Log, checksMax = log.length): boolean {
   const { entries } = copy;
-  const end = entries.length - 1;
-  if (log.lastIndex < end || !isUnchanged(log, end, entries[end])) return false;
+  const lastCopiedIndex = entries.length - 1;
+  if (
+    log.lastIndex < lastCopiedIndex ||
+    !isUnchanged(log, lastCopiedIndex, entries[lastCopiedIndex])
+  )
+    return false;
   for (let index = entries.length; index <= log.lastIndex; index++) {
     entries[index] = log.entryAt(index);
   }
-  for (let checks = Math.min(checksMax, log.length); checks > 0; checks--) {
+  for (let checksLeft = Math.min(checksMax, log.length); checksLeft > 0; checksLeft--) {
     if (copy.next < log.firstIndex || copy.next > log.lastIndex) copy.next = log.firstIndex;
     if (!isUnchanged(log, copy.next, entries[copy.next])) return false;
     copy.next++;

@@ -6,7 +6,7 @@
 import { roleOf } from '../../../machines/server.js';
 import type { Law } from '../../../sim/law.js';
 
-interface Committed {
+interface CommittedEntry {
   readonly entryTerm: number;
   /** The term in which the entry was first committed: the current term of the committing server. */
   readonly inTerm: number;
@@ -16,7 +16,7 @@ export const leaderCompleteness: Law = {
   name: 'Leader Completeness',
   sentence: 'An entry committed in a term is in the log of every leader of a later term.',
   watch() {
-    const committed: Committed[] = [];
+    const committed: CommittedEntry[] = [];
     const sometimes = { 'a leader was elected after a commit': 0 };
     return {
       sometimes,

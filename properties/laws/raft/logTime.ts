@@ -6,7 +6,7 @@ import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 
 /** Number of entries at the end of the log that are checked after each change. */
-const checkedEntries = 32;
+const checkedEntryCount = 32;
 
 export const logTime: Law = {
   name: 'Log Time',
@@ -21,9 +21,9 @@ export const logTime: Law = {
         if (event?.type === 'ClientRequest' && event.wallMs < before!.context.log.lastStampMs) {
           sometimes['a leader whose wall clock was behind kept to log time']++;
         }
-        const from = Math.max(log.firstIndex, log.lastIndex - checkedEntries);
-        let stampMs = from === log.firstIndex ? log.base.stampMs : 0;
-        for (let index = from; index <= log.lastIndex; index++) {
+        const fromIndex = Math.max(log.firstIndex, log.lastIndex - checkedEntryCount);
+        let stampMs = fromIndex === log.firstIndex ? log.base.stampMs : 0;
+        for (let index = fromIndex; index <= log.lastIndex; index++) {
           const { stampMs: nextStampMs } = log.entryAt(index)!;
           if (nextStampMs < stampMs)
             return `entry ${index} of ${server} is stamped ${stampMs - nextStampMs} ms too early`;

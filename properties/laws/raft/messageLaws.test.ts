@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskCondition, ServerContext } from '../../../machines/context.js';
 import type { Effect, SetTimer, StoreChunk } from '../../../machines/effects.js';
-import { chunkTaken } from '../../../machines/installation.js';
+import { afterChunkAccepted } from '../../../machines/installation.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
 import { initialProgress } from '../../../machines/progress.js';
@@ -161,7 +161,7 @@ describe('Pieces In Order', () => {
   it('breaks when an older snapshot replaces a newer one', () => {
     const run = new ScriptedDiskRun(chunksInOrder);
     const request = { from: 'a', term: 1, offset: 0, bytes: new Uint8Array(10), isLast: false };
-    const installation = chunkTaken({ ...request, base: logBase(5, 1) });
+    const installation = afterChunkAccepted({ ...request, base: logBase(5, 1) });
     run.steps('b', { installation });
     const base = logBase(4, 1);
     const type = 'InstallSnapshotRequest';

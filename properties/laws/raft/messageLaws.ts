@@ -21,16 +21,16 @@ export const faithfulMessages: Law = {
 class FaithfulMessagesWatch implements Watch {
   readonly sometimes = { 'a message arrived as it was sent': 0 };
   /** All messages sent so far, as text. */
-  readonly #sent = new Set<string>();
+  readonly #sentMessages = new Set<string>();
 
   step(server: ServerId, { event, effects }: ServerStep): string | undefined {
     for (const effect of effects) {
       if (effect.type !== 'send' && effect.type !== 'sendChunk') continue;
-      this.#sent.add(messageText(effect.message, effect.to));
+      this.#sentMessages.add(messageText(effect.message, effect.to));
     }
     if (event === undefined || !isMessage(event)) return undefined;
     const text = messageText(event, server);
-    if (!this.#sent.has(text)) {
+    if (!this.#sentMessages.has(text)) {
       return `${event.from} has not sent ${server} this ${event.type}: ${text}`;
     }
     this.sometimes['a message arrived as it was sent']++;
@@ -110,8 +110,8 @@ class ElectionTimeoutsWatch implements Watch {
       isTimerReset = true;
       const { minMs, maxMs } = effect;
       // A server that is a quorum by itself campaigns immediately.
-      const isAlone = maxMs === 0 && isQuorum(voterSets, (id) => id === server);
-      if (isRandomized && minMs >= maxMs && !isAlone)
+      const isSoleVoter = maxMs === 0 && isQuorum(voterSets, (id) => id === server);
+      if (isRandomized && minMs >= maxMs && !isSoleVoter)
         return `${server} uses a fixed election timeout of ${minMs} ms`;
     }
     if (event?.type !== 'AppendEntriesRequest' || event.term !== currentTerm) return undefined;

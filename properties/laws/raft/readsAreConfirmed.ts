@@ -36,7 +36,7 @@ interface PendingRead {
 }
 
 /** What one leader has sent and received in one term. */
-class LeaderTerm {
+class LeaderTermRecord {
   readonly term: number;
   /** For each follower, the send time of the latest message that it has acknowledged. */
   readonly acknowledgedSentMs = new Map<ServerId, number>();
@@ -54,10 +54,10 @@ class ConfirmedReadsWatch implements Watch {
     'a read was confirmed while a snapshot was sent': 0,
     'a read came when a transfer had been given up, where leases hold': 0,
   };
-  readonly #leaders = new Map<ServerId, LeaderTerm>();
+  readonly #leaders = new Map<ServerId, LeaderTermRecord>();
   /** The latest message that each follower has received from each leader. */
   readonly #lastReceived = new Map<string, LeaderMessage>();
-  #committed = 0;
+  #commitIndex = 0;
   /** The latest term that had a leader. */
   #electedTerm = 0;
 
@@ -67,7 +67,7 @@ class ConfirmedReadsWatch implements Watch {
 
   step(server: ServerId, { event, before, after, effects }: ServerStep): string | undefined {
     const { context } = after;
-    this.#committed = Math.max(this.#committed, context.commitIndex);
+    this.#commitIndex = Math.max(this.#commitIndex, context.commitIndex);
     if (event !== undefined) this.#onMessage(server, event, context);
     if (context.leadership === undefined) return undefined;
     this.#electedTerm = Math.max(this.#electedTerm, context.currentTerm);
@@ -79,10 +79,10 @@ class ConfirmedReadsWatch implements Watch {
     return this.#checkEffects(server, leader, event, context, effects);
   }
 
-  #leaderOf(server: ServerId, term: number): LeaderTerm {
+  #leaderOf(server: ServerId, term: number): LeaderTermRecord {
     const existing = this.#leaders.get(server);
     if (existing?.term === term) return existing;
-    const leader = new LeaderTerm(term);
+    const leader = new LeaderTermRecord(term);
     this.#leaders.set(server, leader);
     return leader;
   }
@@ -92,10 +92,10 @@ class ConfirmedReadsWatch implements Watch {
       case 'AppendEntriesRequest':
       case 'InstallSnapshotRequest': {
         const { term, from, sentMs } = event;
-        const link = `${from} ${server}`;
-        const existing = this.#lastReceived.get(link);
+        const linkKey = `${from} ${server}`;
+        const existing = this.#lastReceived.get(linkKey);
         if (term !== currentTerm || (existing?.term === term && existing.sentMs >= sentMs)) return;
-        this.#lastReceived.set(link, { term, sentMs });
+        this.#lastReceived.set(linkKey, { term, sentMs });
         return;
       }
       case 'AppendEntriesResponse':
@@ -115,8 +115,13 @@ class ConfirmedReadsWatch implements Watch {
     }
   }
 
-  #onReadRequest(leader: LeaderTerm, batch: number, atMs: number, { settings }: ServerContext) {
-    const committed = this.#committed;
+  #onReadRequest(
+    leader: LeaderTermRecord,
+    batch: number,
+    atMs: number,
+    { settings }: ServerContext,
+  ) {
+    const committed = this.#commitIndex;
     leader.reads.set(batch, { atMs, committed, electedTerm: this.#electedTerm });
     if (settings.leaseReads && leader.hasAbortedTransfer) {
       this.sometimes['a read came when a transfer had been given up, where leases hold']++;
@@ -125,7 +130,7 @@ class ConfirmedReadsWatch implements Watch {
 
   #checkEffects(
     server: ServerId,
-    leader: LeaderTerm,
+    leader: LeaderTermRecord,
     event: ServerEvent | undefined,
     context: ServerContext,
     effects: readonly Effect[],
@@ -141,7 +146,7 @@ class ConfirmedReadsWatch implements Watch {
   }
 
   #checkRead(
-    leader: LeaderTerm,
+    leader: LeaderTermRecord,
     { batch, readIndex }: Extract<Effect, { type: 'confirmReads' }>,
     nowMs: number,
     context: ServerContext,
@@ -170,7 +175,11 @@ class ConfirmedReadsWatch implements Watch {
 }
 
 /** Whether a majority of each voter set has acknowledged a message sent at `sinceMs` or later. */
-function hasQuorumSince(leader: LeaderTerm, { id, configuration }: ServerContext, sinceMs: number) {
+function hasQuorumSince(
+  leader: LeaderTermRecord,
+  { id, configuration }: ServerContext,
+  sinceMs: number,
+) {
   return configuration.voters.every((voters) => {
     const acknowledging = voters.filter(
       (voter) => voter === id || (leader.acknowledgedSentMs.get(voter) ?? -1) >= sinceMs,

@@ -49,8 +49,9 @@ class StateMachineSafetyWatch implements Watch {
   }
 
   applied(server: ServerId, { entry }: Applied): string | undefined {
-    const last = this.#lastApplied.get(server) ?? 0;
-    if (entry.index !== last + 1) return `${server} applied entry ${entry.index} after ${last}`;
+    const lastAppliedIndex = this.#lastApplied.get(server) ?? 0;
+    if (entry.index !== lastAppliedIndex + 1)
+      return `${server} applied entry ${entry.index} after ${lastAppliedIndex}`;
     this.#lastApplied.set(server, entry.index);
     const isOtherServer = this.#committed[entry.index]?.server !== server;
     if (isOtherServer) this.sometimes['an entry was applied by two servers']++;
@@ -64,13 +65,16 @@ class StateMachineSafetyWatch implements Watch {
   }
 
   #checkEntry(server: ServerId, entry: Entry, verb: string): string | undefined {
-    const first = this.#committed[entry.index];
-    if (first === undefined) {
+    const firstCommitted = this.#committed[entry.index];
+    if (firstCommitted === undefined) {
       this.#committed[entry.index] = { entry, server };
       return undefined;
     }
-    if (first.entry.term === entry.term && sameContent(first.entry, entry)) return undefined;
-    const terms = `of term ${entry.term}, not ${first.entry.term} as ${first.server} did`;
+    if (firstCommitted.entry.term === entry.term && sameContent(firstCommitted.entry, entry))
+      return undefined;
+    const terms =
+      `of term ${entry.term}, not ${firstCommitted.entry.term} ` +
+      `as ${firstCommitted.server} did`;
     return `${server} ${verb} entry ${entry.index} ${terms}`;
   }
 }

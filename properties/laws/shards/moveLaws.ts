@@ -43,11 +43,11 @@ export function oneOwner(view: ShardView): GroupsLaw {
   return {
     name: 'One Owner',
     sentence: 'A shard is served by at most one group, and is always owned by one or migrating.',
-    watch: () => new OneOwner(view),
+    watch: () => new OneOwnerWatch(view),
   };
 }
 
-class OneOwner implements GroupsWatch {
+class OneOwnerWatch implements GroupsWatch {
   readonly sometimes = {
     'a shard was on its way': 0,
     'a shard came to another group': 0,
@@ -78,7 +78,7 @@ class OneOwner implements GroupsWatch {
     return this.#checkOwners(group, shards);
   }
 
-  #checkOwners(name: string, shards: readonly number[]): string | undefined {
+  #checkOwners(groupName: string, shards: readonly number[]): string | undefined {
     for (const shard of shards) {
       const serving = [...this.#serving].filter(([, served]) => served.includes(shard));
       if (serving.length > 1) {
@@ -88,16 +88,16 @@ class OneOwner implements GroupsWatch {
         owned.some(({ first, last }) => first <= shard && shard <= last),
       );
       if (this.#pastOwners.has(shard) && !isOwned) {
-        return `no group has shard ${shard} since ${name} released it`;
+        return `no group has shard ${shard} since ${groupName} released it`;
       }
     }
     return undefined;
   }
 
   #countMoves(): void {
-    const moves = this.#states.all.reduce((sum, [, { open }]) => sum + open.length, 0);
-    if (moves > 0) this.sometimes['a shard was on its way']++;
-    if (moves > 1) this.sometimes['two moves were under way at once']++;
+    const moveCount = this.#states.all.reduce((sum, [, { open }]) => sum + open.length, 0);
+    if (moveCount > 0) this.sometimes['a shard was on its way']++;
+    if (moveCount > 1) this.sometimes['two moves were under way at once']++;
   }
 
   #countOwner(shard: number, group: string): void {
@@ -126,10 +126,10 @@ export function planComesTrue(view: ShardView): GroupsLaw {
       return {
         sometimes,
         appliedIn: (applied) => void states.record(applied),
-        isWaiting: () => difference(states.all) !== undefined,
+        isWaiting: () => describePlanMismatch(states.all) !== undefined,
         allLeftAlone() {
           if (states.all.some(([, { plan }]) => plan.number > 0)) sometimes['a plan came true']++;
-          return difference(states.all);
+          return describePlanMismatch(states.all);
         },
       };
     },
@@ -140,17 +140,22 @@ export function planComesTrue(view: ShardView): GroupsLaw {
  * Describes the first way in which the groups' statuses differ from the newest plan. Returns
  * undefined if they match it, or if there is no plan.
  */
-function difference(statuses: readonly (readonly [string, ShardStatus])[]): string | undefined {
+function describePlanMismatch(
+  statuses: readonly (readonly [string, ShardStatus])[],
+): string | undefined {
   const plans = statuses.map(([, { plan }]) => plan);
   const plan = plans.reduce((newest, candidate) =>
     candidate.number > newest.number ? candidate : newest,
   );
   if (plan.number === 0) return undefined;
-  for (const [name, { owned }] of statuses) {
-    const wanted = plan.ranges.filter(({ group }) => group === name).map(rangeText);
+  for (const [groupName, { owned }] of statuses) {
+    const wanted = plan.ranges.filter(({ group }) => group === groupName).map(rangeText);
     const actual = owned.map(rangeText);
     if (wanted.join() === actual.join()) continue;
-    return `${name} has shards ${actual.join() || 'none'} instead of ${wanted.join() || 'none'}`;
+    return (
+      `${groupName} has shards ${actual.join() || 'none'} ` +
+      `instead of ${wanted.join() || 'none'}`
+    );
   }
   return undefined;
 }

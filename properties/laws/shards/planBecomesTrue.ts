@@ -7,12 +7,12 @@ import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups
 export const planBecomesTrue: GroupsLaw = {
   name: 'The Plan Becomes True',
   sentence: 'Once the faults are over, every shard is in the group that the plan assigns it to.',
-  watch: () => new PlanBecomesTrue(),
+  watch: () => new PlanConvergenceWatch(),
 };
 
 type Machine = ShardedStateMachine<any, any, any, any>;
 
-class PlanBecomesTrue implements GroupsWatch {
+class PlanConvergenceWatch implements GroupsWatch {
   readonly sometimes = {
     'every shard was where the plan had it': 0,
     'a group that left became empty': 0,
@@ -50,9 +50,9 @@ class PlanBecomesTrue implements GroupsWatch {
       if (plan.seeking !== undefined)
         return `${group} is still waiting to learn what other groups own`;
       const foreignRanges = plan.ranges.filter((range) => range.group !== group);
-      const [stray] = owned.flatMap((range) => clipRanges(foreignRanges, range));
-      if (stray === undefined || Object.hasOwn(plan.lost ?? {}, group)) continue;
-      const { first, last, group: to } = stray;
+      const [misplacedRange] = owned.flatMap((range) => clipRanges(foreignRanges, range));
+      if (misplacedRange === undefined || Object.hasOwn(plan.lost ?? {}, group)) continue;
+      const { first, last, group: to } = misplacedRange;
       return `shards ${first} to ${last} are in ${group}, but belong in ${to}`;
     }
     return undefined;

@@ -21,13 +21,13 @@ export function allOrNothing(view: TransactionView): GroupsLaw {
   return {
     name: 'All or Nothing',
     sentence: 'Every transaction ends, and either all groups apply their part or none does.',
-    watch: () => new AllOrNothing(view),
+    watch: () => new AllOrNothingWatch(view),
   };
 }
 
 type Machine = StateMachine<any, any, any, any>;
 
-class AllOrNothing implements GroupsWatch {
+class AllOrNothingWatch implements GroupsWatch {
   readonly sometimes = {
     'a shard was held by a transaction': 0,
     'a transaction was done in several groups': 0,

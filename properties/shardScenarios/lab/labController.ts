@@ -38,7 +38,7 @@ export interface PlannerAdapter {
   readonly configurationsIn: (result: unknown) => readonly ShardConfiguration[];
 }
 
-const address = { machine: 'shards', key: 'plan' } as const;
+const planAddress = { machine: 'shards', key: 'plan' } as const;
 
 /**
  * The adapter for a plan that is held by a separate controller cluster, as in the MIT labs. That
@@ -46,8 +46,8 @@ const address = { machine: 'shards', key: 'plan' } as const;
  */
 export const standaloneController: PlannerAdapter = {
   codec: jsonCodec,
-  commandOf: (event) => ({ ...address, event }),
-  query: address,
+  commandOf: (event) => ({ ...planAddress, event }),
+  query: planAddress,
   configurationsIn(result) {
     const view = result as InstanceView | undefined;
     if (view === undefined) return [unplanned];
@@ -112,7 +112,7 @@ export class LabController {
 
   *#request(kind: 'command' | 'query', input: unknown): Task<readonly ShardConfiguration[]> {
     const { codec, configurationsIn } = this.#planning;
-    const outcome = yield* this.#client.ask(kind, codec.encode(input));
+    const outcome = yield* this.#client.sendRequest(kind, codec.encode(input));
     const reason = () => (outcome.type === 'threw' ? outcome.message : outcome.type);
     assertThat(outcome.type === 'done', () => `the plan: ${reason()}`);
     return configurationsIn(codec.decode(outcome.bytes));
@@ -161,11 +161,11 @@ export class LabPlan {
   }
 
   joining(...groups: readonly number[]): Task {
-    return this.#follow(this.#controller.join(...groups));
+    return this.#recordChange(this.#controller.join(...groups));
   }
 
   leaving(...groups: readonly number[]): Task {
-    return this.#follow(this.#controller.leave(...groups));
+    return this.#recordChange(this.#controller.leave(...groups));
   }
 
   /** The group to which a slot is assigned, in the given or the latest configuration. */
@@ -185,7 +185,7 @@ export class LabPlan {
 
   *#isSettled(): Task<boolean> {
     for (const [group, client] of this.#groups.entries()) {
-      const outcome = yield* client.ask('query', slotCodec.statusQuery, statusTimeoutMs);
+      const outcome = yield* client.sendRequest('query', slotCodec.statusQuery, statusTimeoutMs);
       if (outcome.type !== 'done') return false;
       const { owned, open } = slotCodec.readAnswer(outcome.bytes) as ShardStatus;
       const assigned = this.latest.ranges.filter((range) => range.group === groupName(group));
@@ -197,10 +197,10 @@ export class LabPlan {
     return true;
   }
 
-  *#follow(change: Task<ShardConfiguration>): Task {
-    const before = this.#latest.number;
+  *#recordChange(change: Task<ShardConfiguration>): Task {
+    const previousNumber = this.#latest.number;
     this.#latest = yield* change;
     const { number } = this.#latest;
-    assertThat(number > before, `configuration ${number} follows ${before}`);
+    assertThat(number > previousNumber, `configuration ${number} follows ${previousNumber}`);
   }
 }

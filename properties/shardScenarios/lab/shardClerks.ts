@@ -108,9 +108,9 @@ class ClerkRouter {
         yield retryDelayMs;
         continue;
       }
-      const moved = /^-MOVED \d+ (\S*)/u.exec(reply);
-      if (moved === null) return parseReply(reply);
-      const [, to = ''] = moved;
+      const redirectMatch = /^-MOVED \d+ (\S*)/u.exec(reply);
+      if (redirectMatch === null) return parseReply(reply);
+      const [, to = ''] = redirectMatch;
       if (to === '') this.#clearRoutes();
       else this.#redirects.set(slot, to);
       yield to === '' ? reloadDelayMs : retryDelayMs;
@@ -124,7 +124,7 @@ class ClerkRouter {
   *#sendOnce(group: string, input: KvInput): Task<string | undefined> {
     const kind = input.type === 'get' ? 'query' : 'command';
     const timeoutMs = kind === 'query' ? readTimeoutMs : undefined;
-    const outcome = yield* this.#clientOf(group).ask(kind, commandOf(input), timeoutMs);
+    const outcome = yield* this.#clientOf(group).sendRequest(kind, commandOf(input), timeoutMs);
     if (outcome.type === 'done') return new TextDecoder().decode(outcome.bytes);
     assertThat(kind === 'query', `${input.type}: ${outcome.type}`);
     return undefined;
@@ -142,7 +142,7 @@ class ClerkRouter {
   *#loadPlan(): Task<ShardConfiguration> {
     for (const group of this.#lab.groups.keys()) {
       const client = this.#clientOf(groupName(group));
-      const outcome = yield* client.ask('query', slotCodec.statusQuery, readTimeoutMs);
+      const outcome = yield* client.sendRequest('query', slotCodec.statusQuery, readTimeoutMs);
       if (outcome.type !== 'done') continue;
       const { plan } = slotCodec.readAnswer(outcome.bytes) as ShardStatus;
       if (plan.number > 0) return plan;

@@ -42,18 +42,18 @@ function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabCli
     if (configuration.number === lastNumber) continue;
     lastNumber = configuration.number;
     const command = slotCodec.order({ order: 'follow', configuration });
-    for (const group of groups) lab.spawn(group.ask('command', command));
+    for (const group of groups) lab.spawn(group.sendRequest('command', command));
   }
 }
 
-const servers = 3;
+const serversPerGroup = 3;
 /**
  * The network location of clients and of links between groups. It differs from every server's
  * location, so that cutting off a server leaves the clients and links connected.
  */
-const besideNoServer = servers;
+const clientLocation = serversPerGroup;
 /** The id of the random stream from which each cluster's seed is drawn. */
-const clusterPurpose = 110;
+const clusterSeedStream = 110;
 
 /** The setup of a sharding scenario. */
 export interface ShardLabSettings {
@@ -85,38 +85,38 @@ export class ShardLab extends LabTime {
   readonly groups: readonly Lab[];
   readonly plan: LabPlan;
   readonly planning: PlannerAdapter;
-  #clients = 0;
+  #clientCount = 0;
 
   constructor({ scenario, seed, laws }: ShardLabOptions) {
     super(seed, new VirtualClock());
     const { row, name, groups = 3, shards, limit, unreliable = false, planner } = scenario;
-    const common = { row, name, servers, unreliable };
-    const cluster = (index: number, change: Partial<LabSettings>) => {
-      const options = { seed: draw(seed, clusterPurpose, index, 0), laws, clock: this.clock };
+    const common = { row, name, servers: serversPerGroup, unreliable };
+    const createCluster = (index: number, change: Partial<LabSettings>) => {
+      const options = { seed: draw(seed, clusterSeedStream, index, 0), laws, clock: this.clock };
       return new Lab({ ...options, scenario: { ...common, ...change } });
     };
-    const log = limit === undefined ? {} : limitedLog(limit);
+    const logOptions = limit === undefined ? {} : limitedLog(limit);
     const simulations = new Map<string, Simulation<any, any>>();
     const links = new GroupLinks(this.clock, simulations, {
       codec: bytesCodec,
-      beside: besideNoServer,
+      beside: clientLocation,
     });
     const names = Array.from({ length: groups }, (_, group) => groupName(group));
     this.groups = names.map((group, index) => {
       const stateMachine: MakeStateMachine<any, any, any, any> = (id) =>
         groupMachine(group, index === 0, links.connect(group, id));
-      const lab = cluster(1 + index, { stateMachine, codec: bytesCodec, ...log });
+      const lab = createCluster(1 + index, { stateMachine, codec: bytesCodec, ...logOptions });
       simulations.set(group, lab.simulation);
       return lab;
     });
     const clients = names.map((group) => this.clientOf(group));
-    const isFirst = planner === 'first group';
-    this.planning = isFirst ? firstGroupPlanner : standaloneController;
-    this.controller = isFirst
+    const isFirstGroupPlanner = planner === 'first group';
+    this.planning = isFirstGroupPlanner ? firstGroupPlanner : standaloneController;
+    this.controller = isFirstGroupPlanner
       ? this.groups[0]!
-      : cluster(0, { stateMachine: controllerMachine(shards) });
+      : createCluster(0, { stateMachine: controllerMachine(shards) });
     this.plan = new LabPlan(this, this.newController(), clients);
-    if (!isFirst) this.spawn(broadcastPlans(this, this.newController(), clients));
+    if (!isFirstGroupPlanner) this.spawn(broadcastPlans(this, this.newController(), clients));
   }
 
   checkLaws(): void {
@@ -160,8 +160,8 @@ export class ShardLab extends LabTime {
   checkSnapshots(areExpected: boolean): void {
     for (const [group, { applied }] of this.groups.entries()) {
       const { snapshots } = applied;
-      const isRight = areExpected ? snapshots > 0 : snapshots === 0;
-      assertThat(isRight, `group ${group} has taken ${snapshots} snapshots`);
+      const isAsExpected = areExpected ? snapshots > 0 : snapshots === 0;
+      assertThat(isAsExpected, `group ${group} has taken ${snapshots} snapshots`);
     }
   }
 
@@ -190,7 +190,7 @@ export class ShardLab extends LabTime {
   }
 
   #clientOf(cluster: Lab): LabClient {
-    return new LabClient(cluster, this.#clients++, besideNoServer);
+    return new LabClient(cluster, this.#clientCount++, clientLocation);
   }
 }
 

@@ -77,10 +77,10 @@ export class ExpectedValues {
 
   /** Starts one client per key. Each keeps appending to its key until `over.isOver` is set. */
   startAppending(options: AppendOptions): readonly TaskHandle[] {
-    return this.keys.map((key) => this.#lab.spawn(this.#appending(key, options)));
+    return this.keys.map((key) => this.#lab.spawn(this.#appendUntilOver(key, options)));
   }
 
-  *#appending(key: string, { length, everyMs, over }: AppendOptions): Task {
+  *#appendUntilOver(key: string, { length, everyMs, over }: AppendOptions): Task {
     const clerk = this.#clerks.clerk();
     while (!over.isOver) {
       const text = this.#randomText(length);
@@ -134,11 +134,13 @@ export function startWorkload(lab: ShardLab, clerks: ShardClerks, options: Workl
       yield lab.draw(count * pauseMsPerClerk);
     }
   }
-  const working = Array.from({ length: count }, (_, i) => lab.spawn(runClerk(clerks.clerk(), i)));
+  const clerkTasks = Array.from({ length: count }, (_, i) =>
+    lab.spawn(runClerk(clerks.clerk(), i)),
+  );
   return {
     end: () => {
       isOver = true;
-      lab.join(working, settledWithinMs);
+      lab.join(clerkTasks, settledWithinMs);
     },
   };
 }

@@ -36,14 +36,14 @@ const { readings: codec } = slotCodec;
 
 export class CrossGroupReads {
   readonly #options: CrossGroupReadsOptions;
-  readonly #readings: ReadValidationBatcher;
-  readonly #slices: TimeSlicer;
+  readonly #validationBatcher: ReadValidationBatcher;
+  readonly #timeSlicer: TimeSlicer;
   #retryCount = 0;
 
   constructor(options: CrossGroupReadsOptions) {
     this.#options = options;
-    this.#slices = new TimeSlicer(options.clock);
-    this.#readings = new ReadValidationBatcher((group, readings, onResponse) => {
+    this.#timeSlicer = new TimeSlicer(options.clock);
+    this.#validationBatcher = new ReadValidationBatcher((group, readings, onResponse) => {
       options.access(group).query(codec!.query(readings), (outcome) => {
         onResponse(outcome.type === 'done' ? (codec!.readAnswer(outcome.value) ?? []) : undefined);
       });
@@ -54,8 +54,8 @@ export class CrossGroupReads {
   run(command: Uint8Array, done: OnOutcome): void {
     const split = splitCommand(command, this.#options.groupOf);
     if (split === undefined) return this.#options.transact(command, done);
-    this.#slices.run(() => {
-      const read = new CrossGroupRead(command, split, this.#options, this.#readings);
+    this.#timeSlicer.run(() => {
+      const read = new CrossGroupRead(command, split, this.#options, this.#validationBatcher);
       readTransaction(read, (outcome) => this.#finish(command, outcome, done));
       return read.bytes;
     });
@@ -83,7 +83,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   bytes = 0;
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;
-  readonly #readings: ReadValidationBatcher;
+  readonly #validationBatcher: ReadValidationBatcher;
   /**
    * The command, split by group. It is cleared after use to save memory, since many reads can be
    * pending.
@@ -99,7 +99,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     this.#command = command;
     this.#split = split;
     this.#options = options;
-    this.#readings = readings;
+    this.#validationBatcher = readings;
   }
 
   get clock(): Clock {
@@ -118,7 +118,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   readPart(
     { group, query }: ReadPart<Uint8Array>,
     isFirst: boolean,
-    onResult: (look: PartReadResult<Reply>) => void,
+    onResult: (result: PartReadResult<Reply>) => void,
   ): void {
     const access = this.#options.access(group);
     const onOutcome = (outcome: PortOutcome) => onResult(this.#toReadResult(outcome));
@@ -150,6 +150,6 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     reading: ShardReading,
     onResponse: (isUnchanged: boolean | undefined) => void,
   ): void {
-    this.#readings.validate(group, reading, onResponse);
+    this.#validationBatcher.validate(group, reading, onResponse);
   }
 }

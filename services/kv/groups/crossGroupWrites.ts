@@ -38,16 +38,16 @@ export interface CrossGroupWritesOptions {
  * Maximum size of a cross-group command, in bytes. It is 64 KiB below the usual limit, because a
  * transaction's first log entry holds the whole command plus overhead.
  */
-const bytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
+const commandBytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
 const commandTooLong = errorReply(
-  `ERR a command over several groups takes at most ${bytesMax} bytes; it was not run`,
+  `ERR a command over several groups takes at most ${commandBytesMax} bytes; it was not run`,
 );
 
 const { transactions } = slotCodec;
 
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
-  readonly #liveness: LivenessProbe<Uint8Array, Reply>;
+  readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
   #transactionCount = 0;
 
@@ -60,7 +60,7 @@ export class CrossGroupWrites {
         const reason = latin1(outcome.value);
         onResponse(transactions!.readAnswer(outcome.value) ?? { verdict: 'unknown', reason });
       });
-    this.#liveness = new LivenessProbe(sendToGroup, options.clock);
+    this.#livenessProbe = new LivenessProbe(sendToGroup, options.clock);
   }
 
   /** Runs a command or query whose keys are in several groups, or rejects it. */
@@ -68,7 +68,7 @@ export class CrossGroupWrites {
     const { groupOf, onRedirect, clock, timeoutMs } = this.#options;
     const initialSplit = splitCommand(command, groupOf);
     if (initialSplit === undefined) return done(outcomeWithReply(crossSlot));
-    if (command.length > bytesMax) return done(outcomeWithReply(commandTooLong));
+    if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
     let split = initialSplit;
     let isSplitFresh = true;
     const options: BatchableOptions<Uint8Array, Reply> = {
@@ -78,7 +78,7 @@ export class CrossGroupWrites {
         return [...split.parts].map(([group, commands]) => ({ group, commands }));
       },
       onRedirect,
-      probe: this.#liveness,
+      probe: this.#livenessProbe,
       clock,
       timeoutMs,
       returnsAtCommit: initialSplit.hasConstantReply,

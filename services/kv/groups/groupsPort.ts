@@ -57,7 +57,7 @@ export interface GroupsPortOptions {
 export class GroupsPort implements CommandPort {
   readonly slots: SlotMap;
   readonly #options: GroupsPortOptions;
-  readonly #singleGroup: SingleGroupPath;
+  readonly #singleGroupPath: SingleGroupPath;
   readonly #router: ShardRouter;
   readonly #sequencer: SlotSequencer;
   readonly #scatterGather: ScatterGather;
@@ -70,8 +70,8 @@ export class GroupsPort implements CommandPort {
       hosted.find((group) => group.name === name)?.port ?? remote(name);
     const router = new ShardRouter({ routingTable, access, clock, timeoutMs });
     this.#options = options;
-    this.#singleGroup = new SingleGroupPath(hosted, (command, done) =>
-      this.#execute(command, done),
+    this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
+      this.routeCommand(command, done),
     );
     this.#router = router;
     this.#sequencer = new SlotSequencer({
@@ -86,13 +86,13 @@ export class GroupsPort implements CommandPort {
   }
 
   execute(command: Uint8Array, done: OnOutcome): void {
-    this.#singleGroup.execute(command, done);
+    this.#singleGroupPath.execute(command, done);
   }
 
   query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
-    if (!this.#singleGroup.isActive) return this.#query(query, done, whenRoom);
+    if (!this.#singleGroupPath.isActive) return this.routeQuery(query, done, whenRoom);
     const onOutcome = (outcome: PortOutcome) => {
-      if (isRedirect(outcome)) this.#query(query, done, whenRoom);
+      if (isRedirect(outcome)) this.routeQuery(query, done, whenRoom);
       else done(outcome);
     };
     this.#options.hosted[0]!.port.query(query, onOutcome, whenRoom);
@@ -111,7 +111,7 @@ export class GroupsPort implements CommandPort {
   }
 
   get isSharded(): boolean {
-    return !this.#singleGroup.isActive;
+    return !this.#singleGroupPath.isActive;
   }
 
   get memory() {
@@ -122,7 +122,7 @@ export class GroupsPort implements CommandPort {
     return this.#options.processInfo.admin;
   }
 
-  #execute(command: Uint8Array, done: OnOutcome): void {
+  routeCommand(command: Uint8Array, done: OnOutcome): void {
     const run = this.#keyspaceHandlerFor(command);
     if (run !== undefined) return run(done);
     const slots = slotsOf(command);
@@ -130,7 +130,7 @@ export class GroupsPort implements CommandPort {
     else this.#sequencer.submit(command, slots, done);
   }
 
-  #query(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
+  routeQuery(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
     const run = this.#keyspaceHandlerFor(query);
     if (run !== undefined) return whenRoom(() => run(done));
     const slots = slotsOf(query);

@@ -114,7 +114,7 @@ export class GroupsSlotMap implements SlotMap {
     const cancel = clock.schedule(statusTimeoutMs, notifyWaiters);
     access(name).query(slotCodec.statusQuery, (outcome) => {
       cancel();
-      const status = statusIn(outcome);
+      const status = decodeStatus(outcome);
       if (status !== undefined) {
         routingTable.learnStatus(name, status);
         cached.status = status;
@@ -148,8 +148,13 @@ export class GroupsSlotMap implements SlotMap {
       const preferredServer =
         hostedGroup === undefined ? leader : (hostedGroup.leaderId() ?? hostedGroup.serverId);
       const processes = processesOf(fronts, preferredServer, ids);
-      const self = { id: this.id, address: undefined };
-      return { name, slots, isServed, processes: processes.length === 0 ? [self] : processes };
+      const thisProcess = { id: this.id, address: undefined };
+      return {
+        name,
+        slots,
+        isServed,
+        processes: processes.length === 0 ? [thisProcess] : processes,
+      };
     });
   }
 
@@ -191,7 +196,7 @@ function processesOf(
     .map((server) => ({ id: ids.get(fronts[server]!)!, address: fronts[server]! }));
 }
 
-function statusIn(outcome: PortOutcome): ShardStatus | undefined {
+function decodeStatus(outcome: PortOutcome): ShardStatus | undefined {
   if (outcome.type !== 'done') return undefined;
   const status = slotCodec.readAnswer(outcome.value);
   return status !== undefined && 'owned' in status ? status : undefined;

@@ -51,7 +51,7 @@ export class RoutingTable {
   }
 
   #groupOf(slot: number): string {
-    if (this.#generations[slot] !== this.#generation) this.#cache(slot, this.#resolve(slot));
+    if (this.#generations[slot] !== this.#generation) this.cacheOwner(slot, this.findOwner(slot));
     return this.#owners[slot]!;
   }
 
@@ -71,15 +71,15 @@ export class RoutingTable {
   }
 
   /** Records a redirect: `group` owns `slot`. */
-  learn(slot: number, group: string): void {
+  learnOwner(slot: number, group: string): void {
     this.#learnedOwners.set(slot, group);
-    this.#cache(slot, group);
+    this.cacheOwner(slot, group);
   }
 
   /** Records the slots that a remote group reports as its own. */
   learnStatus(group: string, { owned, open }: ShardStatus): void {
-    const staying = open.reduce((remaining, move) => subtractRange(remaining, move), owned);
-    for (const { first, last } of staying) {
+    const retainedRanges = open.reduce((remaining, move) => subtractRange(remaining, move), owned);
+    for (const { first, last } of retainedRanges) {
       for (let slot = first; slot <= last; slot++) this.#learnedOwners.set(slot, group);
     }
     this.#generation++;
@@ -113,13 +113,14 @@ export class RoutingTable {
     this.#generation++;
   }
 
-  #resolve(slot: number): string {
+  findOwner(slot: number): string {
     const owner = this.#hostedOwner(slot);
     if (owner !== undefined) return owner;
     const plan = this.#plan;
-    const learned = this.#learnedOwners.get(slot);
-    const isUsable = learned !== undefined && (plan.number === 0 || isMember(plan, learned));
-    return (isUsable ? learned : ownerOf(plan.ranges, slot)) ?? this.#hosted[0]!.name;
+    const learnedOwner = this.#learnedOwners.get(slot);
+    const isUsable =
+      learnedOwner !== undefined && (plan.number === 0 || isMember(plan, learnedOwner));
+    return (isUsable ? learnedOwner : ownerOf(plan.ranges, slot)) ?? this.#hosted[0]!.name;
   }
 
   /**
@@ -141,7 +142,7 @@ export class RoutingTable {
     return stableOwner ?? migratingOwner;
   }
 
-  #cache(slot: number, group: string): void {
+  cacheOwner(slot: number, group: string): void {
     this.#owners[slot] = group;
     this.#generations[slot] = this.#generation;
   }

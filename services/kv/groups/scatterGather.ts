@@ -38,7 +38,7 @@ const scatteredOpcodes = new Set<number>([
   operation.randomKey,
 ]);
 
-const tooManyKeys = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
+const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 export class ScatterGather {
   readonly #router: ShardRouter;
@@ -99,14 +99,14 @@ export class ScatterGather {
   /** Runs KEYS by concatenating the groups' matches. */
   #keys(pattern: Uint8Array, slots: Slots, done: OnOutcome): void {
     const keys: Reply[] = [];
-    let bytes = 0;
+    let replyByteCount = 0;
     const encodeFor = (ranges: readonly Shards[]) =>
       commandFromFields(operation.keys, 0, [pattern, ...rangeArguments(ranges)]);
     const onPartReply = (reply: Reply) => {
-      bytes += reply.length;
-      if (bytes <= replyBytesMax) for (const key of elementsOf(reply)) keys.push(key);
+      replyByteCount += reply.length;
+      if (replyByteCount <= replyBytesMax) for (const key of elementsOf(reply)) keys.push(key);
     };
-    const finalReply = () => (bytes <= replyBytesMax ? array(keys) : tooManyKeys);
+    const finalReply = () => (replyByteCount <= replyBytesMax ? array(keys) : tooManyKeysError);
     this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
   }
 
@@ -151,15 +151,15 @@ export class ScatterGather {
       finishPart();
     };
     const scatter = (slots: readonly number[]): void => {
-      for (const groupSlots of this.#byGroup(slots)) {
+      for (const groupSlots of this.partitionByGroup(slots)) {
         pendingCount++;
-        const half = groupSlots.length >> 1;
+        const halfLength = groupSlots.length >> 1;
         const retryInHalves = () => {
-          scatter(groupSlots.slice(0, half));
-          scatter(groupSlots.slice(half));
+          scatter(groupSlots.slice(0, halfLength));
+          scatter(groupSlots.slice(halfLength));
           finishPart();
         };
-        const onRedirect = half === 0 ? undefined : retryInHalves;
+        const onRedirect = halfLength === 0 ? undefined : retryInHalves;
         const bytes = encodeFor(rangesOf(groupSlots));
         this.#router.route({ kind, bytes, slots: groupSlots, done: onPartOutcome, onRedirect });
       }
@@ -168,7 +168,7 @@ export class ScatterGather {
     finishPart();
   }
 
-  #byGroup(slots: readonly number[]): Iterable<readonly number[]> {
+  partitionByGroup(slots: readonly number[]): Iterable<readonly number[]> {
     const byGroup = new Map<string, number[]>();
     for (const slot of slots) {
       const group = this.#routingTable.groupOf(slot);

@@ -35,10 +35,10 @@ const localStatusTrustMs = 20;
  * move takes longer, its destination may be down, and a command sent there would have an unknown
  * outcome.
  */
-const followMoveMs = 100;
+const directSendWindowMs = 100;
 
 /** Number of consecutive redirects after which a request backs off. */
-const hopsMax = 4;
+const redirectsBeforeBackoff = 4;
 
 export interface ShardRouterOptions {
   readonly routingTable: RoutingTable;
@@ -74,8 +74,8 @@ interface RoutedRequest {
 
 export class ShardRouter {
   readonly #options: ShardRouterOptions;
-  readonly #writes: CrossGroupWrites;
-  readonly #reads: CrossGroupReads;
+  readonly #crossGroupWrites: CrossGroupWrites;
+  readonly #crossGroupReads: CrossGroupReads;
   /** The rejected requests that wait to be retried. */
   #retryQueue: RoutedRequest[] = [];
 
@@ -86,22 +86,22 @@ export class ShardRouter {
       ...options,
       groupOf: (slot: number) => routingTable.groupOf(slot),
       onRedirect: ({ shard, to }: ShardObjection) => {
-        if (to !== '') routingTable.learn(shard, to);
+        if (to !== '') routingTable.learnOwner(shard, to);
       },
     };
     const writes = new CrossGroupWrites(crossGroupOptions);
-    this.#writes = writes;
-    this.#reads = new CrossGroupReads({
+    this.#crossGroupWrites = writes;
+    this.#crossGroupReads = new CrossGroupReads({
       ...crossGroupOptions,
       transact: (command, done) => writes.run(command, done),
     });
   }
 
   route(request: SlotRequest): void {
-    this.#attempt({ request, firstRedirectMs: undefined, hops: 0, rejectedMs: 0, retryAtMs: 0 });
+    this.sendToOwner({ request, firstRedirectMs: undefined, hops: 0, rejectedMs: 0, retryAtMs: 0 });
   }
 
-  #attempt(routed: RoutedRequest): void {
+  sendToOwner(routed: RoutedRequest): void {
     if (this.#tryDestination(routed)) return;
     const { slots } = routed.request;
     const { routingTable } = this.#options;
@@ -132,7 +132,8 @@ export class ShardRouter {
     const { routingTable, clock } = this.#options;
     const move = onRedirect === undefined ? routingTable.moveOf(slots[0]!) : undefined;
     // `move.at` comes from the leader's clock, which may be ahead of this process's clock.
-    if (move === undefined || Math.abs(clock.wallMs() - move.at) >= followMoveMs) return undefined;
+    if (move === undefined || Math.abs(clock.wallMs() - move.at) >= directSendWindowMs)
+      return undefined;
     return slots.every((slot) => move.first <= slot && slot <= move.last) ? move.to : undefined;
   }
 
@@ -145,8 +146,8 @@ export class ShardRouter {
   /** Handles a request whose slots belong to several groups. */
   #runAcrossGroups({ bytes, done, onRedirect, whenRoom = runImmediately }: SlotRequest): void {
     if (onRedirect !== undefined) onRedirect();
-    else if (onlyReads(bytes)) whenRoom(() => this.#reads.run(bytes, done));
-    else whenRoom(() => this.#writes.run(bytes, done));
+    else if (onlyReads(bytes)) whenRoom(() => this.#crossGroupReads.run(bytes, done));
+    else whenRoom(() => this.#crossGroupWrites.run(bytes, done));
   }
 
   #onOutcome(routed: RoutedRequest, logName: string, outcome: PortOutcome): void {
@@ -165,11 +166,11 @@ export class ShardRouter {
     }
     routed.firstRedirectMs ??= this.#options.clock.monotonicMs();
     const { why: reason, shard, to } = redirect;
-    if (reason === 'moved' && to !== '') this.#options.routingTable.learn(shard, to);
+    if (reason === 'moved' && to !== '') this.#options.routingTable.learnOwner(shard, to);
     if (routed.request.onRedirect !== undefined) return routed.request.onRedirect();
     if (reason === 'busy') {
       if (!this.#tryDestination(routed)) this.#retryLater(routed, migratingError(shard));
-    } else if (to !== '' && ++routed.hops % hopsMax !== 0) this.#attempt(routed);
+    } else if (to !== '' && ++routed.hops % redirectsBeforeBackoff !== 0) this.sendToOwner(routed);
     else this.#retryLater(routed, `CLUSTERDOWN no group was found that has slot ${shard}`);
   }
 
@@ -200,7 +201,7 @@ export class ShardRouter {
     }
     this.#retryQueue = notDue;
     if (notDue.length > 0) clock.schedule(pollIntervalMs, () => this.#retryDue());
-    for (const routed of due) this.#attempt(routed);
+    for (const routed of due) this.sendToOwner(routed);
   }
 }
 

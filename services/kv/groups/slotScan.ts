@@ -56,9 +56,9 @@ export class SlotScan {
     const first = slotOfHash(cursor);
     const slots = this.#slotsWithSameOwner(first, Math.min(span, range.last - first + 1));
     const last = first + slots.length - 1;
-    const numbers = [cursor, scan.count].map((number) => latin1Bytes(String(number)));
+    const cursorAndCount = [cursor, scan.count].map((number) => latin1Bytes(String(number)));
     const bytes = commandFromFields(operation.scan, 0, [
-      ...numbers,
+      ...cursorAndCount,
       scan.pattern,
       latin1Bytes(String(last)),
     ]);
@@ -75,12 +75,12 @@ export class SlotScan {
   ): void {
     if (outcome.type !== 'done' || outcome.value[0] === replyType.error) return scan.done(outcome);
     const reader = new FieldReader(outcome.value, 1);
-    const next = Number(latin1(reader.field(), 1));
+    const nextCursor = Number(latin1(reader.field(), 1));
     const keys = new FieldReader(reader.field(), 1);
     while (keys.hasMore) scan.matches.push(keys.field());
-    if (next > 0) {
-      this.#slotSpan = 2 * (slotOfHash(next) - first + 1);
-      return finishScan(scan, next);
+    if (nextCursor > 0) {
+      this.#slotSpan = 2 * (slotOfHash(nextCursor) - first + 1);
+      return finishScan(scan, nextCursor);
     }
     this.#slotSpan = Math.min(slotCount, 4 * (last - first + 1));
     const { end: nextHash } = hashRangeOf({ first, last });
@@ -100,6 +100,6 @@ export class SlotScan {
   }
 }
 
-function finishScan({ matches, done }: Scan, next: number): void {
-  done({ type: 'done', index: 0, value: array([bulkText(String(next)), array(matches)]) });
+function finishScan({ matches, done }: Scan, nextCursor: number): void {
+  done({ type: 'done', index: 0, value: array([bulkText(String(nextCursor)), array(matches)]) });
 }

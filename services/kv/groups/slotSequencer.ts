@@ -30,7 +30,7 @@ const batchLengthMax = 1000;
  * Maximum size, in bytes, of a write that shares a batch with writes to other slots. For a longer
  * write, copying it into the batch costs more than it saves.
  */
-const sharedBytesMax = 4 * 1024;
+const shortWriteBytesMax = 4 * 1024;
 
 export interface SlotSequencerOptions {
   /** Sends a request to the group that owns its slots. */
@@ -66,7 +66,7 @@ export class SlotSequencer {
   /** For each slot, the commands in flight followed by those that wait. */
   readonly #queues = Array.from<QueuedCommand[] | undefined>({ length: slotCount });
   /** The commands submitted in this event-loop tick that wait for no earlier command. */
-  #ready: QueuedCommand[] = [];
+  #readyCommands: QueuedCommand[] = [];
 
   constructor(options: SlotSequencerOptions) {
     this.#options = options;
@@ -83,13 +83,13 @@ export class SlotSequencer {
         queued.blockedCount++;
       }
     }
-    if (queued.blockedCount === 0 && this.#ready.push(queued) === 1)
+    if (queued.blockedCount === 0 && this.#readyCommands.push(queued) === 1)
       this.#options.clock.defer(this.#sendReady);
   }
 
   readonly #sendReady = (): void => {
-    const ready = this.#ready;
-    this.#ready = [];
+    const ready = this.#readyCommands;
+    this.#readyCommands = [];
     this.#sendHeads(ready);
     this.#options.flush();
   };
@@ -110,7 +110,7 @@ export class SlotSequencer {
       if (openBatch !== undefined) this.#sendBatch(openBatch);
       batches.delete(group);
       if (mayShare)
-        batches.set(group, { commands, slots: [...head.slots], bytes: bytesOf(commands) });
+        batches.set(group, { commands, slots: [...head.slots], bytes: totalBytesOf(commands) });
       else this.#send(commands, head.slots);
     }
     for (const batch of batches.values()) this.#sendBatch(batch);
@@ -155,7 +155,7 @@ export class SlotSequencer {
    */
   #complete(completed: readonly QueuedCommand[], slots: readonly number[]): void {
     for (const queued of completed) queued.isCompleted = true;
-    const next: QueuedCommand[] = [];
+    const nextHeads: QueuedCommand[] = [];
     for (const slot of slots) {
       const queue = this.#queues[slot]!;
       const completedCount = queue.findIndex(isPending);
@@ -164,10 +164,10 @@ export class SlotSequencer {
         queue.splice(0, completedCount);
         // No command of this slot has completed if the batch's execution stopped before reaching
         // them. They are then sent again.
-        if (completedCount === 0 || --queue[0]!.blockedCount === 0) next.push(queue[0]!);
+        if (completedCount === 0 || --queue[0]!.blockedCount === 0) nextHeads.push(queue[0]!);
       }
     }
-    if (next.length > 0) this.#sendHeads(next);
+    if (nextHeads.length > 0) this.#sendHeads(nextHeads);
   }
 }
 
@@ -179,10 +179,10 @@ const isPending = ({ isCompleted }: QueuedCommand) => !isCompleted;
  */
 function isShortWrite({ command, slots }: QueuedCommand): boolean {
   const isWrite = command[0]! < firstQueryOpcode && !mayHaveLongReply(command);
-  return isWrite && slots.length === 1 && command.length <= sharedBytesMax;
+  return isWrite && slots.length === 1 && command.length <= shortWriteBytesMax;
 }
 
-function bytesOf(commands: readonly QueuedCommand[]): number {
+function totalBytesOf(commands: readonly QueuedCommand[]): number {
   let bytes = 0;
   for (const { command } of commands) bytes += command.length;
   return bytes;
@@ -190,7 +190,7 @@ function bytesOf(commands: readonly QueuedCommand[]): number {
 
 /** Adds the commands of one more slot to a batch. Returns false if they do not fit. */
 function tryAddToBatch(batch: Batch, commands: readonly QueuedCommand[]): boolean {
-  const bytes = batch.bytes + bytesOf(commands);
+  const bytes = batch.bytes + totalBytesOf(commands);
   if (bytes > batchBytesMax || batch.commands.length + commands.length > batchLengthMax)
     return false;
   batch.bytes = bytes;

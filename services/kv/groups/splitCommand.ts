@@ -38,7 +38,7 @@ export function splitCommand(
   const parts = splitByKeys(command, groupOf);
   if (parts === undefined) return undefined;
   return {
-    parts: new Map([...parts.commands].map(([group, groupItems]) => [group, [groupItems]])),
+    parts: new Map([...parts.commands].map(([group, groupCommand]) => [group, [groupCommand]])),
     hasConstantReply: command[0] === operation.setAll,
     mergeReplies: (replies) =>
       parts.mergeReplies(new Map([...replies].map(([group, [reply]]) => [group, reply!]))),
@@ -78,17 +78,17 @@ function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandPart
     const key = reader.field();
     const group = groupOf(keySlot(key));
     keyGroups.push(group);
-    const groupItems = argumentsByGroup.get(group) ?? [];
-    argumentsByGroup.set(group, groupItems);
-    groupItems.push(key);
-    if (argumentCount === 2) groupItems.push(reader.field());
+    const groupArguments = argumentsByGroup.get(group) ?? [];
+    argumentsByGroup.set(group, groupArguments);
+    groupArguments.push(key);
+    if (argumentCount === 2) groupArguments.push(reader.field());
   }
   const commands = new Map<string, Uint8Array>();
-  for (const [group, groupItems] of argumentsByGroup) {
+  for (const [group, groupArguments] of argumentsByGroup) {
     // A single value is fetched with GET, which avoids copying it into an array.
     const groupOpcode =
-      opcode === operation.getAll && groupItems.length === 1 ? operation.get : opcode;
-    commands.set(group, commandFromFields(groupOpcode, flags, groupItems));
+      opcode === operation.getAll && groupArguments.length === 1 ? operation.get : opcode;
+    commands.set(group, commandFromFields(groupOpcode, flags, groupArguments));
   }
   return { commands, mergeReplies: (replies) => mergeKeyReplies(opcode, keyGroups, replies) };
 }
@@ -157,7 +157,7 @@ function splitTransaction(command: Uint8Array, groupOf: SlotOwnerLookup): SplitC
       queued[0] === operation.setAllIfAbsent && parts !== undefined && parts.commands.size > 1;
     if (parts === undefined || needsOwnVote) return undefined;
     splitCommands.push(parts);
-    for (const [group, groupItems] of parts.commands) partOf(group).commands.add(groupItems);
+    for (const [group, groupCommand] of parts.commands) partOf(group).commands.add(groupCommand);
   }
   return {
     parts: new Map([...byGroup].map(([group, part]) => [group, part.encode()])),
@@ -172,16 +172,18 @@ function mergeTransactionReplies(
   replies: ReadonlyMap<string, readonly Reply[]>,
 ): Reply {
   const readers = new Map<string, FieldReader>();
-  for (const [group, groupItems] of replies) {
-    const reply = groupItems.at(-1)!;
+  for (const [group, groupReplies] of replies) {
+    const reply = groupReplies.at(-1)!;
     // A reply other than an array means that the EXEC did not run.
     if (reply[0] !== replyType.array) return reply;
     readers.set(group, new FieldReader(reply, 1));
   }
-  const next = (group: string) => readers.get(group)!.field();
+  const nextReplyOf = (group: string) => readers.get(group)!.field();
   return array(
     splitCommands.map((parts) =>
-      parts.mergeReplies(new Map([...parts.commands.keys()].map((group) => [group, next(group)]))),
+      parts.mergeReplies(
+        new Map([...parts.commands.keys()].map((group) => [group, nextReplyOf(group)])),
+      ),
     ),
   );
 }

@@ -58,7 +58,7 @@ export class GroupReconciler {
   /** Consecutive failures of each action. A few are normal, for example during an election. */
   readonly #failureCounts = new Map<string, number>();
   #newGroupsSinceMs: number | undefined;
-  #cancel: Cancel | undefined;
+  #cancelNextPass: Cancel | undefined;
   #isStopped = false;
 
   constructor(options: GroupReconcilerOptions) {
@@ -70,12 +70,12 @@ export class GroupReconciler {
   start(): void {
     if (this.#isStopped) return;
     this.#reconcile();
-    this.#cancel = this.#options.clock.schedule(passIntervalMs, () => this.start());
+    this.#cancelNextPass = this.#options.clock.schedule(passIntervalMs, () => this.start());
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#cancelNextPass?.();
   }
 
   #reconcile(): void {
@@ -104,20 +104,20 @@ export class GroupReconciler {
     const isNew = (group: ReconciledGroup) =>
       group.shardStatus().plan.number === 0 && !isMember(plan, group.name);
     const newGroups = groups.filter(isNew);
-    const isPlanner = plan.number > 0 || groupNumber(first!.name) === 1;
-    if (newGroups.length === 0 || !first!.isLeader || !isPlanner) {
+    const mayChangePlan = plan.number > 0 || groupNumber(first!.name) === 1;
+    if (newGroups.length === 0 || !first!.isLeader || !mayChangePlan) {
       this.#newGroupsSinceMs = undefined;
       return;
     }
     this.#newGroupsSinceMs ??= clock.monotonicMs();
-    const ready = newGroups.filter((group) => group.leaderId() !== undefined);
+    const groupsWithLeader = newGroups.filter((group) => group.leaderId() !== undefined);
     const hasWaitExpired = clock.monotonicMs() >= this.#newGroupsSinceMs + joinWaitMs;
     // The first group only enters the plan together with a second one.
-    if (ready.every((group) => group === first)) return;
-    if (ready.length < newGroups.length && !hasWaitExpired) return;
-    const joining = ready.map((group) => [group.name, voterAddresses(group)]);
-    this.#attempt('new groups cannot join yet', (done) =>
-      this.#options.changePlan({ type: 'join', groups: Object.fromEntries(joining) }, done),
+    if (groupsWithLeader.every((group) => group === first)) return;
+    if (groupsWithLeader.length < newGroups.length && !hasWaitExpired) return;
+    const joiningGroups = groupsWithLeader.map((group) => [group.name, voterAddresses(group)]);
+    this.attemptAction('new groups cannot join yet', (done) =>
+      this.#options.changePlan({ type: 'join', groups: Object.fromEntries(joiningGroups) }, done),
     );
   }
 
@@ -132,7 +132,7 @@ export class GroupReconciler {
     const isUpToDate = fronts[server] === redisAddress && (!isLeader || leader === server);
     // A group accepts no announcement before it has received a plan.
     if (group.leaderId() === undefined || isUpToDate || plan.number === 0) return;
-    this.#attempt(`cannot record the Redis address in ${group.name}`, (done) =>
+    this.attemptAction(`cannot record the Redis address in ${group.name}`, (done) =>
       group.submitControl({ order: 'announce', server, front: redisAddress, isLeader }, done),
     );
   }
@@ -145,8 +145,9 @@ export class GroupReconciler {
       (server) => !isMember(server),
     );
     if (removedServer === undefined || membersWanted.length > 0) return;
-    this.#attempt(`cannot delete the Redis address of ${removedServer} in ${group.name}`, (done) =>
-      group.submitControl({ order: 'announce', server: removedServer, front: '' }, done),
+    this.attemptAction(
+      `cannot delete the Redis address of ${removedServer} in ${group.name}`,
+      (done) => group.submitControl({ order: 'announce', server: removedServer, front: '' }, done),
     );
   }
 
@@ -159,7 +160,7 @@ export class GroupReconciler {
       voters.every((address) => plannedAddresses.includes(address));
     if (isUpToDate || voters.length === 0 || !isMember(plan, name)) return;
     const groups = { [name]: voters };
-    this.#attempt(`cannot update the addresses of ${name} in the plan`, (done) =>
+    this.attemptAction(`cannot update the addresses of ${name} in the plan`, (done) =>
       this.#options.changePlan({ type: 'locate', groups }, done),
     );
   }
@@ -168,7 +169,10 @@ export class GroupReconciler {
    * Runs an action, unless it is already running or is waiting to be retried. `failureText`
    * identifies the action in log messages.
    */
-  #attempt(failureText: string, run: (done: (error: string | undefined) => void) => void): void {
+  attemptAction(
+    failureText: string,
+    run: (done: (error: string | undefined) => void) => void,
+  ): void {
     const { clock, log } = this.#options;
     if ((this.#nextAttemptMs.get(failureText) ?? 0) > clock.monotonicMs()) return;
     this.#nextAttemptMs.set(failureText, Number.POSITIVE_INFINITY);

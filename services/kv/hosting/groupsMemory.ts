@@ -67,7 +67,7 @@ const pollIntervalMs = 1_000;
 export class RemoteMemory {
   readonly #options: RemoteMemoryOptions;
   readonly #fullByGroup = new Map<string, readonly ServerId[]>();
-  #cancel: Cancel | undefined;
+  #cancelNextPoll: Cancel | undefined;
   #isStopped = false;
 
   constructor(options: RemoteMemoryOptions) {
@@ -103,11 +103,11 @@ export class RemoteMemory {
         );
       });
     }
-    this.#cancel = clock.schedule(pollIntervalMs, () => this.start());
+    this.#cancelNextPoll = clock.schedule(pollIntervalMs, () => this.start());
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#cancelNextPoll?.();
   }
 }

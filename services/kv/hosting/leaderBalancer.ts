@@ -46,7 +46,7 @@ export class LeaderBalancer {
    * The followers that could have taken over a leadership at the last call of `balance`. Undefined
    * if this process led no group then.
    */
-  #available: ReadonlySet<ServerId> | undefined;
+  #availableFollowers: ReadonlySet<ServerId> | undefined;
 
   constructor(options: LeaderBalancerOptions) {
     this.#options = options;
@@ -54,7 +54,7 @@ export class LeaderBalancer {
       let isSpontaneous = false;
       events$.subscribe((event) => {
         if (event.type === 'electionStarted') isSpontaneous = event.reason !== 'transfer';
-        if (event.type === 'electionWon' && isSpontaneous) this.#trigger();
+        if (event.type === 'electionWon' && isSpontaneous) this.scheduleBalancing();
       });
     }
   }
@@ -67,9 +67,9 @@ export class LeaderBalancer {
     const { id, groups, clock } = this.#options;
     const ledGroups = groups.filter(({ isLeader }) => isLeader);
     const available = availableFollowers(ledGroups);
-    const previouslyAvailable = this.#available ?? available;
-    if ([...available].some((server) => !previouslyAvailable.has(server))) this.#trigger();
-    this.#available = ledGroups.length === 0 ? undefined : available;
+    const previouslyAvailable = this.#availableFollowers ?? available;
+    if ([...available].some((server) => !previouslyAvailable.has(server))) this.scheduleBalancing();
+    this.#availableFollowers = ledGroups.length === 0 ? undefined : available;
     const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
     if (isNotDue || ledGroups.length < 2) return;
     const leaders = groups.map((group) => group.leaderId());
@@ -83,13 +83,13 @@ export class LeaderBalancer {
     this.#triggeredMs = undefined;
     if (leastLoaded === undefined || leaderCountOf(id) - leaderCountOf(leastLoaded) < 2) return;
     // Schedule another round of balancing, since more transfers may be needed.
-    this.#trigger();
+    this.scheduleBalancing();
     ledGroups
       .findLast((group) => group.status().followers[leastLoaded] !== undefined)
       ?.transfer(leastLoaded);
   }
 
-  #trigger(): void {
+  scheduleBalancing(): void {
     this.#triggeredMs = this.#options.clock.monotonicMs();
   }
 }

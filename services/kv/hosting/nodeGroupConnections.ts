@@ -32,7 +32,7 @@ const requestsMax = 100_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
   readonly #options: GroupConnectionsOptions;
-  readonly #remote = new Map<string, RemoteGroup>();
+  readonly #remoteGroups = new Map<string, RemoteGroup>();
   #isClosed = false;
 
   constructor(options: GroupConnectionsOptions) {
@@ -42,11 +42,11 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
   /** Returns the shared connection to a hosted or remote group. */
   connectionTo(group: string): GroupClient {
     const { hosted, addressesOf } = this.#options;
-    const existing = hosted.get(group) ?? this.#remote.get(group);
+    const existing = hosted.get(group) ?? this.#remoteGroups.get(group);
     if (existing !== undefined) return existing;
     const remote = this.openAt(group, () => addressesOf(group));
     if (this.#isClosed) remote.close();
-    this.#remote.set(group, remote);
+    this.#remoteGroups.set(group, remote);
     return remote;
   }
 
@@ -67,9 +67,10 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   close(done: () => void): void {
     this.#isClosed = true;
-    let openCount = this.#remote.size;
+    let openCount = this.#remoteGroups.size;
     if (openCount === 0) return done();
-    for (const remote of this.#remote.values()) remote.close(() => --openCount === 0 && done());
+    for (const remote of this.#remoteGroups.values())
+      remote.close(() => --openCount === 0 && done());
   }
 
   #connect(group: string, servers: readonly string[]): GroupConnection | undefined {

@@ -76,7 +76,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
    * implements `GroupAccess`.
    */
   readonly port = this;
-  readonly #sharded: ReturnType<typeof shardedStore>;
+  readonly #shardedStore: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
   readonly adminCommands: AdminCommands;
   readonly memory: MemoryLimit;
@@ -90,8 +90,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     this.serverId = id;
     this.#store = shardableKvStateMachine(groupNumber(cluster));
     this.memory = this.#createMemoryLimit(id, host);
-    const transport = transportOf(options);
-    this.#sharded = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
+    const transport = createTransport(options);
+    this.#shardedStore = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
       group: cluster,
       store: this.#store,
       propose: (entry, onSettled) => 'index' in this.actor.propose(entry, onSettled),
@@ -101,7 +101,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
       clusterId: cluster,
       front: host.redisAddress,
       servers,
-      stateMachine: this.memory.wrap(this.#sharded),
+      stateMachine: this.memory.wrap(this.#shardedStore),
       transport,
       store: walStore({ disk: nodeDisk(folder, (line) => log(id, line)) }),
       clock,
@@ -155,7 +155,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
   }
 
   shardStatus(): ShardStatus {
-    return this.#sharded.shardStatus();
+    return this.#shardedStore.shardStatus();
   }
 
   transfer(to: ServerId): void {
@@ -190,7 +190,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
   }
 
   peek(query: Uint8Array): PortResult {
-    return { type: 'done', index: this.actor.lastApplied, value: this.#sharded.query!(query) };
+    return { type: 'done', index: this.actor.lastApplied, value: this.#shardedStore.query!(query) };
   }
 
   members(done: (report: MembersReport | undefined) => void): void {
@@ -278,7 +278,7 @@ function shardedStore(
   return sharded(store, { group, isFirst, neighbours, codec: slotCodec });
 }
 
-function transportOf({
+function createTransport({
   listen,
   tls,
   clientToken,

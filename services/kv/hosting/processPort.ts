@@ -27,7 +27,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   const memory = new GroupsMemory(groups, () => remoteMemory.fullServers);
   const processInfo: GroupsPortOptions['processInfo'] = {
     memory,
-    status: () => statusOf(groups, memory),
+    status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
     admin: createProcessAdmin(groups, shardsAdmin),
@@ -39,7 +39,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
  * Returns the fields for INFO: the first group's status, one line for each other group, and the
  * total key counts.
  */
-function statusOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
+function infoFieldsOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
   const [first, ...otherGroups] = groups.map((group) => group.statusLines());
   const counts = groups.map((group) => group.counts());
   const lines = otherGroups.map((status, index) => {
@@ -65,7 +65,7 @@ function createProcessAdmin(
     ...first.admin,
     servers: new Map(groups.map((group) => [group.name, group.admin])),
     snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
-    report: () => (groups.length === 1 ? first.report() : reportOf(groups)),
+    report: () => (groups.length === 1 ? first.report() : combinedReportOf(groups)),
     shards: (done) => toCallback(shardsAdmin.report(), done),
     plan(text, done) {
       const event = decodePlanEvent(text, firstGroup(first.name));
@@ -85,7 +85,7 @@ function toCallback(
   );
 }
 
-function reportOf(groups: readonly KvGroupServer[]): KvReport {
+function combinedReportOf(groups: readonly KvGroupServer[]): KvReport {
   const reports = groups.map((group) => [group.name, group.report()] as const);
   return { ...groups[0]!.report(), groups: Object.fromEntries(reports) };
 }

@@ -46,9 +46,9 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   readonly #timeoutMs: number;
   #connection: GroupConnection | undefined;
   #lastSequence = 0;
-  #queued: RemoteRequest[] = [];
+  #queuedRequests: RemoteRequest[] = [];
   readonly #inFlight = new SequenceMap<RemoteRequest>();
-  #rejected: RemoteRequest[] = [];
+  #rejectedRequests: RemoteRequest[] = [];
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
   #isClosed = false;
@@ -92,7 +92,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
 
   #enqueue(kind: RemoteRequest['kind'], bytes: Uint8Array, done: RemoteRequest['done']): void {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#queued.push({ sequence: ++this.#lastSequence, kind, bytes, done, deadlineMs });
+    this.#queuedRequests.push({ sequence: ++this.#lastSequence, kind, bytes, done, deadlineMs });
     this.#cancelExpiry ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#expireRequests(),
     );
@@ -102,12 +102,12 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   /** Sends the queued requests, unless an earlier one is waiting to be retried. */
   #sendQueued(): void {
     if (this.#isClosed) return this.#failUnsent('this server is stopping');
-    if (this.#rejected.length > 0 || this.#cancelRetry !== undefined) return;
-    if (this.#queued.length === 0) return;
+    if (this.#rejectedRequests.length > 0 || this.#cancelRetry !== undefined) return;
+    if (this.#queuedRequests.length === 0) return;
     this.#connection ??= this.#options.connect();
     const connection = this.#connection;
     if (connection === undefined) return this.#failUnsent('its addresses are not known here');
-    for (const request of this.#queued.splice(0)) {
+    for (const request of this.#queuedRequests.splice(0)) {
       const { sequence, kind, bytes } = request;
       this.#inFlight.set(sequence, request);
       const message = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
@@ -121,11 +121,11 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     const isSafeToRetry =
       response.type === 'notDone' || (response.type === 'unknown' && kind === 'query');
     const isExpired = deadlineMs <= this.#options.clock.monotonicMs();
-    if (isSafeToRetry && !isExpired && !this.#isClosed) this.#rejected.push(request);
+    if (isSafeToRetry && !isExpired && !this.#isClosed) this.#rejectedRequests.push(request);
     else done(toPortOutcome(response));
-    if (this.#rejected.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
-    this.#queued = [...this.#rejected.splice(0), ...this.#queued];
-    this.#queued.sort((a, b) => a.sequence - b.sequence);
+    if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
+    this.#queuedRequests = [...this.#rejectedRequests.splice(0), ...this.#queuedRequests];
+    this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);
     this.#cancelRetry = this.#options.clock.schedule(retryDelayMs, () => {
       this.#cancelRetry = undefined;
       this.#sendQueued();
@@ -142,23 +142,31 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
       this.#connection = undefined;
       connection?.close();
     }
-    const expired = [...this.#rejected, ...this.#queued].filter(isExpired);
-    this.#rejected = this.#rejected.filter((request) => !isExpired(request));
-    this.#queued = this.#queued.filter((request) => !isExpired(request));
-    const pending = [...this.#inFlight.all(), ...this.#rejected, ...this.#queued];
-    const nextMs = pending.reduce((ms, { deadlineMs }) => Math.min(ms, deadlineMs), Infinity);
+    const expired = [...this.#rejectedRequests, ...this.#queuedRequests].filter(isExpired);
+    this.#rejectedRequests = this.#rejectedRequests.filter((request) => !isExpired(request));
+    this.#queuedRequests = this.#queuedRequests.filter((request) => !isExpired(request));
+    const pending = [...this.#inFlight.all(), ...this.#rejectedRequests, ...this.#queuedRequests];
+    const nextDeadlineMs = pending.reduce(
+      (ms, { deadlineMs }) => Math.min(ms, deadlineMs),
+      Infinity,
+    );
     const { clock } = this.#options;
     this.#cancelExpiry =
       pending.length === 0
         ? undefined
-        : clock.schedule(Math.max(retryDelayMs, nextMs - nowMs), () => this.#expireRequests());
+        : clock.schedule(Math.max(retryDelayMs, nextDeadlineMs - nowMs), () =>
+            this.#expireRequests(),
+          );
     for (const { done } of expired)
       done({ type: 'notDone', reason: 'no leader was found in time' });
     this.#sendQueued();
   }
 
   #failUnsent(reason: string): void {
-    for (const { done } of [...this.#rejected.splice(0), ...this.#queued.splice(0)]) {
+    for (const { done } of [
+      ...this.#rejectedRequests.splice(0),
+      ...this.#queuedRequests.splice(0),
+    ]) {
       done({ type: 'notDone', reason });
     }
   }

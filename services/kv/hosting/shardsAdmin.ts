@@ -120,7 +120,7 @@ export class ShardsAdmin {
   /** Applies a change of the plan without validating it first. */
   async changeUnchecked(event: ShardsEvent): Promise<ShardConfiguration> {
     const { plan, firstGroup } = this.#options;
-    let planner = plannerAfter(event, plan()) ?? firstGroup;
+    let planner = planChangeRecipient(event, plan()) ?? firstGroup;
     for (;;) {
       const result = await this.#sendToPlanner(planner, event);
       if (result.verdict === 'planned') return result.configuration;
@@ -205,18 +205,18 @@ export class ShardsAdmin {
     if ('error' in responses[names.indexOf(group)]!) return unreachableError(group);
     for (const response of responses) {
       const openMoves = 'status' in response ? response.status.open : [];
-      const moving = openMoves.find((move) => overlap(move, shards));
-      if (moving === undefined) continue;
-      const slotsLabel = `slots ${moving.first} to ${moving.last}`;
-      return `${slotsLabel} are on their way to ${moving.to}; wait until they are there`;
+      const overlappingMove = openMoves.find((move) => overlap(move, shards));
+      if (overlappingMove === undefined) continue;
+      const slotsLabel = `slots ${overlappingMove.first} to ${overlappingMove.last}`;
+      return `${slotsLabel} are on their way to ${overlappingMove.to}; wait until they are there`;
     }
     return undefined;
   }
 
   async #fetchState(name: string, client: GroupClient): Promise<GroupResponse> {
-    let cancel = () => {};
+    let cancelTimeout = () => {};
     const timeout = new Promise<undefined>((resolve) => {
-      cancel = this.#options.clock.schedule(statusTimeoutMs, () => resolve(undefined));
+      cancelTimeout = this.#options.clock.schedule(statusTimeoutMs, () => resolve(undefined));
     });
     const countQuery = encodeCommand(operation.count, 0);
     const responses = Promise.all([
@@ -231,7 +231,7 @@ export class ShardsAdmin {
       return [status, keys, members] as const;
     });
     const [status, keys, members] = (await Promise.race([responses, timeout])) ?? [];
-    cancel();
+    cancelTimeout();
     if (status?.type !== 'done' || keys?.type !== 'done') return { error: unreachableError(name) };
     const shardStatus = slotCodec.readAnswer(status.value) as ShardStatus | undefined;
     if (shardStatus === undefined)
@@ -249,7 +249,7 @@ export class ShardsAdmin {
  * the plan). If the change declares the planner lost, returns a surviving group, since each knows
  * the planner's successor.
  */
-function plannerAfter(event: ShardsEvent, { planner, groups }: ShardConfiguration) {
+function planChangeRecipient(event: ShardsEvent, { planner, groups }: ShardConfiguration) {
   if (planner === undefined || event.type !== 'lose') return planner;
   const survives = (name: string) => !event.groups.includes(name);
   return survives(planner) ? planner : (Object.keys(groups).find(survives) ?? planner);

@@ -124,12 +124,12 @@ function outgoingSlots(
   const foreignRanges = ranges.filter(({ group }) => group !== name);
   const names = new Set([...open.map(({ to }) => to), ...foreignRanges.map(({ group }) => group)]);
   return [...names].flatMap((to) => {
-    const moving = open.filter((move) => move.to === to);
+    const openMoves = open.filter((move) => move.to === to);
     const plannedRanges = foreignRanges.filter(({ group }) => group === to);
     // Count migrating slots once, whether or not the plan assigns them to this destination.
-    const notMoving = moving.reduce<readonly Shards[]>(subtractRange, owned);
-    const slots = slotCountOf(moving) + slotCountOf(intersect(notMoving, plannedRanges));
-    return slots === 0 ? [] : { to, slots, now: slotCountOf(moving) };
+    const settledRanges = openMoves.reduce<readonly Shards[]>(subtractRange, owned);
+    const slots = slotCountOf(openMoves) + slotCountOf(intersect(settledRanges, plannedRanges));
+    return slots === 0 ? [] : { to, slots, now: slotCountOf(openMoves) };
   });
 }
 

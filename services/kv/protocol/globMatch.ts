@@ -5,28 +5,28 @@
 
 /** Whether the whole of `text` matches the glob pattern, ignoring case. */
 export function globMatch(pattern: string, text: string): boolean {
-  return matches(parse(pattern.toLowerCase()), text.toLowerCase());
+  return matchesTokens(parseGlob(pattern.toLowerCase()), text.toLowerCase());
 }
 
 /** Compiles a pattern into a case-sensitive predicate. */
 export function globFilter(pattern: string): (text: string) => boolean {
   if (pattern === '*') return () => true;
-  const tokens = parse(pattern);
-  return (text) => matches(tokens, text);
+  const tokens = parseGlob(pattern);
+  return (text) => matchesTokens(tokens, text);
 }
 
 /** Whether `characters` match the pattern's tokens. Takes O(pattern length * text length) time. */
-function matches(tokens: readonly Token[], characters: string): boolean {
+function matchesTokens(tokens: readonly Token[], characters: string): boolean {
   let tokenIndex = 0;
   let index = 0;
   let starTokenIndex = -1;
   let starTextIndex = 0;
   while (index < characters.length) {
-    const current = tokens[tokenIndex];
-    if (current === 'any') {
+    const token = tokens[tokenIndex];
+    if (token === 'any') {
       starTokenIndex = tokenIndex++;
       starTextIndex = index;
-    } else if (current?.(characters[index]!) === true) {
+    } else if (token?.(characters[index]!) === true) {
       tokenIndex++;
       index++;
     } else if (starTokenIndex >= 0) {
@@ -43,7 +43,7 @@ function matches(tokens: readonly Token[], characters: string): boolean {
 
 type Token = 'any' | ((character: string) => boolean);
 
-function parse(pattern: string): Token[] {
+function parseGlob(pattern: string): Token[] {
   const tokens: Token[] = [];
   for (let index = 0; index < pattern.length; index++) {
     const character = pattern[index]!;
@@ -52,9 +52,9 @@ function parse(pattern: string): Token[] {
     } else if (character === '?') {
       tokens.push(() => true);
     } else if (character === '[') {
-      const close = findClosingBracket(pattern, index);
-      tokens.push(characterClass(pattern.slice(index + 1, close)));
-      index = close;
+      const closingIndex = findClosingBracket(pattern, index);
+      tokens.push(characterClass(pattern.slice(index + 1, closingIndex)));
+      index = closingIndex;
     } else {
       if (character === '\\' && index + 1 < pattern.length) index++;
       const literal = pattern[index]!;

@@ -19,13 +19,13 @@ export class IncomingBytes {
   end = 0;
   #ownsBuffer = false;
   /** Collects the chunks of an incomplete long message, including the part that `bytes` holds. */
-  readonly #collected = new ByteAccumulator();
+  readonly #collectedChunks = new ByteAccumulator();
   /** The number of collected bytes that lie beyond `end`. */
-  #collectedBytes = 0;
+  #collectedByteCount = 0;
 
   /** End offset of all received bytes, including the collected ones. */
   get receivedEnd(): number {
-    return this.end + this.#collectedBytes;
+    return this.end + this.#collectedByteCount;
   }
 
   /**
@@ -38,7 +38,7 @@ export class IncomingBytes {
       this.#collect(chunk, keepFrom, neededEnd);
       return 0;
     }
-    if (this.#collectedBytes > 0) return this.#finishCollecting(chunk, keepFrom, neededEnd);
+    if (this.#collectedByteCount > 0) return this.#finishCollecting(chunk, keepFrom, neededEnd);
     const keptBytes = this.end - keepFrom;
     if (keptBytes === 0) {
       this.bytes = chunk;
@@ -51,10 +51,10 @@ export class IncomingBytes {
       this.end += chunk.length;
       return 0;
     }
-    const grown = new Uint8Array(2 * keptBytes + chunk.length);
-    grown.set(this.bytes.subarray(keepFrom, this.end));
-    grown.set(chunk, keptBytes);
-    this.bytes = grown;
+    const grownBuffer = new Uint8Array(2 * keptBytes + chunk.length);
+    grownBuffer.set(this.bytes.subarray(keepFrom, this.end));
+    grownBuffer.set(chunk, keptBytes);
+    this.bytes = grownBuffer;
     this.end = keptBytes + chunk.length;
     this.#ownsBuffer = true;
     return keepFrom;
@@ -65,22 +65,23 @@ export class IncomingBytes {
     this.bytes = emptyBuffer;
     this.end = 0;
     this.#ownsBuffer = false;
-    this.#collected.clear();
-    this.#collectedBytes = 0;
+    this.#collectedChunks.clear();
+    this.#collectedByteCount = 0;
   }
 
   #collect(chunk: Uint8Array, keepFrom: number, neededEnd: number): void {
     const expectedBytes = neededEnd - keepFrom + trailingBytes;
-    if (this.#collected.length === 0) this.#collected.add(this.bytes.subarray(keepFrom, this.end));
-    this.#collected.add(chunk, expectedBytes);
-    this.#collectedBytes += chunk.length;
+    if (this.#collectedChunks.length === 0)
+      this.#collectedChunks.add(this.bytes.subarray(keepFrom, this.end));
+    this.#collectedChunks.add(chunk, expectedBytes);
+    this.#collectedByteCount += chunk.length;
   }
 
   #finishCollecting(chunk: Uint8Array, keepFrom: number, neededEnd: number): number {
     this.#collect(chunk, keepFrom, neededEnd);
-    this.bytes = this.#collected.take();
+    this.bytes = this.#collectedChunks.take();
     this.end = this.bytes.length;
-    this.#collectedBytes = 0;
+    this.#collectedByteCount = 0;
     this.#ownsBuffer = true;
     return keepFrom;
   }

@@ -90,7 +90,7 @@ export function redisServer(options: RedisServerOptions): RedisServer {
     const done = onListening;
     onListening = undefined;
     if (done === undefined) report(`A Redis client could not connect: ${error.message}.`);
-    else done(cannotListen(`${host}:${requestedPort}`, error));
+    else done(listenErrorFor(`${host}:${requestedPort}`, error));
   });
 
   return {
@@ -112,7 +112,7 @@ export function redisServer(options: RedisServerOptions): RedisServer {
   };
 }
 
-function cannotListen(address: string, cause: NodeJS.ErrnoException): Error {
+function listenErrorFor(address: string, cause: NodeJS.ErrnoException): Error {
   const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
   const message = `Cannot serve Redis clients on ${address}: ${reason}.`;
   return new Error(`${message} Choose another port or address.`, { cause });

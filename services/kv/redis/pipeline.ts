@@ -42,13 +42,13 @@ export class Pipeline {
   #isSubmitting = false;
   /** Set after a write with an unknown outcome. Later requests are dropped. */
   #hasUnknownOutcome = false;
-  #count = 0;
-  #bytes = 0;
+  #requestCount = 0;
+  #byteCount = 0;
   readonly #bytesMax: number;
   /** The number of reads whose replies will only be computed once the queue has room for them. */
   #deferredCount = 0;
   readonly #readOrder = new ReadOrder();
-  readonly #window: ReplyWindow;
+  readonly #replyWindow: ReplyWindow;
 
   /**
    * `onReady` is called when `isReady` may have become true. While the queue holds `bytesMax`
@@ -58,16 +58,16 @@ export class Pipeline {
     this.#port = port;
     this.#onReady = onReady;
     this.#bytesMax = bytesMax;
-    this.#window = new ReplyWindow(bytesMax);
+    this.#replyWindow = new ReplyWindow(bytesMax);
   }
 
   /** Number of requests whose replies have not been written. */
   get count(): number {
-    return this.#count;
+    return this.#requestCount;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#byteCount;
   }
 
   get isEmpty(): boolean {
@@ -112,8 +112,8 @@ export class Pipeline {
     let request = this.#head;
     while (request?.reply !== undefined && writer.length < bytesMax) {
       if (!request.isSilent) writer.write(request.reply, request.version);
-      this.#count--;
-      this.#bytes -= request.size;
+      this.#requestCount--;
+      this.#byteCount -= request.size;
       this.#readOrder.onWritten(request);
       const { next }: PendingRequest = request;
       // Unlink the request, so that garbage in V8's old generation does not keep later requests
@@ -137,8 +137,8 @@ export class Pipeline {
     this.#head = undefined;
     this.#tail = undefined;
     this.#nextToSubmit = undefined;
-    this.#count = 0;
-    this.#bytes = 0;
+    this.#requestCount = 0;
+    this.#byteCount = 0;
     this.#deferredCount = 0;
   }
 
@@ -168,8 +168,8 @@ export class Pipeline {
     if (this.#tail === undefined) this.#head = request;
     else this.#tail.next = request;
     this.#tail = request;
-    this.#count++;
-    this.#bytes += request.size;
+    this.#requestCount++;
+    this.#byteCount += request.size;
     return request;
   }
 
@@ -196,7 +196,7 @@ export class Pipeline {
     if (
       isLogged &&
       mayHaveLongReply(command) &&
-      !(this.#window.isOpen && this.#hasCapacityFor(request))
+      !(this.#replyWindow.isOpen && this.#hasCapacityFor(request))
     )
       return true;
     if (this.#inFlightCount === 0) return false;
@@ -215,7 +215,7 @@ export class Pipeline {
     request.hooks?.beforeSubmit?.();
     if (!this.#isWriting) return this.#submitQuery(request, command);
     request.mayHaveLongReply = mayHaveLongReply(command);
-    if (request.mayHaveLongReply) this.#window.onSubmit();
+    if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
     this.#port.execute(command, (outcome) => this.#settle(request, outcome));
   }
 
@@ -226,28 +226,26 @@ export class Pipeline {
       if (isAcceptable) this.#settle(request, outcome);
       else this.#submitQuery(request, query);
     };
-    this.#port.query(query, done, (produceReply) => this.#whenCapacity(request, produceReply));
+    this.#port.query(query, done, (produceReply) => this.produceWhenRoom(request, produceReply));
   }
 
   /**
    * Returns whether a read saw a state at least as new as earlier reads did. Also retries any later
    * reads that saw an older state than this one.
    */
-  #isInOrder(
-    request: PendingRequest,
-    { index, logName: log, wasRedirected: hasMoved }: PortResult,
-  ): boolean {
+  #isInOrder(request: PendingRequest, { index, logName: log, wasRedirected }: PortResult): boolean {
     request.index = index;
     request.logName = log;
     const ordering = this.#readOrder.classify(request, this.#head);
     if (ordering === 'older' && request.query !== undefined) return false;
-    if (ordering === 'inOrder' && hasMoved !== true) return true;
+    if (ordering === 'inOrder' && wasRedirected !== true) return true;
     for (
       let laterRequest = request.next;
       laterRequest !== undefined;
       laterRequest = laterRequest.next
     ) {
-      const isOlder = laterRequest.logName === log ? laterRequest.index < index : hasMoved === true;
+      const isOlder =
+        laterRequest.logName === log ? laterRequest.index < index : wasRedirected === true;
       if (isOlder) this.#retryRead(laterRequest);
     }
     return true;
@@ -258,7 +256,7 @@ export class Pipeline {
     if (reply === undefined || query === undefined) return;
     request.reply = undefined;
     request.size -= reply.length;
-    this.#bytes -= reply.length;
+    this.#byteCount -= reply.length;
     this.#inFlightCount++;
     this.#submitQuery(request, query);
   }
@@ -268,10 +266,10 @@ export class Pipeline {
    * the pipeline would deadlock.
    */
   #hasCapacityFor(request: PendingRequest): boolean {
-    return request === this.#head || this.#bytes < this.#bytesMax;
+    return request === this.#head || this.#byteCount < this.#bytesMax;
   }
 
-  #whenCapacity(request: PendingRequest, produceReply: () => void): void {
+  produceWhenRoom(request: PendingRequest, produceReply: () => void): void {
     if (this.#hasCapacityFor(request)) return produceReply();
     request.produceReply = produceReply;
     this.#deferredCount++;
@@ -306,9 +304,9 @@ export class Pipeline {
       request.reply = request.hooks.transformReply(request.reply);
     }
     const replyBytes = request.reply?.length ?? 0;
-    if (request.mayHaveLongReply) this.#window.onReply(replyBytes);
+    if (request.mayHaveLongReply) this.#replyWindow.onReply(replyBytes);
     request.size += replyBytes;
-    this.#bytes += replyBytes;
+    this.#byteCount += replyBytes;
     if (request === this.#head) this.#onReady();
     if (this.#inFlightCount === 0 || request.mayHaveLongReply) this.#submitQueued();
   }

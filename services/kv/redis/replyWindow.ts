@@ -7,7 +7,7 @@ import { operation, setFlag } from '../store/kvCommand.js';
 
 export class ReplyWindow {
   readonly #bytesMax: number;
-  #inFlight = 0;
+  #inFlightCount = 0;
   #inFlightMax = 1;
 
   /** `bytesMax` is the size of the connection's reply buffer, in bytes. */
@@ -16,16 +16,16 @@ export class ReplyWindow {
   }
 
   get isOpen(): boolean {
-    return this.#inFlight < this.#inFlightMax;
+    return this.#inFlightCount < this.#inFlightMax;
   }
 
   onSubmit(): void {
-    this.#inFlight++;
+    this.#inFlightCount++;
   }
 
   /** Records a reply of `bytes` bytes and resizes the window. */
   onReply(bytes: number): void {
-    this.#inFlight--;
+    this.#inFlightCount--;
     const fittingCount = Math.floor(this.#bytesMax / (bytes + 1));
     this.#inFlightMax = Math.max(1, Math.min(2 * this.#inFlightMax, fittingCount));
   }

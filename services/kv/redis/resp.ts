@@ -167,8 +167,9 @@ export class RequestParser implements Request {
       if (byte < asciiZero || byte > asciiNine) break;
       value = value * 10 + (byte - asciiZero);
     }
-    const digits = offset - this.#offset - 1;
-    const isCanonical = digits > 0 && (digits === 1 || bytes[this.#offset + 1] !== asciiZero);
+    const digitCount = offset - this.#offset - 1;
+    const isCanonical =
+      digitCount > 0 && (digitCount === 1 || bytes[this.#offset + 1] !== asciiZero);
     if (isCanonical && offset + 1 < end && bytes[offset] === carriageReturn) {
       this.#offset = offset + 2;
       return value;
@@ -204,13 +205,13 @@ export class RequestParser implements Request {
   /** Returns the offset of `byte` in the line that starts at `#offset`, if it has arrived. */
   #findInLine(byte: number, tooLongMessage: string): number | undefined {
     const { bytes, end } = this.#incoming;
-    const lineMax = this.#offset + this.#limits.lineBytesMax;
+    const lineEndMax = this.#offset + this.#limits.lineBytesMax;
     const from = Math.max(this.#searchedEnd, this.#offset);
-    const to = Math.min(end, lineMax + 1);
-    const found = bytes.subarray(from, to).indexOf(byte);
-    if (found >= 0) return from + found;
+    const to = Math.min(end, lineEndMax + 1);
+    const foundIndex = bytes.subarray(from, to).indexOf(byte);
+    if (foundIndex >= 0) return from + foundIndex;
     this.#searchedEnd = to;
-    if (end > lineMax) this.#fail(tooLongMessage);
+    if (end > lineEndMax) this.#fail(tooLongMessage);
     return undefined;
   }
 
@@ -249,26 +250,26 @@ export interface InlineWords {
 export function splitInline(line: Uint8Array, start: number, end: number): InlineWords | undefined {
   const words: InlineWords = { bytes: new Uint8Array(end - start), starts: [], ends: [] };
   let offset = start;
-  let written = 0;
+  let writeOffset = 0;
   for (;;) {
     while (offset < end && isSpace(line[offset]!)) offset++;
     if (offset >= end) return words;
-    words.starts.push(written);
+    words.starts.push(writeOffset);
     // A quote may open inside a word, but a closing quote must be followed by whitespace.
     while (offset < end && !isSpace(line[offset]!)) {
       const byte = line[offset]!;
       if (byte !== doubleQuote && byte !== singleQuote) {
-        words.bytes[written++] = byte;
+        words.bytes[writeOffset++] = byte;
         offset++;
         continue;
       }
-      const quoted = unquote(line, offset, end, words.bytes, written);
+      const quoted = unquote(line, offset, end, words.bytes, writeOffset);
       if (quoted === undefined) return undefined;
       offset = quoted.offset;
-      written = quoted.written;
+      writeOffset = quoted.written;
       if (offset < end && !isSpace(line[offset]!)) return undefined;
     }
-    words.ends.push(written);
+    words.ends.push(writeOffset);
   }
 }
 

@@ -40,7 +40,7 @@ export class ReplyWriter {
 
   write(reply: Reply, version: RespVersion): void {
     if (reply[0] === replyType.bulk && reply.length > zeroCopyBytesMin)
-      return this.#writeLong(reply);
+      return this.writeLongBulk(reply);
     const lengthBefore = this.#offset - this.#start;
     try {
       this.#write(reply, 0, reply.length, version, 0);
@@ -62,7 +62,7 @@ export class ReplyWriter {
     return buffers;
   }
 
-  #writeLong(reply: Reply): void {
+  writeLongBulk(reply: Reply): void {
     this.#reserve(framingBytes);
     this.#writeHeader(replyType.bulk, reply.length - 1);
     this.#addBuffer(this.#slab.subarray(this.#start, this.#offset));
@@ -146,9 +146,9 @@ export class ReplyWriter {
 
   #writeAggregate(reply: Uint8Array, type: number, version: RespVersion, depth: number): void {
     if (depth >= depthMax) throw new MalformedDataError(`it is nested deeper than ${depthMax}`);
-    const counter = new FieldReader(reply, 1);
+    const countingReader = new FieldReader(reply, 1);
     let count = 0;
-    for (; counter.hasMore; count++) counter.next();
+    for (; countingReader.hasMore; count++) countingReader.next();
     this.#reserve(framingBytes);
     if (version === 2) this.#writeHeader(replyType.array, count);
     else this.#writeHeader(type, type === replyType.map ? Math.floor(count / 2) : count);
@@ -181,11 +181,11 @@ export class ReplyWriter {
    */
   #reserve(bytes: number): void {
     if (this.#offset + bytes <= this.#slab.length) return;
-    const written = this.#offset - this.#start;
-    const slab = new Uint8Array(Math.max(slabBytes, 2 * written + bytes));
+    const pendingByteCount = this.#offset - this.#start;
+    const slab = new Uint8Array(Math.max(slabBytes, 2 * pendingByteCount + bytes));
     slab.set(this.#slab.subarray(this.#start, this.#offset));
     this.#slab = slab;
     this.#start = 0;
-    this.#offset = written;
+    this.#offset = pendingByteCount;
   }
 }

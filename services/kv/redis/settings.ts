@@ -10,7 +10,7 @@ const addedSettingsMax = 1000;
 const textLengthMax = 4096;
 
 export class ConfigSettings {
-  readonly #fixed: ReadonlyMap<string, string>;
+  readonly #readOnlySettings: ReadonlyMap<string, string>;
   readonly #values = new Map<string, string>([
     ['save', ''],
     ['appendonly', 'yes'],
@@ -20,32 +20,32 @@ export class ConfigSettings {
     ['timeout', '0'],
     ['databases', '1'],
   ]);
-  readonly #sizeMax: number;
+  readonly #settingCountMax: number;
 
   /** `fixed` holds the read-only settings, whose values describe how the server really behaves. */
   constructor(fixed: Readonly<Record<string, string>>) {
-    this.#fixed = new Map(Object.entries(fixed));
-    for (const name of this.#fixed.keys()) this.#values.delete(name);
-    this.#sizeMax = this.#values.size + addedSettingsMax;
+    this.#readOnlySettings = new Map(Object.entries(fixed));
+    for (const name of this.#readOnlySettings.keys()) this.#values.delete(name);
+    this.#settingCountMax = this.#values.size + addedSettingsMax;
   }
 
   /** Returns the settings whose names match any of the patterns. */
   matching(patterns: readonly string[]): [string, string][] {
-    const settings = [...this.#fixed, ...this.#values];
+    const settings = [...this.#readOnlySettings, ...this.#values];
     return settings.filter(([name]) => patterns.some((pattern) => globMatch(pattern, name)));
   }
 
   /** Stores all pairs, or none. On failure, returns the offending name and the reason. */
   set(pairs: readonly (readonly [string, string])[]): { name: string; reason: string } | undefined {
-    const added = new Set<string>();
+    const newNames = new Set<string>();
     for (const [name, value] of pairs) {
-      if (this.#fixed.has(name)) return { name, reason: "can't set immutable config" };
+      if (this.#readOnlySettings.has(name)) return { name, reason: "can't set immutable config" };
       if (name.length > textLengthMax || value.length > textLengthMax) {
         return { name: name.slice(0, 40), reason: `longer than ${textLengthMax} characters` };
       }
-      if (!this.#values.has(name)) added.add(name);
+      if (!this.#values.has(name)) newNames.add(name);
     }
-    if (this.#values.size + added.size > this.#sizeMax) {
+    if (this.#values.size + newNames.size > this.#settingCountMax) {
       return { name: pairs[0]![0], reason: `more than ${addedSettingsMax} settings` };
     }
     for (const [name, value] of pairs) this.#values.set(name, value);

@@ -35,7 +35,7 @@ export class QueuedTransaction {
   /** Number of queued commands. */
   count = 0;
   #encoder = new TransactionEncoder();
-  #deferred: DeferredCommand[] = [];
+  #deferredCommands: DeferredCommand[] = [];
   #deferredBytes = 0;
   /**
    * The functions that convert store replies to client replies, by the command's position in the
@@ -54,13 +54,13 @@ export class QueuedTransaction {
   }
 
   get hasDeferred(): boolean {
-    return this.#deferred.length > 0;
+    return this.#deferredCommands.length > 0;
   }
 
   abort(): void {
     this.isAborted = true;
     this.#encoder = new TransactionEncoder();
-    this.#deferred = [];
+    this.#deferredCommands = [];
     this.#deferredBytes = 0;
     this.#transforms = undefined;
   }
@@ -77,7 +77,7 @@ export class QueuedTransaction {
 
   /** Queues a local command, which holds `bytes` of memory until it runs. */
   defer(run: () => Reply, bytes: number): void {
-    this.#deferred.push({ position: this.count++, run });
+    this.#deferredCommands.push({ position: this.count++, run });
     this.#deferredBytes += bytes + deferredOverheadBytes;
   }
 
@@ -96,15 +96,15 @@ export class QueuedTransaction {
     if (!this.hasDeferred && this.#transforms === undefined) return storeReply;
     const storeReplies = new FieldReader(storeReply, 1);
     const replies: Reply[] = [];
-    const push = (rawReply: Reply) => {
+    const addReply = (rawReply: Reply) => {
       const reply = this.#transforms?.get(replies.length)?.(rawReply) ?? rawReply;
       replies.push(client.protocol === version ? reply : withRespVersion(client.protocol, reply));
     };
-    for (const { position, run } of this.#deferred) {
-      while (replies.length < position) push(storeReplies.field());
-      push(run());
+    for (const { position, run } of this.#deferredCommands) {
+      while (replies.length < position) addReply(storeReplies.field());
+      addReply(run());
     }
-    while (storeReplies.hasMore) push(storeReplies.field());
+    while (storeReplies.hasMore) addReply(storeReplies.field());
     return array(replies);
   }
 }
@@ -139,7 +139,7 @@ export class WatchedKeys {
    * with the versions of those keys. A key that is already watched keeps its first version.
    */
   add(request: Request): (versions: Reply) => void {
-    const added: (WatchedKey | undefined)[] = [];
+    const keysAwaitingVersion: (WatchedKey | undefined)[] = [];
     for (let index = 1; index < request.count; index++) {
       const name = latin1(request.bytes, request.starts[index], request.ends[index]);
       const existing = this.#keys.get(name);
@@ -147,7 +147,7 @@ export class WatchedKeys {
         key: argument(request, index).slice(),
         version: unknownVersion,
       };
-      added.push(watched.version === unknownVersion ? watched : undefined);
+      keysAwaitingVersion.push(watched.version === unknownVersion ? watched : undefined);
       if (existing !== undefined) continue;
       this.#keys.set(name, watched);
       this.length += watchedBytes(watched.key);
@@ -155,7 +155,7 @@ export class WatchedKeys {
     return (versions) => {
       if (versions[0] !== replyType.array) return;
       const reader = new FieldReader(versions, 1);
-      for (const watched of added) {
+      for (const watched of keysAwaitingVersion) {
         reader.next();
         const version = Number(latin1(versions, reader.start + 1, reader.end));
         if (watched !== undefined) watched.version = version;

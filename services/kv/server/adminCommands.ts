@@ -71,7 +71,7 @@ export class AdminCommands {
    */
   transfer(to: ServerId | undefined, done: AdminCallback): void {
     const { id } = this.#actor;
-    const finish = this.#watch(done, (event): CommandState => {
+    const finish = this.watchForResult(done, (event): CommandState => {
       if (event.type === 'transferAborted') {
         return new Error(`server ${event.to} did not take over in time; ${id} remains leader`);
       }
@@ -94,12 +94,12 @@ export class AdminCommands {
   beginSnapshot(): string | undefined {
     const { id, lastApplied, snapshotIndex, role } = this.#actor.status();
     if (role !== 'stopped' && lastApplied === 0) return `server ${id} has applied nothing yet`;
-    const before = [this.#snapshotError, this.#isSnapshotPending] as const;
+    const previousState = [this.#snapshotError, this.#isSnapshotPending] as const;
     // Mark the snapshot as pending before starting it, because a store may fail synchronously.
     [this.#snapshotError, this.#isSnapshotPending] = [undefined, true];
     const startError = this.#actor.takeSnapshot();
     if (startError === undefined) return undefined;
-    [this.#snapshotError, this.#isSnapshotPending] = before;
+    [this.#snapshotError, this.#isSnapshotPending] = previousState;
     // A running server that cannot start another snapshot reports no error if its latest one is up
     // to date.
     return role !== 'stopped' && snapshotIndex >= lastApplied ? undefined : startError;
@@ -110,7 +110,7 @@ export class AdminCommands {
    */
   snapshot(done: AdminCallback): void {
     const targetIndex = this.#actor.lastApplied;
-    const finish = this.#watch(done, (event): CommandState => {
+    const finish = this.watchForResult(done, (event): CommandState => {
       if (isSnapshotFailure(event)) return event.error;
       return event.type === 'snapshotTaken' && event.index >= targetIndex ? 'done' : undefined;
     });
@@ -120,13 +120,13 @@ export class AdminCommands {
   }
 
   /** Watches the server's events until `resultOf` reports a result. */
-  #watch(done: AdminCallback, resultOf: (event: RaftEvent) => CommandState): Completion {
+  watchForResult(done: AdminCallback, resultOf: (event: RaftEvent) => CommandState): Completion {
     let isFinished = false;
-    let cancel = () => {};
+    let cancelTimeout = () => {};
     const finish = (error: Error | undefined): void => {
       if (isFinished) return;
       isFinished = true;
-      cancel();
+      cancelTimeout();
       subscription.unsubscribe();
       done(error);
     };
@@ -139,7 +139,7 @@ export class AdminCommands {
     });
     return Object.assign(finish, {
       failAfter: (ms: number, reason: string) => {
-        if (!isFinished) cancel = this.#clock.schedule(ms, () => finish(new Error(reason)));
+        if (!isFinished) cancelTimeout = this.#clock.schedule(ms, () => finish(new Error(reason)));
       },
     });
   }

@@ -43,10 +43,10 @@ export function withCreationTracking<M extends GroupStateMachine>(
     ...stateMachine,
     lead(office: Office<Uint8Array>) {
       leaderContext = office;
-      const leave = stateMachine.lead?.(office);
+      const stopLeading = stateMachine.lead?.(office);
       return () => {
         leaderContext = undefined;
-        leave?.();
+        stopLeading?.();
       };
     },
     query(query: Uint8Array) {

@@ -29,8 +29,8 @@ export class EventNotices {
 
   onEvent(event: RaftEvent): void {
     this.#trackElection(event);
-    const line = lineOf(event);
-    if (line !== undefined) this.#logRateLimited(kindOf(event), line);
+    const line = logLineOf(event);
+    if (line !== undefined) this.#logRateLimited(rateLimitKeyOf(event), line);
   }
 
   /**
@@ -39,10 +39,10 @@ export class EventNotices {
    */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;
-    const isOver =
+    const isElectionOver =
       event.type === 'electionStarted' ||
       (event.type === 'changed' && event.status.leaderId !== undefined);
-    if (isOver && this.#candidateTerm !== undefined) {
+    if (isElectionOver && this.#candidateTerm !== undefined) {
       this.#logRateLimited('electionLost', `was not elected in term ${this.#candidateTerm}`);
       this.#candidateTerm = undefined;
     }
@@ -68,7 +68,7 @@ export class EventNotices {
  * Returns the key by which an event is rate-limited. Each disk condition and each membership has
  * its own key, so that a recovery or a further change is never suppressed.
  */
-function kindOf(event: RaftEvent): string {
+function rateLimitKeyOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
   return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
 }
@@ -87,7 +87,7 @@ function clockLine(aheadMs: number): string {
   return `the wall clock is ${offset} the others, and is not followed: set it, or theirs`;
 }
 
-function lineOf(event: RaftEvent): string | undefined {
+function logLineOf(event: RaftEvent): string | undefined {
   switch (event.type) {
     case 'diskChanged':
       return diskLines[event.cause ?? event.disk];

@@ -53,9 +53,9 @@ export class MemoryLimit implements DataMemory {
   readonly #fullUntilMs = new Map<ServerId, number>();
   /** The other servers that are over their memory limit, according to the leader's latest reply. */
   #otherFullServers: readonly ServerId[] = [];
-  #isReported = false;
+  #hasLoggedFull = false;
   #isStopped = false;
-  #cancel: Cancel | undefined;
+  #cancelNextPoll: Cancel | undefined;
 
   constructor(options: MemoryLimitOptions) {
     this.#options = options;
@@ -80,19 +80,20 @@ export class MemoryLimit implements DataMemory {
   /** Polls the leader until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
-    this.#reportOnce();
+    this.logIfNewlyFull();
     const { id, clock, queryLeader } = this.#options;
     const query = encodeFullServersQuery(id, this.#isFullHere);
     queryLeader(query, (reply) => {
       if (reply !== undefined)
         this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
-      if (!this.#isStopped) this.#cancel = clock.schedule(pollIntervalMs, () => this.start());
+      if (!this.#isStopped)
+        this.#cancelNextPoll = clock.schedule(pollIntervalMs, () => this.start());
     });
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#cancelNextPoll?.();
   }
 
   /** Wraps a state machine so that this object answers the query for full servers. */
@@ -122,14 +123,14 @@ export class MemoryLimit implements DataMemory {
     return this.maxBytes > 0 && this.usedBytes > this.maxBytes;
   }
 
-  #reportOnce(): void {
+  logIfNewlyFull(): void {
     const { maxBytes, usedBytes } = this;
-    if (this.#isFullHere && !this.#isReported) {
+    if (this.#isFullHere && !this.#hasLoggedFull) {
       const usage = `the data takes ${usedBytes} bytes of memory, and maxmemory is ${maxBytes}`;
       this.#options.report(`${usage}: writes that add data are refused; delete keys, or raise it`);
-      this.#isReported = true;
+      this.#hasLoggedFull = true;
     } else if (usedBytes < maxBytes * (1 - logHysteresis)) {
-      this.#isReported = false;
+      this.#hasLoggedFull = false;
     }
   }
 }

@@ -35,7 +35,7 @@ export class ExpiryQueue<T extends Expiring> {
 
   /** Replaces a member with one that has the same expiry time. */
   replace(member: T, replacement: T): void {
-    this.#put(replacement, member.heapIndex);
+    this.placeAt(replacement, member.heapIndex);
   }
 
   /** Moves `member` from index `from` towards the root until the heap is ordered. */
@@ -45,10 +45,10 @@ export class ExpiryQueue<T extends Expiring> {
       const parentIndex = (index - 1) >> 1;
       const parent = this.#heap[parentIndex]!;
       if (parent.expiresAt <= member.expiresAt) break;
-      this.#put(parent, index);
+      this.placeAt(parent, index);
       index = parentIndex;
     }
-    this.#put(member, index);
+    this.placeAt(member, index);
   }
 
   /** Moves `member` from index `from` towards the leaves until the heap is ordered. */
@@ -63,13 +63,13 @@ export class ExpiryQueue<T extends Expiring> {
       const isRightEarlier = rightChild !== undefined && rightChild.expiresAt < leftChild.expiresAt;
       const child = isRightEarlier ? rightChild : leftChild;
       if (child.expiresAt >= member.expiresAt) break;
-      this.#put(child, index);
+      this.placeAt(child, index);
       index = isRightEarlier ? rightIndex : leftIndex;
     }
-    this.#put(member, index);
+    this.placeAt(member, index);
   }
 
-  #put(member: T, index: number): void {
+  placeAt(member: T, index: number): void {
     this.#heap[index] = member;
     member.heapIndex = index;
   }

@@ -25,7 +25,7 @@ export class Keyspace {
   #regions = emptyRegions();
   #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
-  #now = 0;
+  #nowMs = 0;
   #size = 0;
   #expiringCount = 0;
   #leafBytes = 0;
@@ -38,7 +38,7 @@ export class Keyspace {
 
   /** The current log time, in ms. */
   get now(): number {
-    return this.#now;
+    return this.#nowMs;
   }
 
   /** Number of keys. */
@@ -76,7 +76,7 @@ export class Keyspace {
 
   /** Sets a key. If the expiry has already passed, removes the key instead. */
   put(key: ByteSpan, value: Value, version: number, expiresAt = noExpiry): void {
-    if (expiresAt <= this.#now) {
+    if (expiresAt <= this.#nowMs) {
       this.remove(key);
       return;
     }
@@ -108,7 +108,7 @@ export class Keyspace {
       this.#addToTotalsAndSplit(region, leafIndex, leaf);
     }
     // Some records may have expired during the migration.
-    this.advance(this.#now);
+    this.advance(this.#nowMs);
   }
 
   /** Removes a key. Returns whether it existed. */
@@ -120,7 +120,7 @@ export class Keyspace {
     const leafIndex = region.indexOf(hash);
     const index = region.leaves[leafIndex]!.find(hash, key);
     if (index < 0) return false;
-    this.#shrink(regionIndex, leafIndex, (leaf) => leaf.remove(index));
+    this.removeFromLeaf(regionIndex, leafIndex, (leaf) => leaf.remove(index));
     return true;
   }
 
@@ -137,7 +137,7 @@ export class Keyspace {
         const [first, last] = [leaf.indexOf(begin), leaf.indexOf(end)];
         if (last - first === leaf.size) this.#removeLeaf(regionIndex, leafIndex);
         else if (first < last)
-          this.#shrink(regionIndex, leafIndex, (writable) => writable.remove(first, last));
+          this.removeFromLeaf(regionIndex, leafIndex, (writable) => writable.remove(first, last));
       }
     }
   }
@@ -188,7 +188,7 @@ export class Keyspace {
   }
 
   clear(): void {
-    this.#release(this.#leafBytes);
+    this.countReleasedBytes(this.#leafBytes);
     this.#leafBytes = 0;
     this.#regions = emptyRegions();
     this.#expiringLeaves = new ExpiringLeaves();
@@ -201,12 +201,14 @@ export class Keyspace {
    * that lost keys. Log time never goes back.
    */
   advance(timeMs: number, onExpired?: (begin: number, end: number) => void): void {
-    if (timeMs > this.#now) this.#now = timeMs;
-    while (this.#expiringLeaves.mayBeDue(this.#now)) {
+    if (timeMs > this.#nowMs) this.#nowMs = timeMs;
+    while (this.#expiringLeaves.mayBeDue(this.#nowMs)) {
       const leaf = this.#expiringLeaves.first();
-      if (leaf === undefined || leaf.expiresAt > this.#now) return;
+      if (leaf === undefined || leaf.expiresAt > this.#nowMs) return;
       const leafIndex = this.#regions[leaf.regionIndex]!.leaves.indexOf(leaf);
-      this.#shrink(leaf.regionIndex, leafIndex, (writable) => writable.removeExpired(this.#now));
+      this.removeFromLeaf(leaf.regionIndex, leafIndex, (writable) =>
+        writable.removeExpired(this.#nowMs),
+      );
       onExpired?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
     }
   }
@@ -215,7 +217,7 @@ export class Keyspace {
   freeze(): FrozenKeyspace {
     this.#generation++;
     const creations = this.creations?.copy();
-    return { now: this.#now, size: this.#size, regions: this.#regions.slice(), creations };
+    return { now: this.#nowMs, size: this.#size, regions: this.#regions.slice(), creations };
   }
 
   /** Notes that a frozen view is being read, so that its memory is counted until `endReading`. */
@@ -230,12 +232,12 @@ export class Keyspace {
 
   /** Takes over the contents of `other`, which must not be used again. Takes constant time. */
   replaceWith(other: Keyspace): void {
-    this.#release(this.#leafBytes);
+    this.countReleasedBytes(this.#leafBytes);
     this.#leafBytes = other.#leafBytes;
     this.#regions = other.#regions;
     this.#expiringLeaves = other.#expiringLeaves;
     this.#generation = other.#generation;
-    this.#now = other.#now;
+    this.#nowMs = other.#nowMs;
     this.#size = other.#size;
     this.#expiringCount = other.#expiringCount;
     this.creations = other.creations;
@@ -254,7 +256,7 @@ export class Keyspace {
   }
 
   /** Applies a removal to a leaf, and drops the leaf if it becomes empty. */
-  #shrink(regionIndex: number, leafIndex: number, change: (leaf: Leaf) => void): void {
+  removeFromLeaf(regionIndex: number, leafIndex: number, change: (leaf: Leaf) => void): void {
     const region = this.#writableRegion(regionIndex);
     const leaf = this.#writableLeaf(region, leafIndex);
     this.#subtractFromTotals(leaf);
@@ -268,7 +270,7 @@ export class Keyspace {
     const region = this.#writableRegion(regionIndex);
     const leaf = region.leaves[leafIndex]!;
     this.#subtractFromTotals(leaf);
-    this.#release(leaf.heldBytes);
+    this.countReleasedBytes(leaf.heldBytes);
     this.#expiringLeaves.remove(leaf);
     region.remove(leafIndex);
     if (region.leaves.length === 0) this.#regions[regionIndex] = undefined;
@@ -318,12 +320,12 @@ export class Keyspace {
     this.#size += leaf.size;
     this.#expiringCount += leaf.expiringCount;
     this.#leafBytes += leaf.heldBytes;
-    this.#release(leaf.takeReleasedBytes());
+    this.countReleasedBytes(leaf.takeReleasedBytes());
     this.#expiringLeaves.update(leaf);
   }
 
   /** Counts released memory as retained by views, if any view is being read. */
-  #release(bytes: number): void {
+  countReleasedBytes(bytes: number): void {
     if (this.#readerCount > 0) this.#viewBytes += bytes;
   }
 }

@@ -194,7 +194,7 @@ export function commandFromRequest(
   const { starts, ends } = request;
   let size = commandHeaderBytes;
   for (let index = from; index < to; index++) size += fieldSize(ends[index]! - starts[index]!);
-  if (size > inPlaceBytesMin && fillsBuffer(request, to - 1)) {
+  if (size > inPlaceBytesMin && argumentFillsBuffer(request, to - 1)) {
     return encodeInPlace(opcode, flags, request, from, to);
   }
   const command = allocateCommand(size);
@@ -207,7 +207,7 @@ export function commandFromRequest(
   return command;
 }
 
-function fillsBuffer({ bytes, starts, ends }: Request, index: number): boolean {
+function argumentFillsBuffer({ bytes, starts, ends }: Request, index: number): boolean {
   const length = ends[index]! - starts[index]!;
   return length > inPlaceBytesMin && 8 * length > 7 * bytes.buffer.byteLength;
 }
@@ -301,7 +301,7 @@ export class CommandReader extends FieldReader {
 
 const slabBytes = 32 * 1024;
 /** V8 allocates arrays up to this size on its heap, which is faster than using the slab. */
-const onHeapBytes = 64;
+const onHeapBytesMax = 64;
 /**
  * Buffers above this size are not taken from the slab, because allocating them costs little
  * compared with copying data into them.
@@ -319,7 +319,7 @@ let slabUsedBytes = 0;
  * roughly in the order they entered it, so little memory is wasted.
  */
 export function allocateCommand(length: number): Uint8Array {
-  if (length <= onHeapBytes || length > slabAllocationBytesMax) return new Uint8Array(length);
+  if (length <= onHeapBytesMax || length > slabAllocationBytesMax) return new Uint8Array(length);
   if (slabUsedBytes + length > slab.length) {
     slab = new Uint8Array(slabBytes);
     slabUsedBytes = 0;

@@ -78,12 +78,12 @@ function* leavesOf(view: FrozenKeyspace): Generator<Leaf> {
 }
 
 function putHeader(target: Uint8Array, { now, size, creations }: FrozenKeyspace): number {
-  const numbers =
+  const headerNumbers =
     creations === undefined
       ? [plainFormat, now, size]
       : [creationsFormat, now, size, creations.firstVersion, creations.time];
   // Numbers below 128 encode as themselves, so the magic bytes can be written as varints.
-  return putFrame(target, 0, [...magic, ...numbers]);
+  return putFrame(target, 0, [...magic, ...headerNumbers]);
 }
 
 /** Writes a frame of varints, and returns its end offset. */
@@ -129,7 +129,7 @@ export class KvSnapshotReader implements IncrementalRestore {
   }
 
   push(chunk: Uint8Array): void {
-    this.#guard(() => {
+    this.runOrFail(() => {
       this.#offset -= this.#incoming.push(new Uint8Array(chunk), this.#offset);
       for (let end = this.#frameEnd(); end <= this.#incoming.end; end = this.#frameEnd()) {
         this.#readFrame(this.#incoming.bytes, this.#offset + frameHeaderBytes, end);
@@ -139,7 +139,7 @@ export class KvSnapshotReader implements IncrementalRestore {
   }
 
   finish(): void {
-    this.#guard(() => {
+    this.runOrFail(() => {
       if (this.#offset < this.#incoming.end || this.#missingCellCount > 0)
         throw new MalformedDataError('it is truncated');
       if (this.#expectedKeyCount === undefined) throw new MalformedDataError('it is empty');
@@ -155,7 +155,7 @@ export class KvSnapshotReader implements IncrementalRestore {
     this.#onFinish(this.#keyspace);
   }
 
-  #guard(step: () => void): void {
+  runOrFail(step: () => void): void {
     if (this.#error !== undefined) throw this.#error;
     try {
       step();
@@ -172,8 +172,10 @@ export class KvSnapshotReader implements IncrementalRestore {
     const { bytes, end } = this.#incoming;
     const offset = this.#offset;
     if (offset + frameHeaderBytes > end) return Number.POSITIVE_INFINITY;
-    const high = bytes[offset]! * 0x1000000 + bytes[offset + 1]! * 0x10000;
-    return offset + frameHeaderBytes + high + bytes[offset + 2]! * 0x100 + bytes[offset + 3]!;
+    const highBytesValue = bytes[offset]! * 0x1000000 + bytes[offset + 1]! * 0x10000;
+    return (
+      offset + frameHeaderBytes + highBytesValue + bytes[offset + 2]! * 0x100 + bytes[offset + 3]!
+    );
   }
 
   #readFrame(bytes: Uint8Array, start: number, end: number): void {

@@ -38,7 +38,7 @@ export class Leaf implements Expiring {
   isExpiryExact = true;
   /** Number of keys with an expiry. */
   expiringCount = 0;
-  #log = new RecordLog();
+  #recordLog = new RecordLog();
   #keys = new LeafKeys();
 
   constructor(regionIndex: number, generation: number) {
@@ -52,24 +52,24 @@ export class Leaf implements Expiring {
   }
 
   get isFull(): boolean {
-    return this.size > keysMax || (this.#log.liveBytes > bytesMax && this.size > 1);
+    return this.size > keysMax || (this.#recordLog.liveBytes > bytesMax && this.size > 1);
   }
 
   /** Approximate size of the records in a snapshot, in bytes. */
   get contentBytes(): number {
-    return this.#log.contentBytes;
+    return this.#recordLog.contentBytes;
   }
 
   /** Memory used, in bytes. */
   get heldBytes(): number {
-    return this.#log.heldBytes + this.#keys.heldBytes;
+    return this.#recordLog.heldBytes + this.#keys.heldBytes;
   }
 
   /**
    * Returns and resets the count of bytes that this leaf has freed but a frozen leaf still holds.
    */
   takeReleasedBytes(): number {
-    return this.#log.takeReleasedBytes();
+    return this.#recordLog.takeReleasedBytes();
   }
 
   /** Hash of the first key. */
@@ -88,7 +88,7 @@ export class Leaf implements Expiring {
     while (low < high) {
       const middle = (low + high) >>> 1;
       let comparison = keys.hashAt(middle) - hash;
-      if (comparison === 0) comparison = this.#log.compareKey(keys.offsetAt(middle), key);
+      if (comparison === 0) comparison = this.#recordLog.compareKey(keys.offsetAt(middle), key);
       if (comparison === 0) return middle;
       if (comparison < 0) low = middle + 1;
       else high = middle;
@@ -107,15 +107,15 @@ export class Leaf implements Expiring {
   }
 
   keyAt(index: number): ByteSpan {
-    return this.#log.key(this.#keys.offsetAt(index));
+    return this.#recordLog.key(this.#keys.offsetAt(index));
   }
 
   item(index: number): StoredValue {
-    return this.#log.item(this.#keys.offsetAt(index));
+    return this.#recordLog.item(this.#keys.offsetAt(index));
   }
 
   put(hash: number, key: ByteSpan, value: Value, version: number, expiresAt: number): void {
-    const offset = this.#log.append(this.#keys, key, value, version, expiresAt);
+    const offset = this.#recordLog.append(this.#keys, key, value, version, expiresAt);
     const position = this.#keys.isAfterLast(hash) ? ~this.size : this.find(hash, key);
     if (position >= 0) {
       this.#markDead(this.#keys.offsetAt(position));
@@ -140,20 +140,24 @@ export class Leaf implements Expiring {
    */
   putRecords(records: MigratedRecords, from: number, end: number): number {
     const keys = this.#keys;
-    const capacity = { end, keys: keysMax - keys.size, bytes: bytesMax - this.#log.liveBytes };
+    const capacity = {
+      end,
+      keys: keysMax - keys.size,
+      bytes: bytesMax - this.#recordLog.liveBytes,
+    };
     const to = keys.isAfterLast(records.hashAt(from)) ? records.endOfRun(from, capacity) : from;
     if (to === from) {
       const { key, value } = records.read(from);
       this.put(records.hashAt(from), key, value, records.version, value.expiresAt);
       return from + 1;
     }
-    const offset = this.#log.appendAll(keys, records.bytesOf(from, to), records.version);
+    const offset = this.#recordLog.appendAll(keys, records.bytesOf(from, to), records.version);
     const shift = offset - records.offsetAt(from);
     keys.reserve(to - from);
     for (let current = from; current < to; current++) {
       keys.insert(keys.size, records.hashAt(current), records.offsetAt(current) + shift);
       if (records.hasExpiry)
-        this.#trackExpiry(this.#log.expiresAt(records.offsetAt(current) + shift));
+        this.#trackExpiry(this.#recordLog.expiresAt(records.offsetAt(current) + shift));
     }
     return to;
   }
@@ -163,16 +167,16 @@ export class Leaf implements Expiring {
     for (let current = index; current < end; current++)
       this.#markDead(this.#keys.offsetAt(current));
     this.#keys.remove(index, end);
-    this.#log.compactIfSparse(this.#keys);
+    this.#recordLog.compactIfSparse(this.#keys);
   }
 
   /** Removes the keys that have expired by `now`, in ms, and makes `earliestExpiry` exact. */
   removeExpired(now: number): void {
     let earliest = noExpiry;
     this.#keys.retain((offset) => {
-      const expiresAt = this.#log.expiresAt(offset);
+      const expiresAt = this.#recordLog.expiresAt(offset);
       if (expiresAt <= now) {
-        this.#log.markDead(offset);
+        this.#recordLog.markDead(offset);
         this.expiringCount--;
         return false;
       }
@@ -181,7 +185,7 @@ export class Leaf implements Expiring {
     });
     this.earliestExpiry = earliest;
     this.isExpiryExact = true;
-    this.#log.compactIfSparse(this.#keys);
+    this.#recordLog.compactIfSparse(this.#keys);
   }
 
   /**
@@ -189,8 +193,8 @@ export class Leaf implements Expiring {
    * `earliestExpiry`.
    */
   #markDead(offset: number): void {
-    const expiresAt = this.expiringCount === 0 ? noExpiry : this.#log.expiresAt(offset);
-    this.#log.markDead(offset);
+    const expiresAt = this.expiringCount === 0 ? noExpiry : this.#recordLog.expiresAt(offset);
+    this.#recordLog.markDead(offset);
     if (expiresAt === noExpiry) return;
     this.expiringCount--;
     if (this.expiringCount === 0) {
@@ -206,7 +210,7 @@ export class Leaf implements Expiring {
     this.earliestExpiry = noExpiry;
     this.expiringCount = 0;
     for (let index = 0; index < this.size; index++) {
-      const expiresAt = this.#log.expiresAt(this.#keys.offsetAt(index));
+      const expiresAt = this.#recordLog.expiresAt(this.#keys.offsetAt(index));
       if (expiresAt !== noExpiry) this.expiringCount++;
       if (expiresAt < this.earliestExpiry) this.earliestExpiry = expiresAt;
     }
@@ -219,7 +223,7 @@ export class Leaf implements Expiring {
     copy.earliestExpiry = this.earliestExpiry;
     copy.isExpiryExact = this.isExpiryExact;
     copy.expiringCount = this.expiringCount;
-    copy.#log = this.#log.copy();
+    copy.#recordLog = this.#recordLog.copy();
     copy.#keys = this.#keys.copy();
     return copy;
   }
@@ -231,15 +235,15 @@ export class Leaf implements Expiring {
   split(): Leaf | undefined {
     const splitIndex = this.#splitIndex();
     if (splitIndex === 0) return undefined;
-    const upper = new Leaf(this.regionIndex, this.generation);
-    upper.#keys = this.#keys.splitAt(splitIndex);
-    upper.#log = this.#log.extract(upper.#keys);
-    this.#log = this.#log.extract(this.#keys);
+    const upperLeaf = new Leaf(this.regionIndex, this.generation);
+    upperLeaf.#keys = this.#keys.splitAt(splitIndex);
+    upperLeaf.#recordLog = this.#recordLog.extract(upperLeaf.#keys);
+    this.#recordLog = this.#recordLog.extract(this.#keys);
     if (this.expiringCount > 0) {
-      upper.recomputeExpiry();
+      upperLeaf.recomputeExpiry();
       this.recomputeExpiry();
     }
-    return upper;
+    return upperLeaf;
   }
 
   /**
@@ -260,12 +264,12 @@ export class Leaf implements Expiring {
 
   /** Size of the record at `index` in a snapshot, in bytes. */
   recordSize(index: number): number {
-    return this.#log.sizeOf(this.#keys.offsetAt(index));
+    return this.#recordLog.sizeOf(this.#keys.offsetAt(index));
   }
 
   /** Writes the record at `index`, which has `size` bytes, to `target`. Returns the end offset. */
   putRecord(index: number, size: number, target: Uint8Array, targetOffset: number): number {
-    return this.#log.write(this.#keys.offsetAt(index), size, target, targetOffset);
+    return this.#recordLog.write(this.#keys.offsetAt(index), size, target, targetOffset);
   }
 
   /**
@@ -273,11 +277,11 @@ export class Leaf implements Expiring {
    * its own.
    */
   outOfLineValue(index: number): ByteSpan | undefined {
-    return this.#log.outOfLineValue(this.#keys.offsetAt(index));
+    return this.#recordLog.outOfLineValue(this.#keys.offsetAt(index));
   }
 
   /** Like `putRecord` for an out-of-line value, but omits the value's bytes, which must follow. */
   putRecordHeader(index: number, target: Uint8Array, targetOffset: number): number {
-    return this.#log.writeHeader(this.#keys.offsetAt(index), target, targetOffset);
+    return this.#recordLog.writeHeader(this.#keys.offsetAt(index), target, targetOffset);
   }
 }

@@ -15,7 +15,7 @@ const allocatePairs = (size: number) =>
   new Uint32Array(2 * Math.max(capacityMin, size + (size >>> 1)));
 
 export class LeafKeys {
-  #pairs = emptyPairs;
+  #hashOffsetPairs = emptyPairs;
   #size = 0;
 
   /** Number of keys. */
@@ -25,35 +25,35 @@ export class LeafKeys {
 
   /** Memory used, in bytes. */
   get heldBytes(): number {
-    return this.#pairs.length * Uint32Array.BYTES_PER_ELEMENT;
+    return this.#hashOffsetPairs.length * Uint32Array.BYTES_PER_ELEMENT;
   }
 
   hashAt(index: number): number {
-    return this.#pairs[2 * index]!;
+    return this.#hashOffsetPairs[2 * index]!;
   }
 
   offsetAt(index: number): number {
-    return this.#pairs[2 * index + 1]!;
+    return this.#hashOffsetPairs[2 * index + 1]!;
   }
 
   setOffset(index: number, offset: number): void {
-    this.#pairs[2 * index + 1] = offset;
+    this.#hashOffsetPairs[2 * index + 1] = offset;
   }
 
   /** Whether `hash` is greater than the hash of every key. */
   isAfterLast(hash: number): boolean {
-    return this.#size === 0 || this.#pairs[2 * this.#size - 2]! < hash;
+    return this.#size === 0 || this.#hashOffsetPairs[2 * this.#size - 2]! < hash;
   }
 
   /** Ensures capacity for `count` more keys. */
   reserve(count: number): void {
-    if (2 * (this.#size + count) > this.#pairs.length) this.#grow(count);
+    if (2 * (this.#size + count) > this.#hashOffsetPairs.length) this.#grow(count);
   }
 
   /** Inserts a key at `index`. */
   insert(index: number, hash: number, offset: number): void {
     this.reserve(1);
-    const pairs = this.#pairs;
+    const pairs = this.#hashOffsetPairs;
     if (index < this.#size) pairs.copyWithin(2 * index + 2, 2 * index, 2 * this.#size);
     pairs[2 * index] = hash;
     pairs[2 * index + 1] = offset;
@@ -62,13 +62,13 @@ export class LeafKeys {
 
   /** Removes the keys at indexes `[index, end)`. */
   remove(index: number, end = index + 1): void {
-    this.#pairs.copyWithin(2 * index, 2 * end, 2 * this.#size);
+    this.#hashOffsetPairs.copyWithin(2 * index, 2 * end, 2 * this.#size);
     this.#size -= end - index;
   }
 
   /** Keeps only the keys whose offset satisfies `isKept`. */
   retain(isKept: (offset: number) => boolean): void {
-    const pairs = this.#pairs;
+    const pairs = this.#hashOffsetPairs;
     let keptCount = 0;
     for (let index = 0; index < this.#size; index++) {
       const hash = this.hashAt(index);
@@ -88,24 +88,24 @@ export class LeafKeys {
 
   /** Moves the keys from `index` on to a new list and returns it. */
   splitAt(index: number): LeafKeys {
-    const upper = this.#slice(index, this.#size);
-    this.#pairs = this.#slice(0, index).#pairs;
+    const upperKeys = this.#slice(index, this.#size);
+    this.#hashOffsetPairs = this.#slice(0, index).#hashOffsetPairs;
     this.#size = index;
-    return upper;
+    return upperKeys;
   }
 
   #slice(from: number, to: number): LeafKeys {
     const size = to - from;
     const slice = new LeafKeys();
-    slice.#pairs = allocatePairs(size);
-    slice.#pairs.set(this.#pairs.subarray(2 * from, 2 * to));
+    slice.#hashOffsetPairs = allocatePairs(size);
+    slice.#hashOffsetPairs.set(this.#hashOffsetPairs.subarray(2 * from, 2 * to));
     slice.#size = size;
     return slice;
   }
 
   #grow(count: number): void {
     const pairs = allocatePairs(this.#size + count);
-    pairs.set(this.#pairs);
-    this.#pairs = pairs;
+    pairs.set(this.#hashOffsetPairs);
+    this.#hashOffsetPairs = pairs;
   }
 }

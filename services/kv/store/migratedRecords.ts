@@ -71,12 +71,18 @@ export class MigratedRecords {
     const end = fieldEnd(chunk, offset);
     assertValue(chunk, varintEnd(chunk, expiryOffset), end);
     if (chunk[expiryOffset] !== 0) this.hasExpiry = true;
-    let to = this.offsetAt(this.size);
-    bytes.copyWithin(to, shift + start, shift + keyEnd);
-    to = putBytes(bytes, to + keyEnd - start, encodedVersion, 0, encodedVersion.length);
-    bytes.copyWithin(to, shift + expiryOffset, shift + end);
+    let writeOffset = this.offsetAt(this.size);
+    bytes.copyWithin(writeOffset, shift + start, shift + keyEnd);
+    writeOffset = putBytes(
+      bytes,
+      writeOffset + keyEnd - start,
+      encodedVersion,
+      0,
+      encodedVersion.length,
+    );
+    bytes.copyWithin(writeOffset, shift + expiryOffset, shift + end);
     this.#hashes.push(keyHash(chunk, varintEnd(chunk, start), keyEnd));
-    this.#offsets.push(to + end - expiryOffset);
+    this.#offsets.push(writeOffset + end - expiryOffset);
     return end;
   }
 

@@ -34,7 +34,7 @@ const spareBytesMin = 512;
 const emptyBuffer = new Uint8Array(0);
 
 export class RecordLog {
-  #bytes = emptyBuffer;
+  #buffer = emptyBuffer;
   #usedBytes = 0;
   #deadBytes = 0;
   /** Out-of-line values, by the offset of their record. */
@@ -62,7 +62,7 @@ export class RecordLog {
 
   /** Memory used, in bytes, including dead records and spare capacity. */
   get heldBytes(): number {
-    return this.#bytes.length + this.#outOfLineBytes;
+    return this.#buffer.length + this.#outOfLineBytes;
   }
 
   /**
@@ -81,8 +81,8 @@ export class RecordLog {
       recordHeaderSize(key, version, expiresAt) + (outOfLine === undefined ? valueSize(value) : 1);
     this.#reserve(keys, size);
     const offset = this.#usedBytes;
-    const targetOffset = putRecordHeader(this.#bytes, offset, key, version, expiresAt);
-    if (outOfLine === undefined) putValue(this.#bytes, targetOffset, value);
+    const targetOffset = putRecordHeader(this.#buffer, offset, key, version, expiresAt);
+    if (outOfLine === undefined) putValue(this.#buffer, targetOffset, value);
     else this.#storeOutOfLine(offset, outOfLine);
     this.#usedBytes += size;
     if (version > this.#versionMax) this.#versionMax = version;
@@ -96,7 +96,7 @@ export class RecordLog {
   appendAll(keys: LeafKeys, records: Uint8Array, version: number): number {
     this.#reserve(keys, records.length);
     const offset = this.#usedBytes;
-    this.#bytes.set(records, offset);
+    this.#buffer.set(records, offset);
     this.#usedBytes += records.length;
     if (version > this.#versionMax) this.#versionMax = version;
     return offset;
@@ -107,7 +107,7 @@ export class RecordLog {
    * offsets in `keys`.
    */
   #reserve(keys: LeafKeys, size: number): void {
-    if (this.#usedBytes + size > this.#bytes.length) this.#reallocate(keys, size);
+    if (this.#usedBytes + size > this.#buffer.length) this.#reallocate(keys, size);
   }
 
   /**
@@ -157,11 +157,11 @@ export class RecordLog {
 
   /** Compares the key of a record with `key`; see `compareRecordKey`. */
   compareKey(offset: number, key: ByteSpan): number {
-    return compareRecordKey(this.#bytes, offset, key);
+    return compareRecordKey(this.#buffer, offset, key);
   }
 
   key(offset: number): ByteSpan {
-    const reader = new FieldReader(this.#bytes, offset);
+    const reader = new FieldReader(this.#buffer, offset);
     reader.next();
     return reader;
   }
@@ -202,11 +202,11 @@ export class RecordLog {
   write(offset: number, size: number, target: Uint8Array, targetOffset: number): number {
     const outOfLine = this.#outOfLineValues?.get(offset);
     if (outOfLine === undefined)
-      return copyBytes(this.#bytes, offset, offset + size, target, targetOffset);
+      return copyBytes(this.#buffer, offset, offset + size, target, targetOffset);
     const headerEnd = offset + size - valueSize(outOfLine);
     return putValue(
       target,
-      copyBytes(this.#bytes, offset, headerEnd, target, targetOffset),
+      copyBytes(this.#buffer, offset, headerEnd, target, targetOffset),
       outOfLine,
     );
   }
@@ -226,14 +226,14 @@ export class RecordLog {
     const headerEnd = this.#recordEnd(offset) - 1;
     return putValueHeader(
       target,
-      copyBytes(this.#bytes, offset, headerEnd, target, targetOffset),
+      copyBytes(this.#buffer, offset, headerEnd, target, targetOffset),
       outOfLine,
     );
   }
 
   #clone(): RecordLog {
     const clone = new RecordLog();
-    clone.#bytes = this.#bytes;
+    clone.#buffer = this.#buffer;
     clone.#usedBytes = this.#usedBytes;
     clone.#deadBytes = this.#deadBytes;
     clone.#outOfLineValues = this.#outOfLineValues && new Map(this.#outOfLineValues);
@@ -248,25 +248,25 @@ export class RecordLog {
   }
 
   #read(offset: number): RecordReader {
-    const reader = new RecordReader(this.#bytes, offset);
+    const reader = new RecordReader(this.#buffer, offset);
     reader.readRecord();
     return reader;
   }
 
   #recordEnd(offset: number): number {
-    return recordEnd(this.#bytes, offset);
+    return recordEnd(this.#buffer, offset);
   }
 
   /** Moves the live records to a new buffer with capacity for at least `size` more bytes. */
   #reallocate(keys: LeafKeys, size: number): void {
-    const needed = this.liveBytes + size;
-    const spare = Math.max(needed >>> 1, spareBytesMin);
-    const bytes = new Uint8Array(needed + spare);
-    if (this.#deadBytes === 0) copyBytes(this.#bytes, 0, this.#usedBytes, bytes, 0);
+    const neededBytes = this.liveBytes + size;
+    const spareBytes = Math.max(neededBytes >>> 1, spareBytesMin);
+    const bytes = new Uint8Array(neededBytes + spareBytes);
+    if (this.#deadBytes === 0) copyBytes(this.#buffer, 0, this.#usedBytes, bytes, 0);
     else this.#copyLiveRecords(keys, bytes);
-    if (this.#isShared) this.#releasedBytes += this.#bytes.length;
+    if (this.#isShared) this.#releasedBytes += this.#buffer.length;
     this.#isShared = false;
-    this.#bytes = bytes;
+    this.#buffer = bytes;
   }
 
   /** Copies the live records in key order, with one copy for each run of adjacent records. */
@@ -280,7 +280,7 @@ export class RecordLog {
     for (let index = 0; index < keys.size; index++) {
       const offset = keys.offsetAt(index);
       if (offset !== end) {
-        targetOffset = copyBytes(this.#bytes, start, end, bytes, targetOffset);
+        targetOffset = copyBytes(this.#buffer, start, end, bytes, targetOffset);
         start = offset;
       }
       keys.setOffset(index, targetOffset + offset - start);
@@ -288,7 +288,7 @@ export class RecordLog {
       if (value !== undefined) this.#storeOutOfLine(targetOffset + offset - start, value);
       end = this.#recordEnd(offset);
     }
-    this.#usedBytes = copyBytes(this.#bytes, start, end, bytes, targetOffset);
+    this.#usedBytes = copyBytes(this.#buffer, start, end, bytes, targetOffset);
     this.#deadBytes = 0;
   }
 }

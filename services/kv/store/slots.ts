@@ -94,7 +94,7 @@ function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly nu
 /** Whether a command, or any command of a transaction, covers the whole keyspace. */
 export function coversAllKeys(command: Uint8Array): boolean {
   const opcode = command[0]!;
-  if (opcode === operation.transaction) return commandsIn(command).some(coversAllKeys);
+  if (opcode === operation.transaction) return transactionCommands(command).some(coversAllKeys);
   if (opcode === operation.clear || opcode === operation.count) return true;
   return (
     (argumentsBeforeRanges.has(opcode) || opcode === operation.scan) &&
@@ -103,7 +103,7 @@ export function coversAllKeys(command: Uint8Array): boolean {
 }
 
 /** Returns the commands of a transaction. */
-function commandsIn(transaction: Uint8Array): readonly Uint8Array[] {
+function transactionCommands(transaction: Uint8Array): readonly Uint8Array[] {
   const reader = new CommandReader(transaction);
   const commands: Uint8Array[] = [];
   for (let remaining = reader.varint(); remaining > 0; remaining--) {

@@ -34,13 +34,13 @@ function classOf(code: number): number {
 
 export class WordTable {
   /** The scan buffer: an unfinished word from the previous chunk, followed by new text. */
-  #text = new Uint8Array(scanBytes);
+  #scanBuffer = new Uint8Array(scanBytes);
   /** The bytes of all words, each followed by a newline. */
   #words = new Uint8Array(2 ** 16);
   #wordsLength = 0;
   /** The entries, indexed from 1. */
   #entries = new Int32Array(entryWidth * 2 ** 12);
-  #count = 0;
+  #entryCount = 0;
   /**
    * The hash slots, with open addressing. Each holds an entry index, or 0 if it is free. At most
    * half of them are in use.
@@ -50,7 +50,7 @@ export class WordTable {
   /** Empties the table but keeps its capacity. */
   clear(): void {
     this.#slots.fill(0);
-    this.#count = 0;
+    this.#entryCount = 0;
     this.#wordsLength = 0;
   }
 
@@ -60,7 +60,7 @@ export class WordTable {
    */
   forEach(onWord: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');
-    for (let entryIndex = 1; entryIndex <= this.#count; entryIndex++) {
+    for (let entryIndex = 1; entryIndex <= this.#entryCount; entryIndex++) {
       const count = this.#entries[entryWidth * entryIndex + countField]!;
       for (const word of splitRun(runs[entryIndex - 1]!)) onWord(word, count);
     }
@@ -71,8 +71,9 @@ export class WordTable {
     characterClasses ??= buildClassTable();
     let carriedBytes = 0;
     for (let offset = 0; offset < text.length; ) {
-      if (this.#text.length < 2 * carriedBytes) this.#text = doubled(this.#text);
-      const freeSpace = this.#text.subarray(carriedBytes);
+      if (this.#scanBuffer.length < 2 * carriedBytes)
+        this.#scanBuffer = withDoubledCapacity(this.#scanBuffer);
+      const freeSpace = this.#scanBuffer.subarray(carriedBytes);
       // The slice may end in half a surrogate pair. That half would need three bytes, which do not
       // fit, so `encodeInto` leaves it for the next round.
       const part = text.slice(offset, offset + freeSpace.length);
@@ -87,7 +88,7 @@ export class WordTable {
    * the buffer and returns its length.
    */
   #scan(length: number, isLast: boolean): number {
-    const text = this.#text;
+    const text = this.#scanBuffer;
     const classOfByte = characterClasses!;
     let multiByteClass = nonLetter;
     let from = -1;
@@ -107,17 +108,17 @@ export class WordTable {
         }
         hash = (Math.imul(hash, 31) + byte) | 0;
       } else if (from >= 0) {
-        this.#add(from, offset, hash);
+        this.#countWord(from, offset, hash);
         from = -1;
       }
     }
     if (from < 0) return 0;
-    if (isLast) this.#add(from, length, hash);
+    if (isLast) this.#countWord(from, length, hash);
     else text.copyWithin(0, from, length);
     return length - from;
   }
 
-  #add(from: number, to: number, hash: number): void {
+  #countWord(from: number, to: number, hash: number): void {
     const entries = this.#entries;
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -126,42 +127,43 @@ export class WordTable {
       const entryOffset = entryWidth * slots[offset]!;
       if (
         entries[entryOffset + hashField] !== hash ||
-        !this.#matches(entries[entryOffset + offsetField]!, from, to)
+        !this.#matchesStoredWord(entries[entryOffset + offsetField]!, from, to)
       )
         continue;
       entries[entryOffset + countField]!++;
       return;
     }
-    slots[offset] = ++this.#count;
-    this.#insert(from, to, hash);
-    if (2 * this.#count > mask) this.#grow();
+    slots[offset] = ++this.#entryCount;
+    this.#insertEntry(from, to, hash);
+    if (2 * this.#entryCount > mask) this.#growSlots();
   }
 
   /** Whether the stored word at `begin` equals the scanned bytes from `from` to `to`. */
-  #matches(begin: number, from: number, to: number): boolean {
-    const text = this.#text;
+  #matchesStoredWord(begin: number, from: number, to: number): boolean {
+    const text = this.#scanBuffer;
     const words = this.#words;
     let offset = begin;
     for (let next = from; next < to; next++) if (words[offset++] !== text[next]) return false;
     return words[offset] === lineEnd;
   }
 
-  #insert(from: number, to: number, hash: number): void {
+  #insertEntry(from: number, to: number, hash: number): void {
     const begin = this.#wordsLength;
     const end = begin + to - from;
-    while (this.#words.length <= end) this.#words = doubled(this.#words);
-    this.#words.set(this.#text.subarray(from, to), begin);
+    while (this.#words.length <= end) this.#words = withDoubledCapacity(this.#words);
+    this.#words.set(this.#scanBuffer.subarray(from, to), begin);
     this.#words[end] = lineEnd;
     this.#wordsLength = end + 1;
-    const entryOffset = entryWidth * this.#count;
-    if (this.#entries.length < entryOffset + entryWidth) this.#entries = doubled(this.#entries);
+    const entryOffset = entryWidth * this.#entryCount;
+    if (this.#entries.length < entryOffset + entryWidth)
+      this.#entries = withDoubledCapacity(this.#entries);
     this.#entries.set([hash, begin, 1], entryOffset);
   }
 
-  #grow(): void {
+  #growSlots(): void {
     this.#slots = new Int32Array(2 * this.#slots.length);
     const mask = this.#slots.length - 1;
-    for (let entryIndex = 1; entryIndex <= this.#count; entryIndex++) {
+    for (let entryIndex = 1; entryIndex <= this.#entryCount; entryIndex++) {
       const hash = this.#entries[entryWidth * entryIndex + hashField]!;
       let offset = (hash ^ (hash >>> 15)) & mask;
       while (this.#slots[offset] !== 0) offset = (offset + 1) & mask;
@@ -186,7 +188,7 @@ function classOfMultiByte(text: Uint8Array, offset: number): number {
   return codePoint < characterClasses!.length ? characterClasses![codePoint]! : classOf(codePoint);
 }
 
-function doubled<T extends Uint8Array | Int32Array>(array: T): T {
+function withDoubledCapacity<T extends Uint8Array | Int32Array>(array: T): T {
   const larger = new (array.constructor as new (length: number) => T)(2 * array.length);
   larger.set(array);
   return larger;

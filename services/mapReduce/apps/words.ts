@@ -6,18 +6,21 @@
 /** A letter followed by letters, combining marks, and zero-width joiners or non-joiners. */
 const letterRuns = /\p{L}[\p{L}\p{M}\u200c\u200d]*/gu;
 
-const ascii = /^[a-z]*$/iu;
-const scripts = 'Han|Hiragana|Katakana|Thai|Lao|Khmer|Myanmar'.split('|');
+const asciiWordPattern = /^[a-z]*$/iu;
+const unspacedScripts = 'Han|Hiragana|Katakana|Thai|Lao|Khmer|Myanmar'.split('|');
 /** Matches the scripts that do not separate words with spaces. */
-const unspaced = new RegExp(`[${scripts.map((name) => `\\p{Script=${name}}`).join('')}]`, 'u');
+const unspacedScriptPattern = new RegExp(
+  `[${unspacedScripts.map((name) => `\\p{Script=${name}}`).join('')}]`,
+  'u',
+);
 
 let segmenter: Intl.Segmenter | undefined;
 
 /** Splits a run of letters into words. Most runs are a single word. */
 export function splitRun(run: string): readonly string[] {
-  if (ascii.test(run)) return [run];
+  if (asciiWordPattern.test(run)) return [run];
   const composed = run.replace(/[\u200c\u200d]+$/u, '').normalize('NFC');
-  if (!unspaced.test(composed)) return [composed];
+  if (!unspacedScriptPattern.test(composed)) return [composed];
   // Use a fixed locale, so that all workers segment identically.
   segmenter ??= new Intl.Segmenter('en', { granularity: 'word' });
   return Array.from(segmenter.segment(composed), ({ segment }) => segment);

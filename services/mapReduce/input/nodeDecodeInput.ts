@@ -22,19 +22,19 @@ export async function* toPlainUtf8(
   description: InputDescription,
 ): AsyncGenerator<Uint8Array> {
   const { name } = description;
-  yield* withHead(input, (head, all) => {
+  yield* withHead(input, (head, wholeInput) => {
     const compression = detectCompression(head);
     if (compression !== undefined) {
-      return toPlainUtf8(decompress(all, compression, name), description);
+      return toPlainUtf8(decompress(wholeInput, compression, name), description);
     }
     const encoding = detectEncoding(head, description);
-    if (encoding === 'utf-8') return withLineFeeds(head, all);
-    return withHead(transcode(all, encoding, name), withLineFeeds);
+    if (encoding === 'utf-8') return withLineFeeds(head, wholeInput);
+    return withHead(transcode(wholeInput, encoding, name), withLineFeeds);
   });
 }
 
-function withLineFeeds(head: Buffer, all: Bytes): Bytes {
-  return hasCrLineEnds(head) ? replaceCarriageReturns(all) : all;
+function withLineFeeds(head: Buffer, wholeInput: Bytes): Bytes {
+  return hasCrLineEnds(head) ? replaceCarriageReturns(wholeInput) : wholeInput;
 }
 
 /** Replaces CR and CRLF with LF. */
@@ -75,7 +75,7 @@ async function* transcode(
  */
 async function* withHead(
   input: Bytes,
-  convert: (head: Buffer, all: Bytes) => Bytes,
+  convert: (head: Buffer, wholeInput: Bytes) => Bytes,
 ): AsyncGenerator<Uint8Array> {
   const iterator = input[Symbol.asyncIterator]();
   const chunks: Uint8Array[] = [];
@@ -89,12 +89,12 @@ async function* withHead(
     }
     return Buffer.concat(chunks, Math.min(length, buffered));
   };
-  async function* all(): AsyncGenerator<Uint8Array> {
+  async function* wholeInput(): AsyncGenerator<Uint8Array> {
     yield* chunks.splice(0);
     yield* { [Symbol.asyncIterator]: () => iterator };
   }
   try {
-    yield* convert(await peek(headLength(await peek(headBytes))), all());
+    yield* convert(await peek(headLength(await peek(headBytes))), wholeInput());
   } finally {
     // Close the input without awaiting the result, because a read from an idle pipe may still be
     // pending.

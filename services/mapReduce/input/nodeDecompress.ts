@@ -24,7 +24,10 @@ export async function* decompress(
   name: string,
 ): AsyncGenerator<Uint8Array> {
   const stream = compression === 'gzip' ? zlib.createGunzip() : createZstd(name);
-  const feeding = feed(compression === 'gzip' ? input : splitAtZstdFrames(input), stream);
+  const feeding = feedDecompressor(
+    compression === 'gzip' ? input : splitAtZstdFrames(input),
+    stream,
+  );
   feeding.catch((error: Error) => stream.destroy(error));
   try {
     yield* stream;
@@ -48,13 +51,13 @@ function createZstd(name: string): zlib.Gunzip {
  * Writes the input to a decompressor. If the decompressor stops early, the rest of the input must
  * be null bytes.
  */
-async function feed(input: Bytes, stream: zlib.Gunzip): Promise<void> {
+async function feedDecompressor(input: Bytes, stream: zlib.Gunzip): Promise<void> {
   let offset = 0;
   for await (const chunk of input) {
     if (stream.destroyed && !stream.readableEnded) return;
     if (stream.bytesWritten === offset) await write(stream, chunk);
     const unused = chunk.subarray(Math.max(0, stream.bytesWritten - offset));
-    if (unused.some((byte) => byte !== 0)) throw unexpectedData(stream.bytesWritten);
+    if (unused.some((byte) => byte !== 0)) throw unexpectedDataError(stream.bytesWritten);
     offset += chunk.length;
   }
   stream.end();
@@ -74,7 +77,7 @@ function write(stream: zlib.Gunzip, chunk: Uint8Array): Promise<void> {
   });
 }
 
-function unexpectedData(offset: number): CorruptInput {
+function unexpectedDataError(offset: number): CorruptInput {
   return new CorruptInput(`unexpected data after byte ${offset}`);
 }
 
@@ -91,7 +94,7 @@ interface Field {
  */
 function* zstdFields(offset: number): Generator<Field, void, number> {
   const type = zstdFrameType(yield { length: 4, isNumber: true });
-  if (type === undefined) throw unexpectedData(offset);
+  if (type === undefined) throw unexpectedDataError(offset);
   if (type === 'skippable') {
     yield { length: yield { length: 4, isNumber: true } };
     return;

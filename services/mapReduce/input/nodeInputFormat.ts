@@ -103,26 +103,31 @@ export function detectEncoding(head: Buffer, { name, encoding }: InputDescriptio
     throw new JobRefused(`${name} ${problem}: ${remedy}`);
   };
   const start = head.toString('latin1', 0, signatureBytes);
-  for (const [what, sign, remedy] of unsupportedFormats) {
-    if (sign.test(start)) refuse(`is ${what}`, remedy);
+  for (const [what, signature, remedy] of unsupportedFormats) {
+    if (signature.test(start)) refuse(`is ${what}`, remedy);
   }
   if (head[0] === 0 && hadoopBlockExtension.test(name)) {
     refuse('is compressed with a Hadoop block codec', unpackWith('hadoop fs -text'));
   }
   const utf32 = utf32Encoding(head);
   if (utf32 !== undefined) refuse('is UTF-32', `convert it first, with iconv -f ${utf32} -t UTF-8`);
-  const marked = bomEncoding(head);
-  if (marked !== undefined) return marked;
-  const given = encoding === undefined ? undefined : new TextDecoder(encoding).encoding;
+  const encodingFromBom = bomEncoding(head);
+  if (encodingFromBom !== undefined) return encodingFromBom;
+  const requestedEncoding = encoding === undefined ? undefined : new TextDecoder(encoding).encoding;
   const utf16 = utf16Encoding(head);
-  if (utf16 !== undefined && given !== utf16 && given !== 'utf-8') {
+  if (utf16 !== undefined && requestedEncoding !== utf16 && requestedEncoding !== 'utf-8') {
     const remedy = `specify --encoding ${utf16}, or --encoding utf-8 for UTF-8 with null bytes`;
     refuse('looks like UTF-16 without a byte-order mark', remedy);
   }
-  if (given?.startsWith('utf-16') && head.includes('\n') && !head.includes(0) && isUtf8(head)) {
-    refuse(`looks like UTF-8, not ${given}`, 'convert all input to one encoding first');
+  if (
+    requestedEncoding?.startsWith('utf-16') &&
+    head.includes('\n') &&
+    !head.includes(0) &&
+    isUtf8(head)
+  ) {
+    refuse(`looks like UTF-8, not ${requestedEncoding}`, 'convert all input to one encoding first');
   }
-  return given ?? 'utf-8';
+  return requestedEncoding ?? 'utf-8';
 }
 
 /**
@@ -149,20 +154,20 @@ function utf32Encoding(head: Buffer): string | undefined {
 function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
   if (!head.includes(0)) return undefined;
   const score = (read: (offset: number) => number): number => {
-    let [alphabetic, lineFeeds, otherLineFeeds] = [0, 0, 0];
+    let [alphabetic, lineFeeds, strayLineFeedBytes] = [0, 0, 0];
     for (let offset = 0; offset + 2 <= head.length; offset += 2) {
       const unit = read(offset);
       if (unit === 0) return 0;
       if (unit < 0x900) alphabetic++;
       if (unit === 10) lineFeeds++;
-      else if (head[offset] === 10 || head[offset + 1] === 10) otherLineFeeds++;
+      else if (head[offset] === 10 || head[offset + 1] === 10) strayLineFeedBytes++;
     }
-    return alphabetic > head.length / 4 || lineFeeds > otherLineFeeds ? alphabetic : 0;
+    return alphabetic > head.length / 4 || lineFeeds > strayLineFeedBytes ? alphabetic : 0;
   };
-  const little = score((offset) => head.readUInt16LE(offset));
-  const big = score((offset) => head.readUInt16BE(offset));
-  if (little === 0 && big === 0) return undefined;
-  return little >= big ? 'utf-16le' : 'utf-16be';
+  const littleEndianScore = score((offset) => head.readUInt16LE(offset));
+  const bigEndianScore = score((offset) => head.readUInt16BE(offset));
+  if (littleEndianScore === 0 && bigEndianScore === 0) return undefined;
+  return littleEndianScore >= bigEndianScore ? 'utf-16le' : 'utf-16be';
 }
 
 /** Whether UTF-8 text has more lone CR line ends (as on classic Mac OS) than LF line ends. */

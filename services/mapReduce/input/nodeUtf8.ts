@@ -2,14 +2,14 @@
 import { isUtf8 } from 'node:buffer';
 
 /** The character that a decoder substitutes for invalid bytes. Valid text may contain it too. */
-const replacement = '\ufffd';
+const replacementCharacter = '\ufffd';
 
 /**
  * Throws, naming the file and offset, if `bytes` is not valid UTF-8. `text` is their decoded form
  * and `from` is their offset in the file.
  */
 export function assertUtf8(text: string, bytes: Uint8Array, name: string, from: number): void {
-  if (!text.includes(replacement) || isUtf8(bytes)) return;
+  if (!text.includes(replacementCharacter) || isUtf8(bytes)) return;
   const remedy = 'specify its encoding (for example --encoding latin1)';
   throw new Error(
     `${name} is not valid UTF-8 at byte ${from + firstInvalidOffset(text, bytes)}: ${remedy}`,
@@ -18,9 +18,13 @@ export function assertUtf8(text: string, bytes: Uint8Array, name: string, from: 
 
 /** The offset of the first invalid byte. */
 function firstInvalidOffset(text: string, bytes: Uint8Array): number {
-  for (let index = text.indexOf(replacement); ; index = text.indexOf(replacement, index + 1)) {
+  for (
+    let index = text.indexOf(replacementCharacter);
+    ;
+    index = text.indexOf(replacementCharacter, index + 1)
+  ) {
     const offset = Buffer.byteLength(text.slice(0, index));
-    const isLiteral = Buffer.from(replacement).equals(bytes.subarray(offset, offset + 3));
+    const isLiteral = Buffer.from(replacementCharacter).equals(bytes.subarray(offset, offset + 3));
     if (!isLiteral) return offset;
   }
 }

@@ -48,7 +48,7 @@ export function failAttempt(before: JobContext, event: JobEventOf<'failed'>): Jo
   )
     return context;
   if (context.plan!.isSkipping && record !== undefined)
-    return suspectRecord(context, record, failure);
+    return suspectOrSkipRecord(context, record, failure);
   return countFailure(context, task, failure);
 }
 
@@ -73,15 +73,19 @@ function isSameRecord(record: TaskRecord, other: TaskRecord): boolean {
 }
 
 /** Marks a record as suspect after its first failure, and skips it after the second. */
-function suspectRecord(context: JobContext, record: TaskRecord, failure: Failure): JobContext {
+function suspectOrSkipRecord(
+  context: JobContext,
+  record: TaskRecord,
+  failure: Failure,
+): JobContext {
   const { suspects, failures } = context;
-  const others = suspects.filter((suspect) => !isSameRecord(suspect, record));
-  if (others.length === suspects.length) {
+  const otherSuspects = suspects.filter((suspect) => !isSameRecord(suspect, record));
+  if (otherSuspects.length === suspects.length) {
     return countFailure({ ...context, suspects: [...suspects, record] }, record.task, failure);
   }
   const resetFailures = { ...failures, [record.task]: 0 };
   return skipRecord(
-    { ...context, suspects: others, failures: resetFailures },
+    { ...context, suspects: otherSuspects, failures: resetFailures },
     { ...failure, ...record },
   );
 }
@@ -94,10 +98,10 @@ function countFailure(context: JobContext, task: number, failure: Failure): JobC
   const { plan, maps, failures } = context;
   const { attemptsMax, isSkipping } = plan!;
   const isMapping = maps.length === 0;
-  const count = (failures[task] ?? 0) + 1;
-  const updated = { ...context, failures: { ...failures, [task]: count } };
+  const failureCount = (failures[task] ?? 0) + 1;
+  const updated = { ...context, failures: { ...failures, [task]: failureCount } };
   const isRecordKnown = isSkipping && failure.record !== undefined;
-  if (count < (isRecordKnown ? Math.max(attemptsForBadRecord, attemptsMax) : attemptsMax))
+  if (failureCount < (isRecordKnown ? Math.max(attemptsForBadRecord, attemptsMax) : attemptsMax))
     return updated;
   if (!isSkipping || !isMapping)
     return { ...updated, failure: failureText(updated, task, failure) };
@@ -121,14 +125,18 @@ function skipRecord(context: JobContext, { task, from, to, reason }: Skipped): J
 function failureText(context: JobContext, task: number, failure: Failure): string {
   const { plan, maps, reduces } = context;
   const { reason, record } = failure;
-  const times = `came to nothing ${plan!.attemptsMax} times; the last time`;
-  if (reduces.length > 0) return `to put the outputs into their places ${times}: ${reason}`;
-  if (maps.length > 0) return `reduce task ${task} ${times}: ${reason}`;
+  const failureCountText = `came to nothing ${plan!.attemptsMax} times; the last time`;
+  if (reduces.length > 0)
+    return `to put the outputs into their places ${failureCountText}: ${reason}`;
+  if (maps.length > 0) return `reduce task ${task} ${failureCountText}: ${reason}`;
   const split = splitOf(plan!, task);
   if (record !== undefined) {
-    return `map task ${task} ${times} at ${formatLocation({ ...split, ...record })}: ${reason}`;
+    return (
+      `map task ${task} ${failureCountText} at ` +
+      `${formatLocation({ ...split, ...record })}: ${reason}`
+    );
   }
-  return `map task ${task} (${formatLocation(split)}) ${times}: ${reason}`;
+  return `map task ${task} (${formatLocation(split)}) ${failureCountText}: ${reason}`;
 }
 
 /**

@@ -38,7 +38,11 @@ export function jobProgress(
   const mapTokens = isMapping ? tasks : maps;
   const reduceTokens = context.reduces.length > 0 ? context.reduces : isMapping ? [] : tasks;
   const running = new Set(context.attempts.map(({ task }) => task)).size;
-  const stageOf = (stage: StageProgress['stage'], tokens: readonly number[], count: number) => {
+  const stageProgress = (
+    stage: StageProgress['stage'],
+    tokens: readonly number[],
+    count: number,
+  ) => {
     const done = tokens.filter((token) => token !== 0).length;
     const isCurrent = value === stage;
     const runningCount = isCurrent ? running : 0;
@@ -47,8 +51,8 @@ export function jobProgress(
   return {
     state: value,
     stages: [
-      stageOf('mapping', mapTokens, mapTokens.length),
-      stageOf('reducing', reduceTokens, plan?.reduceCount ?? 0),
+      stageProgress('mapping', mapTokens, mapTokens.length),
+      stageProgress('reducing', reduceTokens, plan?.reduceCount ?? 0),
     ],
     reissues: context.reissues,
     skipped: context.skipped.length,

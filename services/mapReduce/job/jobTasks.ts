@@ -52,11 +52,11 @@ export function hasAssignableTask({ again, next, tasks }: JobContext): boolean {
 
 /** Whether there is an assignable task that no worker is running. */
 export function hasUnattendedTask(context: JobContext): boolean {
-  return context.next < context.tasks.length || unattendedRetry(context) !== undefined;
+  return context.next < context.tasks.length || firstUnattendedRetry(context) !== undefined;
 }
 
 /** The first requeued task that no worker is running. */
-function unattendedRetry({ again, attempts }: JobContext): number | undefined {
+function firstUnattendedRetry({ again, attempts }: JobContext): number | undefined {
   return again.find((task) => !attempts.some((attempt) => attempt.task === task));
 }
 
@@ -66,7 +66,8 @@ function unattendedRetry({ again, attempts }: JobContext): number | undefined {
  */
 function nextRetry(context: JobContext): number | undefined {
   return (
-    unattendedRetry(context) ?? (context.next < context.tasks.length ? undefined : context.again[0])
+    firstUnattendedRetry(context) ??
+    (context.next < context.tasks.length ? undefined : context.again[0])
   );
 }
 
@@ -78,7 +79,7 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
   const { plan, again, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
   const retryTask = nextRetry(context);
-  const remaining = again.filter((task) => task !== retryTask);
+  const remainingRetries = again.filter((task) => task !== retryTask);
   const next = retryTask === undefined ? context.next + 1 : context.next;
   const task = retryTask ?? context.next;
   const token = context.lastToken + 1;
@@ -87,7 +88,7 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
   return {
     tasks,
     next,
-    again: remaining,
+    again: remainingRetries,
     lastToken: token,
     reissues: reissues + (retryTask === undefined ? 0 : 1),
     // A worker that requests a task has abandoned its earlier attempts.
@@ -103,8 +104,8 @@ export function completeAttempt(context: JobContext, token: number): Partial<Job
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
   // This attempt successfully processed any records that were marked as skipped after it started,
   // so remove those records from the skipped list.
-  let kept = 0;
-  const skipped = context.skipped.filter((item) => item.task !== task || kept++ < leftOut);
+  let keptCount = 0;
+  const skipped = context.skipped.filter((item) => item.task !== task || keptCount++ < leftOut);
   return { ...finishTask(context, task, token), skipped };
 }
 
@@ -121,8 +122,8 @@ export function finishTask(context: JobContext, task: number, token: number): Pa
 
 /** Returns the byte ranges of the input records that an attempt must skip. */
 export function recordsSkippedBy({ skipped }: JobContext, { task, leftOut }: Attempt): ByteRange[] {
-  const ofTask = skipped.filter((item) => item.task === task);
-  return ofTask.slice(0, leftOut).map(({ from, to }) => ({ from, to }));
+  const skippedInTask = skipped.filter((item) => item.task === task);
+  return skippedInTask.slice(0, leftOut).map(({ from, to }) => ({ from, to }));
 }
 
 /**

@@ -51,8 +51,8 @@ export function readJobOwner(folder: string): JobOwner | undefined {
     const { machine, pid, begun } = JSON.parse(
       readFileSync(`${folder}/${ownerFileName}`, 'utf8'),
     ) as JobOwner;
-    const isOwner = typeof machine === 'string' && Number.isSafeInteger(pid) && pid > 0;
-    return isOwner && typeof begun === 'string' ? { machine, pid, begun } : undefined;
+    const isValidRecord = typeof machine === 'string' && Number.isSafeInteger(pid) && pid > 0;
+    return isValidRecord && typeof begun === 'string' ? { machine, pid, begun } : undefined;
   } catch {
     return undefined;
   }
@@ -133,9 +133,9 @@ export function removeJobFolder({ outFolder }: Pick<JobPlan, 'outFolder'>, name:
     renameSync(folder, `${folder}${removalSuffix}`);
   } catch {
     // Another process removed it first, or this file system cannot rename it.
-    remove(folder);
+    removeWithRetries(folder);
   }
-  remove(`${folder}${removalSuffix}`);
+  removeWithRetries(`${folder}${removalSuffix}`);
 }
 
 /** Like {@link removeJobFolder}, but ignores errors. */
@@ -148,7 +148,7 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
 }
 
 /** Removes a folder, with retries: writes that began before its rename may still create files. */
-function remove(folder: string): void {
+function removeWithRetries(folder: string): void {
   for (let retriesLeft = 3; ; retriesLeft--) {
     try {
       return rmSync(folder, { recursive: true, force: true, maxRetries: 2 });
@@ -164,7 +164,7 @@ function remove(folder: string): void {
  * would mix.
  */
 export function clearOutFolder(outFolder: string, ownName?: string): string[] {
-  const cleared: string[] = [];
+  const removalMessages: string[] = [];
   for (const name of listFolder(outFolder)) {
     if (!name.startsWith(jobFolderPrefix) || name === `${jobFolderPrefix}${ownName}`) continue;
     const folder = path.join(outFolder, name);
@@ -173,10 +173,10 @@ export function clearOutFolder(outFolder: string, ownName?: string): string[] {
     else if (owner === undefined || !isCertainlyGone(owner)) throw occupiedError(folder, owner);
     else {
       removeJobFolder({ outFolder }, name.slice(jobFolderPrefix.length));
-      cleared.push(`removed ${folder}: its owner, process ${owner.pid}, has exited`);
+      removalMessages.push(`removed ${folder}: its owner, process ${owner.pid}, has exited`);
     }
   }
-  return cleared;
+  return removalMessages;
 }
 
 /** The names of the jobs that have a folder in `outFolder`. */
@@ -204,7 +204,7 @@ function occupiedError(folder: string, owner: JobOwner | undefined): JobRefused 
  */
 function removeIfPossible(folder: string): void {
   try {
-    remove(folder);
+    removeWithRetries(folder);
   } catch {
     // The next job that uses this output folder will try the removal again.
   }

@@ -32,21 +32,21 @@ export interface JobsConnection extends ActorConnection {
  * Requests also reject with `JobRefused` if the cluster runs a different state machine.
  */
 export function connectTo(entrance: Entrance): JobsConnection {
-  const port = portOf(entrance);
+  const port = createClientPort(entrance);
   const client = createClient<any, any, any, any>({ port });
   /** The latest connection failure for each server. */
-  const reasons = new Map<string, string>();
+  const failureReasons = new Map<string, string>();
   port.notices$.subscribe((notice) => {
-    if (notice.type === 'refused') reasons.set(notice.peer, notice.reason);
+    if (notice.type === 'refused') failureReasons.set(notice.peer, notice.reason);
   });
   const withExplanation = <T>(call: Promise<T>): Promise<T> =>
     call.then(
       (result) => {
-        reasons.clear();
+        failureReasons.clear();
         return result;
       },
       (error: unknown) => {
-        throw explainError(error, reasons, entrance);
+        throw explainError(error, failureReasons, entrance);
       },
     );
   return {
@@ -57,7 +57,13 @@ export function connectTo(entrance: Entrance): JobsConnection {
   };
 }
 
-function portOf({ servers, cluster = 'main', token, tls, plainTextBeyondLoopback }: Entrance) {
+function createClientPort({
+  servers,
+  cluster = 'main',
+  token,
+  tls,
+  plainTextBeyondLoopback,
+}: Entrance) {
   try {
     return tcpClientPort({
       servers,
@@ -73,7 +79,7 @@ function portOf({ servers, cluster = 'main', token, tls, plainTextBeyondLoopback
 
 function explainError(
   error: unknown,
-  reasons: ReadonlyMap<string, string>,
+  failureReasons: ReadonlyMap<string, string>,
   { servers }: Entrance,
 ): unknown {
   // A cluster with another state machine, such as the key-value store, sends replies that cannot be
@@ -83,8 +89,8 @@ function explainError(
     return new JobRefused(message, { cause: error });
   }
   if (!(error instanceof RaftError) || error.code !== 'RAFT_TIMEOUT') return error;
-  if (reasons.size === 0) return error;
-  const details = [...reasons]
+  if (failureReasons.size === 0) return error;
+  const details = [...failureReasons]
     .map(([server, reason]) => `${server}: ${reason.replace('; trying the next server', '')}`)
     .join('; ');
   const message = `cannot reach the cluster: ${details}`;

@@ -55,8 +55,8 @@ export async function resolveInputFiles(
 ): Promise<readonly InputFile[]> {
   const parts: InputPart[] = [];
   for (const argument of names) {
-    for (const [name, file] of await filesOf(argument, signal)) {
-      parts.push(await partOf(name, file, encoding));
+    for (const [name, file] of await resolveArgument(argument, signal)) {
+      parts.push(await inspectInputFile(name, file, encoding));
     }
   }
   const length = parts.reduce((sum, { name }) => sum + name.length, 0);
@@ -64,9 +64,9 @@ export async function resolveInputFiles(
     const remedy = `but the limit is ${namesLengthMax}: concatenate the files, or run several jobs`;
     throw new JobRefused(`the names of the files have ${length} characters, ${remedy}`);
   }
-  const countMax =
+  const filesPerTaskMax =
     parts.length > uncombinedFilesMax ? Math.ceil(parts.length / combinedTaskCount()) : 1;
-  return combineSmallFiles(parts, countMax, splitBytes);
+  return combineSmallFiles(parts, filesPerTaskMax, splitBytes);
 }
 
 /**
@@ -80,7 +80,7 @@ function combinedTaskCount(): number {
 /** Combines consecutive small files into shared entries of the plan. Large files stay separate. */
 function combineSmallFiles(
   parts: readonly InputPart[],
-  countMax: number,
+  filesPerTaskMax: number,
   splitBytes: number,
 ): InputFile[] {
   const groups: InputPart[][] = [];
@@ -88,7 +88,7 @@ function combineSmallFiles(
   for (const part of parts) {
     const length = Math.max(1, part.bytes);
     const last = groups.at(-1);
-    if (last === undefined || last.length === countMax || bytes + length > splitBytes) {
+    if (last === undefined || last.length === filesPerTaskMax || bytes + length > splitBytes) {
       groups.push([part]);
       bytes = length;
     } else {
@@ -109,12 +109,12 @@ function fileOfParts(parts: readonly InputPart[], splitBytes: number): InputFile
   return { name, bytes: Math.min(bytes, splitBytes), parts };
 }
 
-function combinedName({ name }: InputPart, others: number): string {
-  return `${name} and ${others} more file${others === 1 ? '' : 's'}`;
+function combinedName({ name }: InputPart, otherFileCount: number): string {
+  return `${name} and ${otherFileCount} more file${otherFileCount === 1 ? '' : 's'}`;
 }
 
 /** Resolves one argument (a file, a pipe or a folder) to the names and paths of its files. */
-async function filesOf(
+async function resolveArgument(
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<(readonly [name: string, path: string])[]> {
@@ -159,7 +159,7 @@ function statsOf(name: string): Stats {
  * Returns the plan's entry for a file: its name, its size, and whether it needs decoding. Rejects
  * with {@link JobRefused} if its format is not supported.
  */
-async function partOf(
+async function inspectInputFile(
   name: string,
   file: string,
   encoding: string | undefined,

@@ -18,7 +18,7 @@ import { createJobPlan, type JobRequest, submit } from './nodeSubmit.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
 
 /** The interval of progress reports while nothing changes, in ms. */
-const tickMs = 1_000;
+const progressIntervalMs = 1_000;
 
 export interface MapReduceOptions extends JobRequest {
   /** The cluster that coordinates the job. Default: a temporary coordinator in this process. */
@@ -116,7 +116,7 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
     const job = await submit(connection, plan, { isLocal, onCleared, signal });
     return new Run({ ...options, workers, plan, job, connection, isLocal, isNewFolder });
   } catch (error) {
-    if (isNewFolder) removeEmpty(plan.outFolder);
+    if (isNewFolder) removeFolderIfEmpty(plan.outFolder);
     await connection.stop();
     signal?.throwIfAborted();
     throw error;
@@ -146,7 +146,7 @@ function workerCount({ cluster, workers }: MapReduceOptions): number {
 }
 
 /** Removes a folder only if it is empty, because other programs may have written to it. */
-function removeEmpty(folder: string): void {
+function removeFolderIfEmpty(folder: string): void {
   try {
     rmdirSync(folder);
   } catch {
@@ -169,8 +169,8 @@ class Run implements MapReduceRun {
   readonly plan: JobPlan;
   readonly ended: Promise<MapReduceResult>;
   readonly #context: RunContext;
-  readonly #workers = new AbortController();
-  #end: (snapshot: JobSnapshot | undefined) => void = () => {};
+  readonly #workersAbortController = new AbortController();
+  #resolveEnded: (snapshot: JobSnapshot | undefined) => void = () => {};
 
   constructor(context: RunContext) {
     this.#context = context;
@@ -190,14 +190,14 @@ class Run implements MapReduceRun {
   }
 
   async leave(): Promise<void> {
-    this.#end(undefined);
+    this.#resolveEnded(undefined);
     await this.ended.catch(() => {});
   }
 
   async #run(): Promise<MapReduceResult> {
     const { connection, workers, memoryBytes } = this.#context;
     const watch = this.#watch();
-    const { signal } = this.#workers;
+    const { signal } = this.#workersAbortController;
     const working = runWorkersAt(connection, { workers, memoryBytes, signal });
     let finalSnapshot: JobSnapshot | undefined;
     try {
@@ -206,7 +206,7 @@ class Run implements MapReduceRun {
       return this.#result(finalSnapshot);
     } finally {
       watch.stop();
-      this.#workers.abort();
+      this.#workersAbortController.abort();
       await working.catch(() => {});
       this.#cleanUp(finalSnapshot);
       await connection.stop();
@@ -220,20 +220,20 @@ class Run implements MapReduceRun {
   #watch() {
     const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;
-    const show = (): void => {
+    const reportProgress = (): void => {
       if (latest !== undefined) onProgress(jobProgress(latest, Date.now()));
     };
     let unwatch = (): void => {};
     const ended = new Promise<JobSnapshot | undefined>((resolve, reject) => {
-      this.#end = resolve;
+      this.#resolveEnded = resolve;
       const onSnapshot = (snapshot: JobSnapshot): void => {
         latest = snapshot;
-        show();
+        reportProgress();
         if (snapshot.status !== 'active') resolve(snapshot);
       };
       unwatch = watchState(jobAt(connection, job), onSnapshot, reject);
     });
-    const ticker = setInterval(show, tickMs);
+    const ticker = setInterval(reportProgress, progressIntervalMs);
     const stop = (): void => {
       clearInterval(ticker);
       unwatch();
@@ -262,6 +262,6 @@ class Run implements MapReduceRun {
     const { plan, job, isLocal, isNewFolder } = this.#context;
     if (isLocal || (finalSnapshot !== undefined && finalSnapshot.value !== 'done'))
       discardJobFolder(plan, job);
-    if (isNewFolder) removeEmpty(plan.outFolder);
+    if (isNewFolder) removeFolderIfEmpty(plan.outFolder);
   }
 }

@@ -88,37 +88,37 @@ class WorkerPool {
   readonly stopped: Promise<void>;
   readonly #connection: ActorConnection;
   readonly #options: PoolOptions;
-  readonly #stop = new AbortController();
-  readonly #jobEnds: JobEndWatcher;
+  readonly #stopController = new AbortController();
+  readonly #jobEndWatcher: JobEndWatcher;
   #startupFailures = 0;
 
   constructor(connection: ActorConnection, options: PoolOptions) {
     this.#connection = connection;
     this.#options = options;
-    this.#jobEnds = new JobEndWatcher(connection);
+    this.#jobEndWatcher = new JobEndWatcher(connection);
     // Lift the listener limit, because every worker adds several abort listeners.
-    setMaxListeners(0, this.#stop.signal);
+    setMaxListeners(0, this.#stopController.signal);
     this.stopped = new Promise((resolve) => {
-      this.#stop.signal.addEventListener('abort', () => resolve());
+      this.#stopController.signal.addEventListener('abort', () => resolve());
     });
   }
 
   stop(): void {
-    this.#stop.abort();
+    this.#stopController.abort();
   }
 
   /** Runs one worker until the pool stops, replacing its process whenever that ends. */
   async superviseWorker(): Promise<void> {
-    const { signal } = this.#stop;
+    const { signal } = this.#stopController;
     while (!signal.aborted) {
       const process = takeWorkerProcess();
-      const end = (): void => process.kill('it is no longer needed');
-      signal.addEventListener('abort', end);
+      const killProcess = (): void => process.kill('it is no longer needed');
+      signal.addEventListener('abort', killProcess);
       try {
-        if (await process.started) await this.#work(process);
+        if (await process.started) await this.#runTasks(process);
       } finally {
-        end();
-        signal.removeEventListener('abort', end);
+        killProcess();
+        signal.removeEventListener('abort', killProcess);
         await process.ended;
       }
       if (signal.aborted) return;
@@ -128,20 +128,20 @@ class WorkerPool {
   }
 
   /** Runs tasks until the process ends. */
-  async #work(process: WorkerProcess): Promise<void> {
+  async #runTasks(process: WorkerProcess): Promise<void> {
     const worker = randomUUID();
     let unlisten = (): void => {};
     try {
       await runWorkerLoop({
         connection: this.#connection,
         worker,
-        signal: this.#stop.signal,
+        signal: this.#stopController.signal,
         leaving: process.endSignal,
-        perform: (jobName) => (assignment) => this.#perform(process, jobName, assignment),
+        perform: (jobName) => (assignment) => this.#runWithTimeLimit(process, jobName, assignment),
         onJob: (name) => {
           unlisten();
-          const end = (): void => process.kill('its job has ended');
-          unlisten = name === undefined ? () => {} : this.#jobEnds.listen(name, end);
+          const killProcess = (): void => process.kill('its job has ended');
+          unlisten = name === undefined ? () => {} : this.#jobEndWatcher.listen(name, killProcess);
         },
       });
     } finally {
@@ -150,7 +150,11 @@ class WorkerPool {
   }
 
   /** Runs a task with a time limit. A hung app can only be stopped by killing its process. */
-  async #perform(process: WorkerProcess, jobName: string, assignment: Assignment): Promise<void> {
+  async #runWithTimeLimit(
+    process: WorkerProcess,
+    jobName: string,
+    assignment: Assignment,
+  ): Promise<void> {
     const { taskLimitMs } = assignment.plan;
     const reason = `one task reached the time limit of ${taskLimitMs} ms`;
     const timer = setTimeout(() => process.kill(reason), taskLimitMs);

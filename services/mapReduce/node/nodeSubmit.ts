@@ -45,12 +45,12 @@ const copiedOptions = [
  */
 export async function createJobPlan(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
   const { app, files, outFolder, parameters = {} } = request;
-  const specified = copiedOptions.flatMap((name) => {
+  const specifiedOptions = copiedOptions.flatMap((name) => {
     const value = request[name];
     return value === undefined ? [] : [[name, value] as const];
   });
   assertTextOptions(request);
-  const options = { ...planDefaults, ...Object.fromEntries(specified) };
+  const options = { ...planDefaults, ...Object.fromEntries(specifiedOptions) };
   const isBuiltIn = (builtInApps as readonly string[]).includes(app);
   const plan: JobPlan = {
     ...options,
@@ -108,11 +108,12 @@ export async function submit(
   try {
     const folder = new JobFolder(outFolder, name);
     runOrReject(`the folder ${outFolder} cannot be written`, () => makeJobFolder(folder, isLocal));
-    if (!isLocal) for (const line of await clearEnded(connection, outFolder)) onCleared(line);
+    if (!isLocal)
+      for (const line of await removeEndedJobFolders(connection, outFolder)) onCleared(line);
     // Check for other jobs only after creating this job's folder, so that two concurrent
     // submissions detect each other.
     for (const line of clearOutFolder(outFolder, name)) onCleared(line);
-    await post(connection, plan, name, signal);
+    await submitAndEnqueue(connection, plan, name, signal);
   } catch (error) {
     discardJobFolder(plan, name);
     throw error;
@@ -121,20 +122,23 @@ export async function submit(
 }
 
 /** Removes the folders of jobs that have ended on this cluster, and returns a message for each. */
-async function clearEnded(connection: ActorConnection, outFolder: string): Promise<string[]> {
-  const cleared: string[] = [];
+async function removeEndedJobFolders(
+  connection: ActorConnection,
+  outFolder: string,
+): Promise<string[]> {
+  const removalMessages: string[] = [];
   for (const name of jobsWithFolders(outFolder)) {
     // A job that this cluster does not know is reported as active. Its folder is kept, because the
     // job may belong to another cluster.
     const { status, value } = await jobAt(connection, name).read();
     if (status === 'active') continue;
     removeJobFolder({ outFolder }, name);
-    cleared.push(`removed ${new JobFolder(outFolder, name).path}: its job is ${value}`);
+    removalMessages.push(`removed ${new JobFolder(outFolder, name).path}: its job is ${value}`);
   }
-  return cleared;
+  return removalMessages;
 }
 
-async function post(
+async function submitAndEnqueue(
   connection: ActorConnection,
   plan: JobPlan,
   name: string,

@@ -57,8 +57,8 @@ const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
  */
 export function runWorker(options: RunWorkerOptions): Promise<void> {
   const { worker = randomUUID(), memoryBytes: bytesMax } = options;
-  const performHere = (jobName: string): Perform => createTaskRunner({ jobName, bytesMax });
-  return runWorkerLoop({ ...options, worker, perform: performHere });
+  const performInProcess = (jobName: string): Perform => createTaskRunner({ jobName, bytesMax });
+  return runWorkerLoop({ ...options, worker, perform: performInProcess });
 }
 
 /** The loop behind {@link runWorker}, with a custom way to run tasks. */
@@ -71,7 +71,7 @@ export async function runWorkerLoop(worker: WorkerLoopOptions): Promise<void> {
       if (await workOnNextJob(jobs, worker, signal)) continue;
       if (jobs[0] !== undefined)
         await waitForTask({ job: jobAt(connection, jobs[0]), signal }, delaysMs.idle);
-      else await waitForState(boardAt(connection), isAnyPosted, { signal, ms: delaysMs.empty });
+      else await waitForState(boardAt(connection), hasQueuedJobs, { signal, ms: delaysMs.empty });
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof RaftError) || error.code === 'RAFT_STOPPED') throw error;
@@ -80,7 +80,7 @@ export async function runWorkerLoop(worker: WorkerLoopOptions): Promise<void> {
   }
 }
 
-function isAnyPosted({ context }: SnapshotFrom<Board>): boolean {
+function hasQueuedJobs({ context }: SnapshotFrom<Board>): boolean {
   return context.jobs.length > 0;
 }
 

@@ -16,14 +16,14 @@ export function defaultWorkerCount(): number {
  * is the root of the file system.
  */
 export function processorQuota(root?: string): number | undefined {
-  return lowestCgroupLimit('cpu', quotaIn, root);
+  return lowestCgroupLimit('cpu', readCpuQuota, root);
 }
 
 /**
  * Returns the CPU quota of one cgroup (v1 or v2) as a number of processors: the allowed CPU time
  * divided by the period.
  */
-function quotaIn(file: CgroupFileReader): number | undefined {
+function readCpuQuota(file: CgroupFileReader): number | undefined {
   const v1Files = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
   const text = file('cpu.max') || v1Files.map(file).join(' ');
   // No limit is written as "max" in v2 and as -1 in v1.

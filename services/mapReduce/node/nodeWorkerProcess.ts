@@ -32,20 +32,20 @@ const memoryVariables = {
 };
 
 /** Prestarted processes that no worker has taken yet. */
-const prestarted: WorkerProcess[] = [];
+const prestartedProcesses: WorkerProcess[] = [];
 
 /**
  * Prestarts processes, so that workers need not wait. Returns a function that kills unused ones.
  */
 export function prestartWorkers(count: number): () => void {
-  while (prestarted.length < count) prestarted.push(new WorkerProcess());
+  while (prestartedProcesses.length < count) prestartedProcesses.push(new WorkerProcess());
   return () => {
-    for (const process of prestarted.splice(0)) process.kill('it is no longer needed');
+    for (const process of prestartedProcesses.splice(0)) process.kill('it is no longer needed');
   };
 }
 
 export function takeWorkerProcess(): WorkerProcess {
-  return prestarted.shift() ?? new WorkerProcess();
+  return prestartedProcesses.shift() ?? new WorkerProcess();
 }
 
 /** The callbacks that settle the current task. */
@@ -65,7 +65,7 @@ export class WorkerProcess {
   readonly #child: ChildProcess;
   readonly #lastGasp = new LastGaspFile();
   #currentTask: CurrentTask | undefined;
-  #thrown: string | undefined;
+  #uncaughtErrorMessage: string | undefined;
   /** The reason that was passed to `kill`. */
   #killReason: string | undefined;
   /** The description of how the process ended. */
@@ -121,16 +121,16 @@ export class WorkerProcess {
       case 'done':
         return report.token === this.#currentTask?.token ? this.#currentTask.done() : undefined;
       case 'failed':
-        return this.#fail(report.reason, report.token, report.record);
+        return this.#failCurrentTask(report.reason, report.token, report.record);
       case 'threw':
-        this.#thrown = oneLine(report.reason);
+        this.#uncaughtErrorMessage = oneLine(report.reason);
         break;
       default:
     }
   }
 
   /** Fails the current task, if it has the given token. */
-  #fail(reason: string, token: number | undefined, record: ByteRange | undefined): void {
+  #failCurrentTask(reason: string, token: number | undefined, record: ByteRange | undefined): void {
     if (token !== this.#currentTask?.token) return;
     const error = new Error(reason);
     this.#currentTask?.failed(record === undefined ? error : new RecordFailure(error, record));
@@ -140,14 +140,15 @@ export class WorkerProcess {
     if (this.#endDescription !== undefined) return this.#endDescription;
     const killText =
       this.#killReason === undefined ? undefined : `was killed because ${this.#killReason}`;
-    this.#endDescription = `its worker ${killText ?? `ended with ${this.#thrown ?? cause}`}`;
+    this.#endDescription =
+      'its worker ' + `${killText ?? `ended with ${this.#uncaughtErrorMessage ?? cause}`}`;
     const token = this.#currentTask?.token;
     const lastRecord = this.#lastGasp.readAndClose();
-    const isOfTask = lastRecord !== undefined && lastRecord.token === token;
-    this.#fail(
+    const isFromCurrentTask = lastRecord !== undefined && lastRecord.token === token;
+    this.#failCurrentTask(
       this.#endDescription,
       token,
-      isOfTask ? { from: lastRecord.from, to: lastRecord.to } : undefined,
+      isFromCurrentTask ? { from: lastRecord.from, to: lastRecord.to } : undefined,
     );
     return this.#endDescription;
   }

@@ -27,8 +27,8 @@ export class LineSplitter {
   #bytes: Buffer = Buffer.alloc(0);
   #offset = 0;
   /** The chunks of an incomplete line. */
-  #partial: Buffer[] = [];
-  #partialBytes = 0;
+  #partialChunks: Buffer[] = [];
+  #partialByteCount = 0;
   /** The last returned line, and the buffer and offset that hold its bytes. */
   #line = '';
   #lineBytes: Buffer = this.#bytes;
@@ -53,7 +53,7 @@ export class LineSplitter {
 
   /** The byte offset of the next chunk to push. Valid once `next` has returned undefined. */
   get end(): number {
-    return this.#to + this.#partialBytes;
+    return this.#to + this.#partialByteCount;
   }
 
   /** Throws if the last returned line is not valid UTF-8. Call before the next `push`. */
@@ -81,34 +81,34 @@ export class LineSplitter {
 
   /** Returns the unterminated last line, if any. Call at the end of the input. */
   last(): string | undefined {
-    return this.#partialBytes === 0 ? undefined : this.#takeLine(this.#offset, this.#offset);
+    return this.#partialByteCount === 0 ? undefined : this.#takeLine(this.#offset, this.#offset);
   }
 
   #takeLine(end: number, next: number): string {
-    const [partial, offset] = [this.#partial, this.#offset];
+    const [partial, offset] = [this.#partialChunks, this.#offset];
     this.#from = this.#to;
-    this.#to += this.#partialBytes + next - offset;
+    this.#to += this.#partialByteCount + next - offset;
     this.#offset = next;
-    if (partial.length === 0) return this.#textOf(this.#bytes, offset, end);
-    this.#partial = [];
-    this.#partialBytes = 0;
+    if (partial.length === 0) return this.#decodeLine(this.#bytes, offset, end);
+    this.#partialChunks = [];
+    this.#partialByteCount = 0;
     const lineBytes = Buffer.concat([...partial, this.#bytes.subarray(offset, end)]);
-    return this.#textOf(lineBytes, 0, lineBytes.length);
+    return this.#decodeLine(lineBytes, 0, lineBytes.length);
   }
 
   #savePartial(): void {
     const rest = this.#bytes.subarray(this.#offset);
     if (rest.length === 0) return;
-    this.#partialBytes += rest.length;
-    if (this.#partialBytes > this.#lineBytesMax) {
+    this.#partialByteCount += rest.length;
+    if (this.#partialByteCount > this.#lineBytesMax) {
       throw new Error(`${this.#name} has a line of more than ${this.#lineBytesMax} bytes`);
     }
     // Copy the bytes, because the caller reuses its buffer.
-    this.#partial.push(Buffer.from(rest));
+    this.#partialChunks.push(Buffer.from(rest));
     this.push(Buffer.alloc(0));
   }
 
-  #textOf(bytes: Buffer, from: number, end: number): string {
+  #decodeLine(bytes: Buffer, from: number, end: number): string {
     const hasCarriageReturn = end > from && bytes[end - 1] === carriageReturn;
     this.#lineBytes = bytes;
     this.#lineOffset = from;

@@ -39,13 +39,13 @@ interface AsyncCall {
 }
 
 export class MapCalls {
-  readonly #add: Emit<Json>;
+  readonly #addPair: Emit<Json>;
   #pendingCalls: AsyncCall[] = [];
   #lateEmitError: Error | undefined;
 
   /** `add` receives the pairs of all calls. */
   constructor(add: Emit<Json>) {
-    this.#add = add;
+    this.#addPair = add;
   }
 
   /** Calls the map function, and resolves when its emitted and returned pairs have been added. */
@@ -54,12 +54,12 @@ export class MapCalls {
     const callContext = {};
     const detector = new AsyncWorkDetector();
     try {
-      const adding = detector.during(() =>
+      const pairsAdded = detector.runAndDetect(() =>
         context.run(callContext, () => emitReturnedPairs(map(emit), emit)),
       );
       // Await only an asynchronous call. Awaiting a synchronous one would delay `close`, so a late
       // emit could go unnoticed.
-      if (adding !== undefined) await adding;
+      if (pairsAdded !== undefined) await pairsAdded;
     } finally {
       close();
       if (detector.isDetected)
@@ -94,16 +94,16 @@ export class MapCalls {
 
   #openEmit(): { readonly emit: Emit<Json>; readonly close: () => void } {
     let isOpen = true;
-    const add = this.#add;
+    const add = this.#addPair;
     return {
       emit: (key, value) => {
         if (isOpen) {
           add(key, value);
           return;
         }
-        const late = new Error(`map emitted a pair after it had returned: ${remedy}`);
-        this.#lateEmitError ??= late;
-        throw late;
+        const lateEmitError = new Error(`map emitted a pair after it had returned: ${remedy}`);
+        this.#lateEmitError ??= lateEmitError;
+        throw lateEmitError;
       },
       close: () => {
         isOpen = false;
@@ -116,7 +116,7 @@ export class MapCalls {
 class AsyncWorkDetector {
   isDetected = false;
 
-  during<T>(run: () => T): T {
+  runAndDetect<T>(run: () => T): T {
     const hook = createHook({
       init: () => {
         this.isDetected = true;

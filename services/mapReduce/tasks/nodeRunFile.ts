@@ -17,8 +17,8 @@ export function temporaryPath(path: string): string {
 export class RunFile {
   readonly path: string;
   readonly #descriptor: number;
-  #texts: string[] = [];
-  #length = 0;
+  #pendingTexts: string[] = [];
+  #pendingLength = 0;
   #isOpen = true;
 
   constructor(path: string) {
@@ -27,9 +27,9 @@ export class RunFile {
   }
 
   write(text: string): void {
-    this.#texts.push(text);
-    this.#length += text.length;
-    if (this.#length >= bufferLength) this.#flush();
+    this.#pendingTexts.push(text);
+    this.#pendingLength += text.length;
+    if (this.#pendingLength >= bufferLength) this.#flush();
   }
 
   /** Writes pairs and flushes them to save memory: a thousand files may be open at once. */
@@ -64,9 +64,9 @@ export class RunFile {
   }
 
   #flush(): void {
-    const bytes = Buffer.from(this.#texts.join(''));
-    this.#texts = [];
-    this.#length = 0;
+    const bytes = Buffer.from(this.#pendingTexts.join(''));
+    this.#pendingTexts = [];
+    this.#pendingLength = 0;
     for (let offset = 0; offset < bytes.length; )
       offset += writeSync(this.#descriptor, bytes, offset);
   }

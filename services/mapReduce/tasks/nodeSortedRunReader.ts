@@ -52,7 +52,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
         from = end + 1;
       }
       if (text !== '' || !buffer.isFull) continue;
-      if (buffer.has(tab)) yield* longLine(buffer);
+      if (buffer.has(tab)) yield* readLongLine(buffer);
       else buffer.grow();
     }
     buffer.assertEmpty();
@@ -62,7 +62,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
 }
 
 /** Yields the entry for a line that is longer than the buffer. The key must already be buffered. */
-function* longLine(buffer: ReadBuffer): Generator<KeyValues> {
+function* readLongLine(buffer: ReadBuffer): Generator<KeyValues> {
   const { key } = parsePairLine(buffer.takeThroughFirst(tab));
   let values: string | undefined;
   yield {
@@ -104,12 +104,12 @@ class ReadBuffer {
   }
 
   has(byte: number): boolean {
-    return this.#endOf(byte) > 0;
+    return this.#offsetAfterFirst(byte) > 0;
   }
 
   /** Consumes text through the first occurrence of `byte`. Empty if there is none. */
   takeThroughFirst(byte: number): string {
-    return this.#take(this.#endOf(byte));
+    return this.#take(this.#offsetAfterFirst(byte));
   }
 
   /** Consumes the rest of the current line, reading more bytes as needed. */
@@ -130,7 +130,7 @@ class ReadBuffer {
 
   grow(): void {
     const { length } = this.#bytes;
-    if (length >= lineBytesMax) throw this.#tooLong();
+    if (length >= lineBytesMax) throw this.#lineTooLongError();
     this.#moveInto(Buffer.allocUnsafe(2 * length), 0);
   }
 
@@ -144,7 +144,7 @@ class ReadBuffer {
 
   #consumeLine(onChunk: (part: Buffer) => void): void {
     for (let length = 0; length < lineBytesMax; ) {
-      const end = this.#endOf(lineEnd);
+      const end = this.#offsetAfterFirst(lineEnd);
       const to = end > 0 ? end : this.#length;
       onChunk(this.#bytes.subarray(0, to));
       this.#drop(to);
@@ -152,10 +152,10 @@ class ReadBuffer {
       length += to;
       if (!this.read()) throw new Error(`${this.#source.name} ends in the middle of a line`);
     }
-    throw this.#tooLong();
+    throw this.#lineTooLongError();
   }
 
-  #endOf(byte: number): number {
+  #offsetAfterFirst(byte: number): number {
     return this.#bytes.subarray(0, this.#length).indexOf(byte) + 1;
   }
 
@@ -166,8 +166,8 @@ class ReadBuffer {
   }
 
   #drop(count: number): void {
-    const isLarge = this.#bytes.length > bufferBytes && this.#length - count < bufferBytes;
-    this.#moveInto(isLarge ? Buffer.allocUnsafe(bufferBytes) : this.#bytes, count);
+    const canShrink = this.#bytes.length > bufferBytes && this.#length - count < bufferBytes;
+    this.#moveInto(canShrink ? Buffer.allocUnsafe(bufferBytes) : this.#bytes, count);
   }
 
   /** Moves the unconsumed bytes, from offset `from` on, to the start of `bytes`. */
@@ -177,7 +177,7 @@ class ReadBuffer {
     this.#length -= from;
   }
 
-  #tooLong(): Error {
+  #lineTooLongError(): Error {
     return new Error(`${this.#source.name} has a line of more than ${lineBytesMax} bytes`);
   }
 }

@@ -31,7 +31,7 @@ export async function readSplit(split: TitledSplit): Promise<string | undefined>
     // Read a little beyond the split, so that its last line usually fits without copying to a
     // larger buffer.
     const buffer = Buffer.allocUnsafe(length + lookaheadBytes);
-    const bytes = buffer.subarray(0, await fill(file, buffer, begin));
+    const bytes = buffer.subarray(0, await fillBuffer(file, buffer, begin));
     const first = from === 0 ? 0 : bytes.indexOf(lineEnd) + 1;
     if (from > 0 && (first === 0 || first >= length)) return undefined;
     const end = bytes.indexOf(lineEnd, Math.max(0, length - 1)) + 1;
@@ -55,7 +55,7 @@ function decodeChecked(bytes: Buffer, name: string, from: number): string {
 }
 
 /** Reads until the buffer is full or the file ends, and returns the byte count. */
-async function fill(file: FileHandle, bytes: Buffer, position: number): Promise<number> {
+async function fillBuffer(file: FileHandle, bytes: Buffer, position: number): Promise<number> {
   let filled = 0;
   while (filled < bytes.length) {
     const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, position + filled);
@@ -74,11 +74,11 @@ async function extendToLineEnd(
 ): Promise<Buffer<ArrayBuffer>> {
   const parts = [bytes];
   for (let length = bytes.length; length - bytes.length < lineBytesMax; ) {
-    const more = Buffer.allocUnsafe(lookaheadBytes);
-    const filled = await fill(file, more, begin + length);
-    const end = more.subarray(0, filled).indexOf(lineEnd) + 1;
-    parts.push(more.subarray(0, end > 0 ? end : filled));
-    if (end > 0 || filled < more.length) return Buffer.concat(parts);
+    const nextChunk = Buffer.allocUnsafe(lookaheadBytes);
+    const filled = await fillBuffer(file, nextChunk, begin + length);
+    const end = nextChunk.subarray(0, filled).indexOf(lineEnd) + 1;
+    parts.push(nextChunk.subarray(0, end > 0 ? end : filled));
+    if (end > 0 || filled < nextChunk.length) return Buffer.concat(parts);
     length += filled;
   }
   throw new Error(`${name} has a line of more than ${lineBytesMax} bytes`);

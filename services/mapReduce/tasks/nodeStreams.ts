@@ -101,7 +101,7 @@ export async function streamReduce(
  */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const splitter = new LineSplitter({ name: 'the input' });
-  const checked = (line: string): string => {
+  const validateLine = (line: string): string => {
     splitter.assertValidUtf8();
     return splitter.from === 0 ? stripBom(line) : line;
   };
@@ -109,10 +109,10 @@ async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<read
     splitter.push(Buffer.from(buffer as ArrayBuffer, byteOffset, length));
     const lines: string[] = [];
     for (let line = splitter.next(); line !== undefined; line = splitter.next()) {
-      lines.push(checked(line));
+      lines.push(validateLine(line));
     }
     yield lines;
   }
   const last = splitter.last();
-  if (last !== undefined) yield [checked(last)];
+  if (last !== undefined) yield [validateLine(last)];
 }

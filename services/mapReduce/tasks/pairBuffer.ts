@@ -27,9 +27,9 @@ export interface PairBufferOptions {
  * The estimated overhead per key, in bytes: its header, its slot in a half-empty or growing hash
  * table, and its slot in the sorted lists.
  */
-const keyBytes = 160;
+const keyOverheadBytes = 160;
 /** The estimated overhead per heap value, in bytes: its header and the reference to it. */
-const valueBytes = 48;
+const valueOverheadBytes = 48;
 
 export class PairBuffer {
   readonly #options: PairBufferOptions;
@@ -100,7 +100,7 @@ export class PairBuffer {
 
   #addKey(key: string, value: Json): void {
     this.#values.set(detachString(key), value);
-    this.#heapBytes += keyBytes + 2 * key.length;
+    this.#heapBytes += keyOverheadBytes + 2 * key.length;
   }
 
   #combine(app: MapReduceApp, key: string, existing: Json | undefined, value: Json): void {
@@ -156,10 +156,10 @@ function invalidValueMessage(key: string, value: unknown): string {
 
 /** Estimates a value's size on the heap, in bytes. */
 function sizeOf(value: Json): number {
-  if (typeof value === 'string') return valueBytes + 2 * value.length;
-  if (typeof value !== 'object' || value === null) return valueBytes;
+  if (typeof value === 'string') return valueOverheadBytes + 2 * value.length;
+  if (typeof value !== 'object' || value === null) return valueOverheadBytes;
   const parts: readonly Json[] = Object.values(value as Readonly<Record<string, Json>>);
-  return parts.reduce<number>((size, part) => size + sizeOf(part), valueBytes);
+  return parts.reduce<number>((size, part) => size + sizeOf(part), valueOverheadBytes);
 }
 
 function invalidPartitionMessage(key: string, parts: number): string {

@@ -13,9 +13,9 @@ const keyOverhead = 48;
 
 export class SeenKeys {
   readonly #lengthMax: number;
-  #latest = new Set<string>();
-  #earlier = new Set<string>();
-  #length = 0;
+  #latestKeys = new Set<string>();
+  #earlierKeys = new Set<string>();
+  #latestKeysLength = 0;
 
   constructor({ lengthMax = lengthMaxDefault }: { readonly lengthMax?: number } = {}) {
     this.#lengthMax = lengthMax;
@@ -27,14 +27,14 @@ export class SeenKeys {
    * separate equal keys, but only by far fewer keys than that.
    */
   add(key: string): void {
-    if (this.#latest.has(key) || this.#earlier.has(key)) throw repeatedKeyError(key);
-    if (this.#length > this.#lengthMax) {
-      this.#earlier = this.#latest;
-      this.#latest = new Set();
-      this.#length = 0;
+    if (this.#latestKeys.has(key) || this.#earlierKeys.has(key)) throw repeatedKeyError(key);
+    if (this.#latestKeysLength > this.#lengthMax) {
+      this.#earlierKeys = this.#latestKeys;
+      this.#latestKeys = new Set();
+      this.#latestKeysLength = 0;
     }
-    this.#latest.add(detachString(key));
-    this.#length += key.length + keyOverhead;
+    this.#latestKeys.add(detachString(key));
+    this.#latestKeysLength += key.length + keyOverhead;
   }
 }
 

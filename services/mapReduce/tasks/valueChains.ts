@@ -19,7 +19,7 @@ const batchBytes = 32 * 1024;
 /**
  * For data up to this length, a plain loop copies or encodes faster than the built-in functions.
  */
-const shortLength = 48;
+const loopCopyLengthMax = 48;
 const comma = 44;
 
 interface Chunk {
@@ -40,13 +40,13 @@ export class ValueChains {
    * Builds the text of one batch of values. It is empty between batches, so all readers can share
    * it.
    */
-  readonly #text = new TextBuilder();
+  readonly #batchBuilder = new TextBuilder();
   /** The address of the next record, in words. */
-  #end = 0;
+  #nextAddress = 0;
 
   /** The memory used by the values of all keys, in bytes. */
   get bytes(): number {
-    return 4 * this.#end;
+    return 4 * this.#nextAddress;
   }
 
   /** Appends a value to a chain, or starts a new one. Returns the chain's new address. */
@@ -55,7 +55,7 @@ export class ValueChains {
     let rest = json;
     for (let startFlag = 1; rest !== ''; startFlag = 0) {
       const chunk = this.#currentChunk();
-      const address = this.#end;
+      const address = this.#nextAddress;
       const from = address % chunkWords;
       const { read, written } = this.#encode(rest, chunk.bytes, 4 * (from + headerWords));
       chunk.words[from + 1] = 2 * written + startFlag;
@@ -67,7 +67,7 @@ export class ValueChains {
         words[wordOffset] = address;
       }
       tail = address;
-      this.#end += headerWords + Math.ceil(written / 4);
+      this.#nextAddress += headerWords + Math.ceil(written / 4);
       rest = read === rest.length ? '' : rest.slice(read);
     }
     return tail!;
@@ -75,7 +75,7 @@ export class ValueChains {
 
   /** Yields a chain's values in order, in comma-separated batches. */
   *texts(chain: number): Generator<string> {
-    const text = this.#text;
+    const text = this.#batchBuilder;
     for (let address = chain; ; ) {
       const previousChunk = this.#chunkAt(address);
       address = previousChunk.words[address % chunkWords]!;
@@ -95,7 +95,7 @@ export class ValueChains {
 
   /** Invalidates all chains and returns their memory to the pool. */
   clear(): void {
-    this.#end = 0;
+    this.#nextAddress = 0;
     pushAll(freeChunks, this.#chunks.splice(0));
   }
 
@@ -105,16 +105,16 @@ export class ValueChains {
 
   /** Returns the chunk for the next record, allocating it if necessary. */
   #currentChunk(): Chunk {
-    const freeWords = chunkWords - (this.#end % chunkWords);
-    if (freeWords < freeWordsMin) this.#end += freeWords;
-    const chunkIndex = Math.floor(this.#end / chunkWords);
+    const freeWords = chunkWords - (this.#nextAddress % chunkWords);
+    if (freeWords < freeWordsMin) this.#nextAddress += freeWords;
+    const chunkIndex = Math.floor(this.#nextAddress / chunkWords);
     if (chunkIndex === this.#chunks.length) this.#chunks.push(freeChunks.pop() ?? newChunk());
     return this.#chunks[chunkIndex]!;
   }
 
   /** Encodes as much of the text as fits. */
   #encode(text: string, bytes: Uint8Array, from: number): { read: number; written: number } {
-    if (text.length <= Math.min(shortLength, bytes.length - from)) {
+    if (text.length <= Math.min(loopCopyLengthMax, bytes.length - from)) {
       let index = 0;
       for (; index < text.length; index++) {
         const unit = text.charCodeAt(index);
@@ -144,11 +144,11 @@ class TextBuilder {
   add(bytes: Uint8Array, from: number, to: number): void {
     const length = this.length + to - from;
     if (length > this.#bytes.length) {
-      const longer = new Uint8Array(2 * length);
-      longer.set(this.#bytes.subarray(0, this.length));
-      this.#bytes = longer;
+      const largerBuffer = new Uint8Array(2 * length);
+      largerBuffer.set(this.#bytes.subarray(0, this.length));
+      this.#bytes = largerBuffer;
     }
-    if (to - from > shortLength) this.#bytes.set(bytes.subarray(from, to), this.length);
+    if (to - from > loopCopyLengthMax) this.#bytes.set(bytes.subarray(from, to), this.length);
     else
       for (let index = from; index < to; index++)
         this.#bytes[this.length + index - from] = bytes[index]!;

@@ -48,10 +48,10 @@ export class ActivityRunner {
   readonly #leaderContext: Office<SystemCommand>;
   readonly #executor: ActivityExecutor;
   readonly #getIndex: () => ActivityIndex;
-  readonly #running = new Map<number, RunningActivity>();
+  readonly #runningActivities = new Map<number, RunningActivity>();
   /** The numbers of the activities whose claims have been proposed but not applied yet. */
   readonly #claimsInFlight = new Set<number>();
-  #revision = -1;
+  #seenRevision = -1;
   #cancelRetry: Cancel | undefined;
   #isStopped = false;
 
@@ -72,30 +72,35 @@ export class ActivityRunner {
    */
   reconcile(): void {
     const { revision } = this.#getIndex();
-    if (revision === this.#revision || this.#isStopped) return;
-    this.#revision = revision;
-    for (const [number, { abort, isDone }] of this.#running) {
-      if (this.#getIndex().get(number) !== undefined) continue;
-      this.#running.delete(number);
+    if (revision === this.#seenRevision || this.#isStopped) return;
+    this.#seenRevision = revision;
+    for (const [activityNumber, { abort, isDone }] of this.#runningActivities) {
+      if (this.#getIndex().get(activityNumber) !== undefined) continue;
+      this.#runningActivities.delete(activityNumber);
       if (!isDone)
         this.#leaderContext.clock.defer(() => abort.abort(new Error('the activity was cancelled')));
     }
-    this.#claim();
+    this.#proposeClaims();
   }
 
   /** Starts an activity whose claim was applied in this term. */
-  start({ number, token, input, work, title }: ClaimedActivity): void {
-    this.#claimsInFlight.delete(number);
-    if (this.#running.has(number) || this.#isStopped) return;
+  start({ number: activityNumber, token, input, work, title }: ClaimedActivity): void {
+    this.#claimsInFlight.delete(activityNumber);
+    if (this.#runningActivities.has(activityNumber) || this.#isStopped) return;
     const running: RunningActivity = { abort: new AbortController(), isDone: false };
-    this.#running.set(number, running);
+    this.#runningActivities.set(activityNumber, running);
     const settle = (outcome: ActivityOutcome) => {
-      if (this.#running.get(number) !== running) return;
+      if (this.#runningActivities.get(activityNumber) !== running) return;
       running.isDone = true;
-      this.#proposeOutcome({ duty: 'settle', number, token, ...packOutcome(outcome, title) });
+      this.#proposeOutcome({
+        duty: 'settle',
+        number: activityNumber,
+        token,
+        ...packOutcome(outcome, title),
+      });
     };
     this.#leaderContext.clock.defer(() => {
-      if (this.#running.get(number) !== running) return;
+      if (this.#runningActivities.get(activityNumber) !== running) return;
       if (work === undefined)
         return settle({ error: new Error(`${title} is not defined in this version`) });
       const call = { input, token, signal: running.abort.signal };
@@ -108,26 +113,28 @@ export class ActivityRunner {
     this.#isStopped = true;
     this.#cancelRetry?.();
     const reason = new Error('this server lost leadership');
-    for (const { abort, isDone } of this.#running.values()) {
+    for (const { abort, isDone } of this.#runningActivities.values()) {
       if (!isDone) this.#leaderContext.clock.defer(() => abort.abort(reason));
     }
-    this.#running.clear();
+    this.#runningActivities.clear();
   }
 
-  #claim(): void {
-    const capacity = limits.activitiesAtOnceMax - this.#running.size - this.#claimsInFlight.size;
+  #proposeClaims(): void {
+    const capacity =
+      limits.activitiesAtOnceMax - this.#runningActivities.size - this.#claimsInFlight.size;
     if (capacity <= 0 || this.#isStopped) return;
-    const numbers: number[] = [];
-    for (const number of this.#getIndex().numbers()) {
-      if (numbers.length === capacity) break;
-      if (!this.#running.has(number) && !this.#claimsInFlight.has(number)) numbers.push(number);
+    const activityNumbers: number[] = [];
+    for (const activityNumber of this.#getIndex().numbers()) {
+      if (activityNumbers.length === capacity) break;
+      if (!this.#runningActivities.has(activityNumber) && !this.#claimsInFlight.has(activityNumber))
+        activityNumbers.push(activityNumber);
     }
-    if (numbers.length === 0) return;
-    for (const number of numbers) this.#claimsInFlight.add(number);
-    this.#leaderContext.propose({ duty: 'claim', numbers }, () => {
+    if (activityNumbers.length === 0) return;
+    for (const activityNumber of activityNumbers) this.#claimsInFlight.add(activityNumber);
+    this.#leaderContext.propose({ duty: 'claim', numbers: activityNumbers }, () => {
       // The proposal has completed. If one of these activities has not started by now, it was
       // cancelled or the proposal was lost.
-      for (const number of numbers) this.#claimsInFlight.delete(number);
+      for (const activityNumber of activityNumbers) this.#claimsInFlight.delete(activityNumber);
       this.#scheduleClaim();
     });
   }
@@ -136,7 +143,7 @@ export class ActivityRunner {
     if (this.#isStopped) return;
     this.#cancelRetry ??= this.#leaderContext.clock.schedule(retryDelayMs, () => {
       this.#cancelRetry = undefined;
-      this.#claim();
+      this.#proposeClaims();
     });
   }
 
@@ -144,7 +151,7 @@ export class ActivityRunner {
     this.#leaderContext.propose(command, (isApplied) => {
       if (isApplied || this.#isStopped) return;
       this.#leaderContext.clock.schedule(retryDelayMs, () => {
-        if (this.#running.has(command.number)) this.#proposeOutcome(command);
+        if (this.#runningActivities.has(command.number)) this.#proposeOutcome(command);
       });
     });
   }
@@ -180,12 +187,15 @@ export interface PendingActivity {
 
 export function findPendingActivity(
   store: InstanceStore,
-  number: number,
+  activityNumber: number,
 ): PendingActivity | undefined {
-  const address = store.activities.get(number);
+  const address = store.activities.get(activityNumber);
   if (address === undefined) return undefined;
   const instance = store.get(address)!;
-  return { instance, activity: instance.activities.find((other) => other.number === number)! };
+  return {
+    instance,
+    activity: instance.activities.find((other) => other.number === activityNumber)!,
+  };
 }
 
 /**
@@ -194,11 +204,11 @@ export function findPendingActivity(
  */
 export function claimActivities(
   store: InstanceStore,
-  numbers: readonly number[],
+  activityNumbers: readonly number[],
   { term, token }: NonNullable<Activity['claim']>,
 ): readonly PendingActivity[] {
-  return numbers.flatMap((number) => {
-    const pending = findPendingActivity(store, number);
+  return activityNumbers.flatMap((activityNumber) => {
+    const pending = findPendingActivity(store, activityNumber);
     if (pending === undefined || pending.activity.claim?.term === term) return [];
     const activity = { ...pending.activity, claim: { term, token } };
     const { activities } = pending.instance;

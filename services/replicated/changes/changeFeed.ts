@@ -15,18 +15,18 @@ export type ChangeListener = (version: number, getUpdate: () => InstanceUpdate) 
 export class Watchers {
   /** The buffer of recent changes. It records every change, even one that has no listeners. */
   readonly recent = new ChangeRing();
-  readonly #byAddress = new Map<string, Set<ChangeListener>>();
+  readonly #listenersByAddress = new Map<string, Set<ChangeListener>>();
 
   add(address: string, listener: ChangeListener): Unsubscribe {
-    const listeners = this.#byAddress.get(address) ?? new Set();
-    this.#byAddress.set(address, listeners);
+    const listeners = this.#listenersByAddress.get(address) ?? new Set();
+    this.#listenersByAddress.set(address, listeners);
     // Wrap the listener, so that the same function can be added twice.
     const wrapper: ChangeListener = (version, getUpdate) => listener(version, getUpdate);
     listeners.add(wrapper);
     return () => {
       listeners.delete(wrapper);
-      if (listeners.size === 0 && this.#byAddress.get(address) === listeners) {
-        this.#byAddress.delete(address);
+      if (listeners.size === 0 && this.#listenersByAddress.get(address) === listeners) {
+        this.#listenersByAddress.delete(address);
       }
     };
   }
@@ -40,14 +40,14 @@ export class Watchers {
   /** Notifies all listeners after a snapshot has replaced the state at `version`. */
   notifyAll(version: number, updateOf: (address: string) => InstanceUpdate): void {
     this.recent.reset(version);
-    for (const address of this.#byAddress.keys()) {
+    for (const address of this.#listenersByAddress.keys()) {
       const update = updateOf(address);
       this.#notify(address, update.version, () => ({ ...update, isCompacted: true }));
     }
   }
 
   #notify(address: string, version: number, createUpdate: () => InstanceUpdate): void {
-    const listeners = this.#byAddress.get(address);
+    const listeners = this.#listenersByAddress.get(address);
     if (listeners === undefined) return;
     let cached: InstanceUpdate | undefined;
     const getUpdate = () => (cached ??= createUpdate());
@@ -78,7 +78,7 @@ export function validateAfter({ after }: Pick<InstanceQuery, 'after'>): number |
 export class ChangeFeed {
   readonly #source: ChangeSource;
   /** Caches the response for the latest change, which thousands of watchers may be waiting for. */
-  #latest:
+  #latestResponse:
     | { readonly address: string; readonly version: number; readonly response: InstanceChanges }
     | undefined;
 
@@ -111,9 +111,9 @@ export class ChangeFeed {
     }
     // The instance is known to be unchanged up to this version. That stays true even if the buffer
     // drops older changes during the wait.
-    const since = current.version;
+    const unchangedUpTo = current.version;
     const cancel = this.#source.watchers.add(address, (version) => {
-      if (version <= since) return;
+      if (version <= unchangedUpTo) return;
       cancel();
       done(this.#responseForChange(address, version));
     });
@@ -121,10 +121,14 @@ export class ChangeFeed {
   }
 
   #responseForChange(address: string, version: number): InstanceChanges {
-    if (this.#latest?.version !== version || this.#latest.address !== address) {
-      this.#latest = { address, version, response: this.#changesAfter(address, version - 1) };
+    if (this.#latestResponse?.version !== version || this.#latestResponse.address !== address) {
+      this.#latestResponse = {
+        address,
+        version,
+        response: this.#changesAfter(address, version - 1),
+      };
     }
-    return this.#latest.response;
+    return this.#latestResponse.response;
   }
 
   #changesAfter(address: string, after: number): InstanceChanges {

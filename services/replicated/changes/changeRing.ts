@@ -38,7 +38,7 @@ export class ChangeRing {
   #changes: StoredChange[] = [];
   #oldestIndex = 0;
   #totalLength = 0;
-  #retainedAfter = 0;
+  #retainedAfterVersion = 0;
 
   /** The number of retained changes, and their total length in characters. */
   get size(): { readonly changes: number; readonly length: number } {
@@ -50,7 +50,7 @@ export class ChangeRing {
     this.#changes = [];
     this.#oldestIndex = 0;
     this.#totalLength = 0;
-    this.#retainedAfter = version;
+    this.#retainedAfterVersion = version;
   }
 
   /** Appends a change. Versions must increase. */
@@ -71,10 +71,10 @@ export class ChangeRing {
    * if some of them may have been dropped.
    */
   after(address: string, version: number): ChangeBatch | undefined {
-    if (version < this.#retainedAfter) return undefined;
+    if (version < this.#retainedAfterVersion) return undefined;
     const changes: InstanceChange[] = [];
     let length = 0;
-    for (let index = this.#firstAfter(version); index < this.#changes.length; index++) {
+    for (let index = this.#indexOfFirstAfter(version); index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
       if (length > limits.responseLengthMax) return { changes, isTruncated: true };
@@ -86,7 +86,7 @@ export class ChangeRing {
 
   #dropOldest(): void {
     const { version, length } = this.#changes[this.#oldestIndex]!;
-    this.#retainedAfter = version;
+    this.#retainedAfterVersion = version;
     this.#totalLength -= length;
     this.#changes[this.#oldestIndex++] = tombstone;
     if (this.#oldestIndex * 2 < this.#changes.length) return;
@@ -94,7 +94,7 @@ export class ChangeRing {
     this.#oldestIndex = 0;
   }
 
-  #firstAfter(version: number): number {
+  #indexOfFirstAfter(version: number): number {
     let [low, high] = [this.#oldestIndex, this.#changes.length];
     while (low < high) {
       const middle = (low + high) >>> 1;

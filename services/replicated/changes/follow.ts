@@ -103,10 +103,13 @@ function localWatchables(connection: ActorConnection, query: InstanceQuery): rea
   }
   // A connection without `propose` is a client, which would send the query over the network.
   if (propose === undefined) return [];
-  const found: Watchable[] = [];
-  const local = { ...query, [localInstances]: (watchable: Watchable) => found.push(watchable) };
-  connection.query(local as never, { consistency: 'local' }).catch(() => {});
-  return found;
+  const watchables: Watchable[] = [];
+  const localQuery = {
+    ...query,
+    [localInstances]: (watchable: Watchable) => watchables.push(watchable),
+  };
+  connection.query(localQuery as never, { consistency: 'local' }).catch(() => {});
+  return watchables;
 }
 
 /** Deduplicates updates from one or more servers by version, and defers their delivery. */
@@ -115,7 +118,7 @@ class UpdateQueue {
   readonly #subscriber: Subscriber;
   #version = -1;
   #instanceExists = false;
-  #pending: InstanceUpdate[] = [];
+  #pendingUpdates: InstanceUpdate[] = [];
   #isClosed = false;
 
   constructor(clock: Clock, subscriber: Subscriber) {
@@ -126,13 +129,13 @@ class UpdateQueue {
   put(update: InstanceUpdate): void {
     if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
-    const { isCompacted, ...withoutFlag } = update;
+    const { isCompacted, ...uncompactedUpdate } = update;
     // Skip updates for an instance that does not exist yet. The first update delivered is never
     // marked as compacted, because a new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
-    const toDeliver = this.#instanceExists && isCompacted === true ? update : withoutFlag;
+    const toDeliver = this.#instanceExists && isCompacted === true ? update : uncompactedUpdate;
     this.#instanceExists = update.state !== undefined;
-    if (this.#pending.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
+    if (this.#pendingUpdates.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
   }
 
   /**
@@ -150,8 +153,8 @@ class UpdateQueue {
   }
 
   #deliver(): void {
-    const pending = this.#pending;
-    this.#pending = [];
+    const pending = this.#pendingUpdates;
+    this.#pendingUpdates = [];
     for (const update of pending) if (!this.#isClosed) this.#subscriber.onUpdate(update);
   }
 }

@@ -250,31 +250,35 @@ function unpackRecord(packed: Readonly<Record<string, unknown>>, path: string, d
 }
 
 function unpackTagged(tag: string, content: unknown, path: string, depth: number): unknown {
-  const malformed = () => new NotPackable(path, `${tag} has malformed content`);
+  const malformedError = () => new NotPackable(path, `${tag} has malformed content`);
   switch (tag) {
     case '$map': {
-      if (!isListOf(content, (pair) => Array.isArray(pair) && pair.length === 2)) throw malformed();
+      if (!isListOf(content, (pair) => Array.isArray(pair) && pair.length === 2))
+        throw malformedError();
       return new Map(unpackArray(content, path, depth) as [unknown, unknown][]);
     }
     case '$set':
-      if (!isListOf(content, () => true)) throw malformed();
+      if (!isListOf(content, () => true)) throw malformedError();
       return new Set(unpackArray(content, path, depth));
     case '$date':
-      if (content !== null && typeof content !== 'number') throw malformed();
+      if (content !== null && typeof content !== 'number') throw malformedError();
       return createDate(content ?? Number.NaN);
     case '$bytes':
-      return (typeof content === 'string' ? decodeBase64(content) : undefined) ?? fail(malformed());
+      return (
+        (typeof content === 'string' ? decodeBase64(content) : undefined) ?? fail(malformedError())
+      );
     case '$bigint':
-      if (typeof content !== 'string' || content.length > limits.bigintDigitsMax) throw malformed();
-      if (!/^-?\d+$/u.test(content)) throw malformed();
+      if (typeof content !== 'string' || content.length > limits.bigintDigitsMax)
+        throw malformedError();
+      if (!/^-?\d+$/u.test(content)) throw malformedError();
       return BigInt(content);
     case '$undefined':
       return undefined;
     case '$number':
-      if (typeof content !== 'string' || !nonJsonNumbers.has(content)) throw malformed();
+      if (typeof content !== 'string' || !nonJsonNumbers.has(content)) throw malformedError();
       return Number(content);
     case '$object':
-      if (typeof content !== 'object' || content === null) throw malformed();
+      if (typeof content !== 'object' || content === null) throw malformedError();
       return unpackRecord(content as Record<string, unknown>, path, depth);
     default:
       throw new NotPackable(path, `${tag} is not a type tag that this release supports`);

@@ -93,8 +93,8 @@ export class NotDeterministic extends Error {
   }
 }
 
-const useNow = 'now() from raftchart';
-const useRandom = 'random() from raftchart';
+const nowRemedy = 'now() from raftchart';
+const randomRemedy = 'random() from raftchart';
 
 interface Replacement {
   readonly holder: GlobalObject;
@@ -120,10 +120,10 @@ export function createDate(ms: number): Date {
 
 const dateTrap: DateConstructor = new Proxy(RealDate, {
   apply(): never {
-    throwNondeterministic('Date()', useNow);
+    throwNondeterministic('Date()', nowRemedy);
   },
   construct(target, args: unknown[], newTarget): object {
-    if (args.length === 0) throwNondeterministic('new Date()', useNow);
+    if (args.length === 0) throwNondeterministic('new Date()', nowRemedy);
     if (args.length > 1) throwNondeterministic('new Date(year, month)', 'Date.UTC()');
     rejectLocalTime(args[0]);
     dateTraps.noteDate();
@@ -135,7 +135,7 @@ const dateTrap: DateConstructor = new Proxy(RealDate, {
   },
 });
 
-const dateNow = trap('Date.now()', useNow);
+const dateNow = trap('Date.now()', nowRemedy);
 
 function dateParse(text: string): number {
   rejectLocalTime(text);
@@ -143,26 +143,27 @@ function dateParse(text: string): number {
 }
 
 /** Matches date strings that do not depend on the local time zone: date-only, or with a zone. */
-const zoneIndependent = /^[+-]?\d+(?:-\d\d){0,2}$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)(?: \(.*\))?$/iu;
+const zoneIndependentPattern =
+  /^[+-]?\d+(?:-\d\d){0,2}$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)(?: \(.*\))?$/iu;
 
 function rejectLocalTime(time: unknown): void {
-  if (typeof time !== 'string' || zoneIndependent.test(time.trim())) return;
+  if (typeof time !== 'string' || zoneIndependentPattern.test(time.trim())) return;
   throwNondeterministic(`Date of ${time}, which has no time zone,`, 'a time that ends in Z');
 }
 
 const replacements: readonly Replacement[] = [
   ...replacementsFor(platform, { Date: dateTrap }),
-  ...replacementsFor(platform['Math'], { random: trap('Math.random()', useRandom) }),
-  ...replacementsFor(platform['performance'], { now: trap('performance.now()', useNow) }),
+  ...replacementsFor(platform['Math'], { random: trap('Math.random()', randomRemedy) }),
+  ...replacementsFor(platform['performance'], { now: trap('performance.now()', nowRemedy) }),
   ...replacementsFor(platform['process'], {
-    hrtime: Object.assign(trap('process.hrtime()', useNow), {
-      bigint: trap('process.hrtime.bigint()', useNow),
+    hrtime: Object.assign(trap('process.hrtime()', nowRemedy), {
+      bigint: trap('process.hrtime.bigint()', nowRemedy),
     }),
-    uptime: trap('process.uptime()', useNow),
+    uptime: trap('process.uptime()', nowRemedy),
   }),
   ...replacementsFor(platform['crypto'], {
-    getRandomValues: trap('crypto.getRandomValues()', useRandom),
-    randomUUID: trap('crypto.randomUUID()', useRandom),
+    getRandomValues: trap('crypto.getRandomValues()', randomRemedy),
+    randomUUID: trap('crypto.randomUUID()', randomRemedy),
   }),
 ];
 
@@ -179,11 +180,11 @@ export function areTrapsEnabled(
  * Recorded in place of a property's original value if the object inherited that property before a
  * trap replaced it.
  */
-const inherited = Symbol('inherited');
+const inheritedMarker = Symbol('inherited');
 
 export function withTraps<T>(step: () => T): T {
   const originals = replacements.map(({ holder, name }) =>
-    Object.hasOwn(holder, name) ? holder[name] : inherited,
+    Object.hasOwn(holder, name) ? holder[name] : inheritedMarker,
   );
   for (const { holder, name, trap } of replacements) holder[name] = trap;
   const endStep = dateTraps.beginStep();
@@ -195,7 +196,7 @@ export function withTraps<T>(step: () => T): T {
       const { holder, name } = replacements[index]!;
       const original = originals[index];
       // Deleting the trap exposes the inherited property again.
-      if (original === inherited) Reflect.deleteProperty(holder, name);
+      if (original === inheritedMarker) Reflect.deleteProperty(holder, name);
       else holder[name] = original;
     }
   }

@@ -124,10 +124,10 @@ function digestOf(header: string, text: string): StateDigest {
       high = Math.imul(high ^ code, 0x5bd1e995);
     }
   }
-  return { low: avalanche(low), high: avalanche(high ^ low) };
+  return { low: mixBits(low), high: mixBits(high ^ low) };
 }
 
-function avalanche(half: number): number {
+function mixBits(half: number): number {
   let x = Math.imul(half ^ (half >>> 16), 0x21f0aaad);
   x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
   return (x ^ (x >>> 15)) | 0;

@@ -50,11 +50,11 @@ export class InstanceTable {
   }
 
   get(address: string): Instance | undefined {
-    return this.#pages[pageOf(address)]?.instances.get(address);
+    return this.#pages[pageIndexOf(address)]?.instances.get(address);
   }
 
   put(instance: Instance): void {
-    const page = this.#writablePage(pageOf(instance.address));
+    const page = this.#writablePage(pageIndexOf(instance.address));
     const before = page.get(instance.address);
     page.set(instance.address, instance);
     if (before === undefined) this.#size++;
@@ -63,7 +63,7 @@ export class InstanceTable {
   }
 
   remove({ address, digest }: Instance): void {
-    if (!this.#writablePage(pageOf(address)).delete(address)) return;
+    if (!this.#writablePage(pageIndexOf(address)).delete(address)) return;
     this.#size--;
     this.#digest = subtractDigests(this.#digest, digest);
   }
@@ -113,7 +113,7 @@ function* instancesOf(pages: readonly (Page | undefined)[]): Generator<Instance>
   for (const page of pages) if (page !== undefined) yield* page.instances.values();
 }
 
-function pageOf(address: string): number {
+function pageIndexOf(address: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < address.length; index++) {
     hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
@@ -189,11 +189,11 @@ export class TimerQueue {
       const left = 2 * position + 1;
       const [leftChild, rightChild] = [this.#heap[left], this.#heap[left + 1]];
       if (leftChild === undefined) break;
-      const isRight = rightChild !== undefined && isBefore(rightChild, leftChild);
-      const child = isRight ? rightChild : leftChild;
+      const isRightEarlier = rightChild !== undefined && isBefore(rightChild, leftChild);
+      const child = isRightEarlier ? rightChild : leftChild;
       if (isBefore(entry, child)) break;
       this.#put(child, position);
-      position = isRight ? left + 1 : left;
+      position = isRightEarlier ? left + 1 : left;
     }
     this.#put(entry, position);
   }
@@ -232,7 +232,7 @@ const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, 
 
 export class InstanceStore {
   readonly #table = new InstanceTable();
-  readonly #queue = new TimerQueue();
+  readonly #timerQueue = new TimerQueue();
   readonly activities = new ActivityIndex();
   /** The version of the machines that the log uses; 0 before the log's first command. */
   release: number;
@@ -255,7 +255,7 @@ export class InstanceStore {
   }
 
   get timerCount(): number {
-    return this.#queue.length;
+    return this.#timerQueue.length;
   }
 
   /** The number of the last change to any instance. */
@@ -280,7 +280,7 @@ export class InstanceStore {
   }
 
   earliestTimer(): { readonly instance: Instance; readonly timer: Timer } | undefined {
-    const pending = this.#queue.earliest;
+    const pending = this.#timerQueue.earliest;
     if (pending === undefined) return undefined;
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
@@ -299,7 +299,7 @@ export class InstanceStore {
 
   put(instance: Instance): void {
     const before = this.#table.get(instance.address);
-    this.#queue.change(before, instance);
+    this.#timerQueue.change(before, instance);
     this.activities.change(before, instance);
     this.#table.put(instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
@@ -308,7 +308,7 @@ export class InstanceStore {
 
   remove(instance: Instance): void {
     this.#version++;
-    this.#queue.change(instance, undefined);
+    this.#timerQueue.change(instance, undefined);
     this.activities.change(instance, undefined);
     this.#table.remove(instance);
     this.failed.delete(instance.address);

@@ -61,8 +61,9 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
  * Derives a random seed from an instance's address and a number that identifies the step: a log
  * index, or the negated number of a timer or activity.
  */
-export function seedOf(number: number, address: string): number {
-  let seed = Math.imul(number | 0, 0x9e3779b1) ^ Math.imul((number / twoTo32) | 0, 0x85ebca6b);
+export function seedOf(stepNumber: number, address: string): number {
+  let seed =
+    Math.imul(stepNumber | 0, 0x9e3779b1) ^ Math.imul((stepNumber / twoTo32) | 0, 0x85ebca6b);
   for (let index = 0; index < address.length; index++) {
     seed = Math.imul(seed ^ address.charCodeAt(index), 0x01000193);
   }

@@ -19,18 +19,18 @@ import { type ActivityWork, activityFunctionOf } from '../activities/activity.js
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
-const useActivity = 'invoke an activity(), or send an event from outside';
-const emitInstead = 'emit() an event, and run the side effect in a listener';
+const activityRemedy = 'invoke an activity(), or send an event from outside';
+const emitRemedy = 'emit() an event, and run the side effect in a listener';
 
 /** The built-in actions that cannot be replicated, each with a reason and a remedy. */
 const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  [builtInActionTypes.sendTo]: ['an event to an actor would stay on one server', useActivity],
+  [builtInActionTypes.sendTo]: ['an event to an actor would stay on one server', activityRemedy],
   [builtInActionTypes.spawnChild]: [
     'a child actor runs on every server, and is lost at a restart',
-    useActivity,
+    activityRemedy,
   ],
   [builtInActionTypes.stopChild]: ['there are no child actors', 'remove it'],
-  [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitInstead],
+  [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitRemedy],
 };
 
 export function validateMachine(name: string, machine: AnyStateMachine): readonly Finding[] {
@@ -39,11 +39,11 @@ export function validateMachine(name: string, machine: AnyStateMachine): readonl
 
 class MachineValidator {
   readonly findings: Finding[] = [];
-  readonly #name: string;
+  readonly #machineName: string;
   readonly #implementations: ReturnType<typeof implementationsOf>;
 
   constructor(name: string, machine: AnyStateMachine) {
-    this.#name = name;
+    this.#machineName = name;
     this.#implementations = implementationsOf(machine);
     this.#checkContext(machine);
     this.#checkInvocations(machine);
@@ -51,7 +51,7 @@ class MachineValidator {
   }
 
   #report(state: string, reason: string, remedy: string): void {
-    this.findings.push({ machine: this.#name, state, reason, remedy });
+    this.findings.push({ machine: this.#machineName, state, reason, remedy });
   }
 
   #checkContext({ id, config }: AnyStateMachine): void {
@@ -119,7 +119,7 @@ class MachineValidator {
     if (!isBuiltInAction(implementation)) {
       const label = name ?? ((implementation as { name?: string }).name || 'an inline action');
       const reason = `action ${label} is a plain function: it would run on every server`;
-      return this.#report(location, reason, emitInstead);
+      return this.#report(location, reason, emitRemedy);
     }
     const forbidden = forbiddenActions[String(type)];
     if (forbidden !== undefined) this.#report(location, ...forbidden);
@@ -181,7 +181,7 @@ function invocationsUnder(
   actors: Readonly<Record<string, unknown>>,
 ): MachineInvocation[] {
   const invoked = invokedSources(node);
-  const direct = node.invoke.map(({ id, src, systemId }, index): MachineInvocation => {
+  const ownInvocations = node.invoke.map(({ id, src, systemId }, index): MachineInvocation => {
     const source = src as string;
     const nameOrLogic = invoked[index];
     const logic = typeof nameOrLogic === 'string' ? actors[nameOrLogic] : nameOrLogic;
@@ -189,6 +189,8 @@ function invocationsUnder(
     const work = activityFunctionOf(logic);
     return { state: node.id, id, source, work, logic, isMissing, systemId };
   });
-  const nested = Object.values(node.states).flatMap((child) => invocationsUnder(child, actors));
-  return [...direct, ...nested];
+  const nestedInvocations = Object.values(node.states).flatMap((child) =>
+    invocationsUnder(child, actors),
+  );
+  return [...ownInvocations, ...nestedInvocations];
 }

@@ -23,10 +23,10 @@ describe('the indexes of a lab', () => {
   it('include commands that a leader has accepted but not yet written', () => {
     const lab = labOf();
     const leader = lab.checkOneLeader();
-    const indexes = ['a', 'b', 'c'].map((command) => lab.mustStart(leader, command).index);
+    const indexes = ['a', 'b', 'c'].map((command) => lab.startOrFail(leader, command).index);
     expect(indexes).toEqual([1, 2, 3]);
     expect(lab.applied.serversAt(1)).toBe(0);
-    expect(lab.wait(3, 3)).toBe('c');
+    expect(lab.waitUntilApplied(3, 3)).toBe('c');
   });
 
   it('continue after a snapshot', () => {

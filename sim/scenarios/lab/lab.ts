@@ -54,15 +54,15 @@ export class Lab extends LabCluster {
    * attempt times out after two seconds. With `retry`, it keeps trying for ten seconds.
    */
   agreeOn(command: unknown, servers: number, retry = false): number {
-    return this.perform(this.agreement(command, servers, retry));
+    return this.perform(this.agreementTask(command, servers, retry));
   }
 
-  *agreement(command: unknown, servers: number, retry = false): Task<number> {
+  *agreementTask(command: unknown, servers: number, retry = false): Task<number> {
     const { applied } = this;
     const deadlineMs = this.nowMs + 10_000;
     while (this.nowMs < deadlineMs) {
-      const index = this.#startAnywhere(command);
-      for (let waited = 0; index !== undefined && waited < 2_000; waited += 20) {
+      const index = this.#proposeToAnyServer(command);
+      for (let waitedMs = 0; index !== undefined && waitedMs < 2_000; waitedMs += 20) {
         const isEnough = applied.serversAt(index) >= servers;
         if (isEnough && applied.commandAt(index) === command) return index;
         yield 20;
@@ -77,7 +77,7 @@ export class Lab extends LabCluster {
    * Waits until `servers` servers have applied `index`, and returns the command there. If `term` is
    * given, returns undefined as soon as a server is in a later term.
    */
-  wait(index: number, servers: number, term?: number): unknown {
+  waitUntilApplied(index: number, servers: number, term?: number): unknown {
     for (
       let attempt = 0, ms = 10;
       attempt < 30;
@@ -105,7 +105,7 @@ export class Lab extends LabCluster {
     }
   }
 
-  #startAnywhere(command: unknown): number | undefined {
+  #proposeToAnyServer(command: unknown): number | undefined {
     for (const server of this.numbers) {
       const started = this.isConnected(server) ? this.start(server, command) : undefined;
       if (started !== undefined) return started.index;

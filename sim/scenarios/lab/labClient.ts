@@ -51,7 +51,7 @@ export class LabClient {
   }
 
   /** Sends a request, and retries until it has an outcome or `timeoutMs` has passed. */
-  *ask(
+  *sendRequest(
     kind: 'command' | 'query',
     bytes: Uint8Array,
     timeoutMs = defaultTimeoutMs,

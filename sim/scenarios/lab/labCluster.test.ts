@@ -26,7 +26,7 @@ describe('the applied commands of a lab', () => {
       ['s1', 1],
       ['s1', 2],
     ]);
-    expect([commands.serversAt(2), commands.commandAt(2), commands.countAt(2)]).toEqual([
+    expect([commands.serversAt(2), commands.commandAt(2), commands.commandCountAt(2)]).toEqual([
       1,
       'b',
       1,

@@ -43,37 +43,37 @@ export class AppliedCommands implements Watch {
    * Whether the state machine returns the number of commands that it has applied. If so, that
    * number is checked.
    */
-  readonly #isCounting: boolean;
+  readonly #returnsCommandCount: boolean;
   /** Called after a server has applied its `count`th command. */
   readonly #onCommand: (server: ServerId, count: number) => void;
   readonly #entries: Entry[] = [];
   /** For each log index, the number of commands in the log up to that index. */
-  readonly #counts: number[] = [0];
+  readonly #commandCounts: number[] = [0];
   /** The applied commands in order. The first has lab index 1. */
   readonly #commands: Entry[] = [];
-  readonly #lastIndex = new Map<ServerId, number>();
+  readonly #lastAppliedByServer = new Map<ServerId, number>();
   #snapshotCount = 0;
 
   constructor(isCounting: boolean, onCommand: (server: ServerId, count: number) => void) {
-    this.#isCounting = isCounting;
+    this.#returnsCommandCount = isCounting;
     this.#onCommand = onCommand;
   }
 
   /** Returns how many servers have applied the `index`th command, possibly through a snapshot. */
   serversAt(index: number): number {
-    return [...this.#lastIndex.keys()].filter((id) => this.appliedBy(id) >= index).length;
+    return [...this.#lastAppliedByServer.keys()].filter((id) => this.appliedBy(id) >= index).length;
   }
 
   appliedBy(server: ServerId): number {
-    return this.countAt(this.#lastIndex.get(server) ?? 0);
+    return this.commandCountAt(this.#lastAppliedByServer.get(server) ?? 0);
   }
 
   /**
    * Returns the number of commands in the log up to `logIndex`. Some server must already have
    * applied that index.
    */
-  countAt(logIndex: number): number {
-    return this.#counts[logIndex] ?? 0;
+  commandCountAt(logIndex: number): number {
+    return this.#commandCounts[logIndex] ?? 0;
   }
 
   /** Returns the `index`th command, counting from 1; undefined if no server has applied it. */
@@ -112,16 +112,16 @@ export class AppliedCommands implements Watch {
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
     const { index, kind } = entry;
-    const last = this.#lastIndex.get(server) ?? 0;
+    const last = this.#lastAppliedByServer.get(server) ?? 0;
     if (index !== last + 1) return `${server} applied entry ${index} after entry ${last}`;
-    const expected = this.#entries[index] ?? this.#record(entry);
+    const expected = this.#entries[index] ?? this.#recordEntry(entry);
     if (!isSameEntry(expected, entry))
       return `${server} applied a different entry at ${index} than other servers`;
-    this.#lastIndex.set(server, index);
+    this.#lastAppliedByServer.set(server, index);
     if (kind !== 'command') return undefined;
-    const count = this.countAt(index);
+    const count = this.commandCountAt(index);
     const value = outcome.type === 'done' ? outcome.value : undefined;
-    if (this.#isCounting && value !== count) {
+    if (this.#returnsCommandCount && value !== count) {
       return `the state of ${server} has had ${String(value)} commands, not ${count}, at ${index}`;
     }
     this.#onCommand(server, count);
@@ -132,14 +132,14 @@ export class AppliedCommands implements Watch {
     if (index > 0 && this.#entries[index] === undefined) {
       return `${server} has a snapshot of entry ${index}, which no server has applied`;
     }
-    this.#lastIndex.set(server, index);
+    this.#lastAppliedByServer.set(server, index);
     return undefined;
   }
 
-  #record(entry: Entry): Entry {
+  #recordEntry(entry: Entry): Entry {
     const isCommand = entry.kind === 'command';
     this.#entries[entry.index] = entry;
-    this.#counts[entry.index] = this.countAt(entry.index - 1) + (isCommand ? 1 : 0);
+    this.#commandCounts[entry.index] = this.commandCountAt(entry.index - 1) + (isCommand ? 1 : 0);
     if (isCommand) this.#commands.push(entry);
     return entry;
   }
@@ -272,7 +272,7 @@ export class LabCluster extends LabTime {
   }
 
   /** Returns the server `offset` positions after this one, wrapping around. */
-  after(server: number, offset = 1): number {
+  serverAfter(server: number, offset = 1): number {
     return (server + offset) % this.servers;
   }
 
@@ -369,7 +369,7 @@ export class LabCluster extends LabTime {
     return { index: this.#labIndex(actor, position.index), term: position.term };
   }
 
-  mustStart(server: number, command: unknown): AcceptedCommand {
+  startOrFail(server: number, command: unknown): AcceptedCommand {
     const started = this.start(server, command);
     assertThat(started !== undefined, `leader ${server} refused ${String(command)}`);
     return started;
@@ -398,8 +398,8 @@ export class LabCluster extends LabTime {
 
   snapshotBytes(server: number): number {
     let sum = 0;
-    for (const [commandId, { length }] of this.#hosts[server]!.disk.image()) {
-      if (parseSnapshotFileName(commandId) !== undefined) sum += length;
+    for (const [fileName, { length }] of this.#hosts[server]!.disk.image()) {
+      if (parseSnapshotFileName(fileName) !== undefined) sum += length;
     }
     return sum;
   }
@@ -415,8 +415,10 @@ export class LabCluster extends LabTime {
   #labIndex({ snapshot, lastApplied }: ServerActor, logIndex: number): number {
     const { log } = snapshot!.context;
     const unapplied = log.slice(lastApplied + 1, log.length);
-    const commands = unapplied.filter(({ kind }) => kind === 'command').length;
-    return this.applied.countAt(lastApplied) + commands + logIndex - log.lastIndex;
+    const unappliedCommandCount = unapplied.filter(({ kind }) => kind === 'command').length;
+    return (
+      this.applied.commandCountAt(lastApplied) + unappliedCommandCount + logIndex - log.lastIndex
+    );
   }
 
   #countRpcs(): void {

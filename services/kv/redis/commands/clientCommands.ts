@@ -31,7 +31,7 @@ type ClientFilter = (client: ClientState) => boolean;
 const clientTypes = ['normal', 'master', 'replica', 'slave', 'pubsub'];
 
 const listClients: CommandHandler = (request, session) => {
-  const filter = listFilter(request);
+  const filter = parseListFilter(request);
   if ('error' in filter) return session.reply(filter.error);
   const nowMs = session.frontEnd.port.wallMs();
   let text = '';
@@ -41,10 +41,10 @@ const listClients: CommandHandler = (request, session) => {
   session.reply(verbatim(text));
 };
 
-function listFilter(request: Request): { matches: ClientFilter } | { error: Reply } {
+function parseListFilter(request: Request): { matches: ClientFilter } | { error: Reply } {
   if (request.count === 2) return { matches: () => true };
   const word = keyword(request, 2);
-  if (request.count === 4 && word === 'type') return typeFilter(request, 3);
+  if (request.count === 4 && word === 'type') return parseTypeFilter(request, 3);
   if (request.count < 4 || word !== 'id') return { error: syntaxError };
   const ids = new Set<number | bigint>();
   for (let index = 3; index < request.count; index++) {
@@ -59,7 +59,11 @@ const killClients: CommandHandler = (request, session) => {
   if (request.count === 3) {
     // This is the legacy form, `CLIENT KILL address`. It may kill the caller's own connection.
     const address = argumentText(request, 2);
-    const killedCount = kill(session, [(client) => client.address === address], false);
+    const killedCount = killMatchingClients(
+      session,
+      [(client) => client.address === address],
+      false,
+    );
     return session.reply(killedCount === 0 ? errorReply('ERR No such client') : ok);
   }
   const filters: ClientFilter[] = [];
@@ -71,15 +75,15 @@ const killClients: CommandHandler = (request, session) => {
       if (choice !== 'yes' && choice !== 'no') return session.reply(syntaxError);
       skipsCaller = choice === 'yes';
     } else {
-      const filter = killFilter(request, index, session);
+      const filter = parseKillFilter(request, index, session);
       if ('error' in filter) return session.reply(filter.error);
       filters.push(filter.matches);
     }
   }
-  session.reply(integer(kill(session, filters, skipsCaller)));
+  session.reply(integer(killMatchingClients(session, filters, skipsCaller)));
 };
 
-function killFilter(
+function parseKillFilter(
   request: Request,
   index: number,
   session: RedisSession,
@@ -97,7 +101,7 @@ function killFilter(
     case 'laddr':
       return { matches: (client) => client.localAddress === text };
     case 'type':
-      return typeFilter(request, index + 1);
+      return parseTypeFilter(request, index + 1);
     case 'user':
       if (text !== 'default') return { error: errorReply(`ERR No such user '${text}'`) };
       return { matches: (client) => client.isAuthenticated };
@@ -115,14 +119,17 @@ function killFilter(
 }
 
 /** Parses a filter by client type. Every connection here is of type `normal`. */
-function typeFilter(request: Request, index: number): { matches: ClientFilter } | { error: Reply } {
+function parseTypeFilter(
+  request: Request,
+  index: number,
+): { matches: ClientFilter } | { error: Reply } {
   const type = keyword(request, index);
   if (clientTypes.includes(type)) return { matches: () => type === 'normal' };
   const typeName = argumentText(request, index);
   return { error: errorReply(`ERR Unknown client type '${typeName}'`) };
 }
 
-function kill(
+function killMatchingClients(
   session: RedisSession,
   filters: readonly ClientFilter[],
   skipsCaller: boolean,
@@ -277,7 +284,7 @@ type Field = readonly [name: string, value: string | number];
 /** Formats a connection for CLIENT LIST and CLIENT INFO. `nowMs` is the wall clock. */
 function formatClientLine(client: ClientState, nowMs: number): string {
   const secondsSince = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
-  const { transaction, watchedKeys: watching } = client;
+  const { transaction, watchedKeys } = client;
   const flags = [
     transaction === undefined ? '' : 'x',
     client.isNoEvict ? 'e' : '',
@@ -298,7 +305,7 @@ function formatClientLine(client: ClientState, nowMs: number): string {
     ['psub', 0],
     ['ssub', 0],
     ['multi', transaction?.count ?? -1],
-    ['watch', watching?.count ?? 0],
+    ['watch', watchedKeys?.count ?? 0],
     ...memoryFields(client),
     ['events', 'r'],
     ['cmd', client.lastCommand],
@@ -314,12 +321,8 @@ function formatClientLine(client: ClientState, nowMs: number): string {
 /**
  * Returns the memory fields of CLIENT LIST, in bytes. Fields for buffers that only Redis has are 0.
  */
-function memoryFields({
-  transaction,
-  watchedKeys: watching,
-  buffered,
-}: ClientState): readonly Field[] {
-  const { requestBytes, replyBytes: answerBytes } = buffered();
+function memoryFields({ transaction, watchedKeys, buffered }: ClientState): readonly Field[] {
+  const { requestBytes, replyBytes } = buffered();
   const queuedBytes = transaction?.length ?? 0;
   return [
     ['qbuf', requestBytes],
@@ -329,8 +332,8 @@ function memoryFields({
     ['rbs', 0],
     ['rbp', 0],
     ['obl', 0],
-    ['oll', answerBytes > 0 ? 1 : 0],
-    ['omem', answerBytes],
-    ['tot-mem', requestBytes + queuedBytes + (watching?.length ?? 0) + answerBytes],
+    ['oll', replyBytes > 0 ? 1 : 0],
+    ['omem', replyBytes],
+    ['tot-mem', requestBytes + queuedBytes + (watchedKeys?.length ?? 0) + replyBytes],
   ];
 }

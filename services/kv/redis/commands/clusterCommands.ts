@@ -102,15 +102,15 @@ function replicasReply(view: ClusterView, id: string): Reply | undefined {
 
 function infoReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
-  const served = view.groups.filter(({ isServed }) => isServed);
-  const assigned = countSlots(view.groups.flatMap(({ slots }) => slots));
-  const reachable = countSlots(served.flatMap(({ slots }) => slots));
+  const servedGroups = view.groups.filter(({ isServed }) => isServed);
+  const assignedSlotCount = countSlots(view.groups.flatMap(({ slots }) => slots));
+  const servedSlotCount = countSlots(servedGroups.flatMap(({ slots }) => slots));
   const lines: [string, string | number][] = [
-    ['state', reachable === slotCount ? 'ok' : 'fail'],
-    ['slots_assigned', assigned],
-    ['slots_ok', reachable],
+    ['state', servedSlotCount === slotCount ? 'ok' : 'fail'],
+    ['slots_assigned', assignedSlotCount],
+    ['slots_ok', servedSlotCount],
     ['slots_pfail', 0],
-    ['slots_fail', assigned - reachable],
+    ['slots_fail', assignedSlotCount - servedSlotCount],
     ['known_nodes', nodes.length],
     ['size', nodes.filter(({ slots }) => slots.length > 0).length],
     ['current_epoch', view.planNumber],
@@ -247,9 +247,9 @@ const getKeys: CommandHandler = (request, session) => {
  */
 function keysFromScan(scanReply: Reply, slot: number, countMax: number): Reply {
   if (scanReply[0] !== replyType.array) return scanReply;
-  const outer = new FieldReader(scanReply, 1);
-  outer.next();
-  const reader = new FieldReader(outer.field(), 1);
+  const scanReader = new FieldReader(scanReply, 1);
+  scanReader.next();
+  const reader = new FieldReader(scanReader.field(), 1);
   const keys: Reply[] = [];
   while (reader.hasMore && keys.length < countMax) {
     const key = reader.field();

@@ -134,7 +134,7 @@ export interface ArgumentSpec {
 
 /** Returns the parsed arguments of a command. */
 export function commandArguments(name: string): readonly ArgumentSpec[] {
-  return new SyntaxReader(commandSyntax[name]?.match(tokenPattern) ?? []).alternatives();
+  return new SyntaxReader(commandSyntax[name]?.match(tokenPattern) ?? []).parseAlternatives();
 }
 
 /** Formats arguments for COMMAND DOCS. */
@@ -163,25 +163,25 @@ class SyntaxReader {
   }
 
   /** Parses up to the end or a closing bracket. Alternatives become one `oneof` argument. */
-  alternatives(): ArgumentSpec[] {
+  parseAlternatives(): ArgumentSpec[] {
     const branches: ArgumentSpec[][] = [[]];
     for (let word = this.#tokens.shift(); word !== undefined; word = this.#tokens.shift()) {
       const branch = branches.at(-1)!;
       if (word === ']' || word === '}') break;
       if (word === '|') branches.push([]);
       else if (word === '...') branch.push({ ...branch.pop()!, isMultiple: true });
-      else branch.push(this.#argument(word));
+      else branch.push(this.parseArgument(word));
     }
     if (branches.length === 1) return branches[0]!;
     return [{ name: 'choice', type: 'oneof', parts: branches.map(asOneArgument) }];
   }
 
-  #argument(word: string): ArgumentSpec {
-    if (word === '{') return asOneArgument(this.alternatives());
-    if (word === '[') return { ...asOneArgument(this.alternatives()), isOptional: true };
+  parseArgument(word: string): ArgumentSpec {
+    if (word === '{') return asOneArgument(this.parseAlternatives());
+    if (word === '[') return { ...asOneArgument(this.parseAlternatives()), isOptional: true };
     if (word !== word.toUpperCase()) return placeholder(word);
-    const [following = ''] = this.#tokens;
-    if (/^[a-z]/u.test(following)) return { ...placeholder(this.#tokens.shift()!), token: word };
+    const [nextToken = ''] = this.#tokens;
+    if (/^[a-z]/u.test(nextToken)) return { ...placeholder(this.#tokens.shift()!), token: word };
     return { name: word.toLowerCase(), type: 'pure-token', token: word };
   }
 }

@@ -30,10 +30,10 @@ const commandsByGroup: Readonly<Record<string, readonly RedisCommand[]>> = {
   transactions: transactionCommands,
   connection: clientCommands,
   cluster: clusterCommands,
-  server: [...serverCommands, ...introspectionCommands(() => redisCommands, groupOf)],
+  server: [...serverCommands, ...introspectionCommands(() => redisCommands, docGroupOf)],
 };
 
-function groupOf({ name }: RedisCommand): string {
+function docGroupOf({ name }: RedisCommand): string {
   const [parent] = name.split('|');
   const match = Object.entries(commandsByGroup).find(([, members]) =>
     members.some((entry) => entry.name === parent),
@@ -128,19 +128,21 @@ const quotedLengthMax = 128;
 
 function rejectUnknown(request: Request, session: RedisSession): void {
   const name = argumentText(request, 0);
-  const lower = name.toLowerCase();
-  if (lower === 'post' || lower === 'host:') {
+  const lowerCaseName = name.toLowerCase();
+  if (lowerCaseName === 'post' || lowerCaseName === 'host:') {
     // This is an HTTP request, perhaps from a browser that a web page has directed to this port.
     // Close the connection, so that its other lines are not run as commands.
     session.end();
     return;
   }
-  let quoted = '';
-  for (let index = 1; index < request.count && quoted.length < quotedLengthMax; index++) {
-    quoted += `'${argumentText(request, index).slice(0, quotedLengthMax - quoted.length)}' `;
+  let quotedArguments = '';
+  for (let index = 1; index < request.count && quotedArguments.length < quotedLengthMax; index++) {
+    quotedArguments +=
+      `'${argumentText(request, index).slice(0, quotedLengthMax - quotedArguments.length)}' ` + '';
   }
   const shownName = name.slice(0, quotedLengthMax);
-  const message = `ERR unknown command '${shownName}', with args beginning with: ${quoted}`;
+  const message =
+    `ERR unknown command '${shownName}', with ` + `args beginning with: ${quotedArguments}`;
   reject(errorReply(message), session);
 }
 

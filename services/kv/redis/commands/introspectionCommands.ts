@@ -28,15 +28,18 @@ export function introspectionCommands(
   groupOf: DocGroupOf,
 ): readonly RedisCommand[] {
   const describeAll: CommandHandler = (_request, session) =>
-    session.reply(array(table().map(describe)));
-  const count: CommandHandler = (_request, session) => session.reply(integer(table().length));
-  const list: CommandHandler = (request, session) => session.reply(listReply(table(), request));
-  const details: CommandHandler = (request, session) => {
+    session.reply(array(table().map(describeCommand)));
+  const handleCount: CommandHandler = (_request, session) => session.reply(integer(table().length));
+  const handleList: CommandHandler = (request, session) =>
+    session.reply(listReply(table(), request));
+  const handleInfo: CommandHandler = (request, session) => {
     if (request.count === 2) return describeAll(request, session);
     const found = namedCommands(table(), request);
-    session.reply(array(found.map((entry) => (entry === undefined ? nil : describe(entry)))));
+    session.reply(
+      array(found.map((entry) => (entry === undefined ? nil : describeCommand(entry)))),
+    );
   };
-  const docs: CommandHandler = (request, session) => {
+  const handleDocs: CommandHandler = (request, session) => {
     const entries = request.count === 2 ? table() : namedCommands(table(), request);
     session.reply(
       docsReply(
@@ -45,15 +48,16 @@ export function introspectionCommands(
       ),
     );
   };
-  const keys: CommandHandler = (request, session) => session.reply(keysOf(table(), request));
+  const handleGetKeys: CommandHandler = (request, session) =>
+    session.reply(getKeysReply(table(), request));
   const subcommand = (name: string, arity: number, summary: string, run: CommandHandler) =>
     command(`command|${name}`, arity, 'loading stale', noKeys, summary, run);
   const subcommands = [
-    subcommand('count', 2, 'Returns the number of commands.', count),
-    subcommand('docs', -2, 'Returns the documentation of commands.', docs),
-    subcommand('info', -2, 'Arity, flags and keys of commands.', details),
-    subcommand('list', -2, 'The names of the commands.', list),
-    subcommand('getkeys', -3, 'Which arguments of a command are keys.', keys),
+    subcommand('count', 2, 'Returns the number of commands.', handleCount),
+    subcommand('docs', -2, 'Returns the documentation of commands.', handleDocs),
+    subcommand('info', -2, 'Arity, flags and keys of commands.', handleInfo),
+    subcommand('list', -2, 'The names of the commands.', handleList),
+    subcommand('getkeys', -3, 'Which arguments of a command are keys.', handleGetKeys),
   ];
   return [container('command', -1, 'The commands of this server.', subcommands, describeAll)];
 }
@@ -76,7 +80,7 @@ function namedCommands(
  * Builds a command's entry in COMMAND INFO: name, arity, flags, first key, last key, step, ACL
  * categories, tips, key specifications and subcommands.
  */
-function describe(entry: RedisCommand): Reply {
+function describeCommand(entry: RedisCommand): Reply {
   const isFast = entry.flags.includes('fast');
   const categories: string[] = [isFast ? '@fast' : '@slow'];
   if (entry.flags.includes('write')) categories.push('@write');
@@ -90,7 +94,7 @@ function describe(entry: RedisCommand): Reply {
     setReply(categories.map(statusReply)),
     emptyArray,
     emptyArray,
-    array(entry.subcommands.map(describe)),
+    array(entry.subcommands.map(describeCommand)),
   ]);
 }
 
@@ -121,7 +125,9 @@ function listReply(table: readonly RedisCommand[], request: Request): Reply {
     case 'pattern':
       return array(names.filter((name) => globMatch(pattern, name)).map(bulkText));
     case 'aclcat':
-      return array(inCategory(table, pattern.toLowerCase()).map((entry) => bulkText(entry.name)));
+      return array(
+        commandsInCategory(table, pattern.toLowerCase()).map((entry) => bulkText(entry.name)),
+      );
     case 'module':
       return emptyArray;
     default:
@@ -129,14 +135,17 @@ function listReply(table: readonly RedisCommand[], request: Request): Reply {
   }
 }
 
-function inCategory(table: readonly RedisCommand[], category: string): readonly RedisCommand[] {
+function commandsInCategory(
+  table: readonly RedisCommand[],
+  category: string,
+): readonly RedisCommand[] {
   const flag = category === 'read' ? 'readonly' : category;
   if (flag === 'slow') return table.filter((entry) => !entry.flags.includes('fast'));
   const isKnown = ['readonly', 'write', 'fast', 'admin'].includes(flag);
   return isKnown ? table.filter((entry) => entry.flags.includes(flag)) : [];
 }
 
-function keysOf(table: readonly RedisCommand[], request: Request): Reply {
+function getKeysReply(table: readonly RedisCommand[], request: Request): Reply {
   const name = keyword(request, 2);
   const target = table.find((entry) => entry.name === name);
   const count = request.count - 2;

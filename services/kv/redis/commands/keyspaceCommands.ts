@@ -48,12 +48,12 @@ const scan: CommandHandler = (request, session) => {
   if (BigInt(cursor) > BigInt(Number.MAX_SAFE_INTEGER) || !isString) {
     return session.reply(emptyScanReply);
   }
-  const numbers = [BigInt(cursor), count].map((number) => latin1Bytes(String(number)));
+  const cursorAndCount = [BigInt(cursor), count].map((number) => latin1Bytes(String(number)));
   const ledSlots = ownSlots(session);
   if (ledSlots?.length === 0) return session.reply(emptyScanReply);
   const flags = ledSlots === undefined ? 0 : scanFlag.ranges;
   const ranges = rangeArguments(ledSlots ?? []);
-  session.query(commandFromFields(operation.scan, flags, [...numbers, pattern, ...ranges]));
+  session.query(commandFromFields(operation.scan, flags, [...cursorAndCount, pattern, ...ranges]));
 };
 
 interface ScanOptions {
@@ -99,14 +99,14 @@ const randomKey: CommandHandler = (_request, session) => {
   );
 };
 
-const count: CommandHandler = (_request, session) => {
+const countKeys: CommandHandler = (_request, session) => {
   const ledSlots = ownSlots(session);
   if (ledSlots?.length === 0) return session.reply(integer(0));
   const opcode = ledSlots === undefined ? operation.count : operation.countSlots;
   session.query(commandFromFields(opcode, 0, rangeArguments(ledSlots ?? [])));
 };
 
-const clear: CommandHandler = (request, session) => {
+const flushAll: CommandHandler = (request, session) => {
   const isValidMode = request.count === 1 || ['sync', 'async'].includes(keyword(request, 1));
   if (request.count > 2 || !isValidMode) return session.reply(syntaxError);
   const ledSlots = ownSlots(session);
@@ -128,7 +128,7 @@ export const keyspaceCommands: readonly RedisCommand[] = [
   command('scan', -2, 'readonly', noKeys, 'Iterates over the keys with a cursor.', scan),
   command('keys', 2, 'readonly', noKeys, 'Returns all keys that match a pattern.', keys),
   command('randomkey', 1, 'readonly', noKeys, 'Returns a random key.', randomKey),
-  command('dbsize', 1, 'readonly fast', noKeys, 'Returns the number of keys.', count),
-  command('flushall', -1, 'write', noKeys, 'Removes all keys.', clear),
-  command('flushdb', -1, 'write', noKeys, 'Removes all keys.', clear),
+  command('dbsize', 1, 'readonly fast', noKeys, 'Returns the number of keys.', countKeys),
+  command('flushall', -1, 'write', noKeys, 'Removes all keys.', flushAll),
+  command('flushdb', -1, 'write', noKeys, 'Removes all keys.', flushAll),
 ];

@@ -20,7 +20,7 @@ const transfer: CommandHandler = (request, session) => {
 const snapshot: CommandHandler = (request, session) =>
   runOnServer(request, session, 2, (server) => server.snapshot());
 
-const report: CommandHandler = (request, session) => {
+const reportStatus: CommandHandler = (request, session) => {
   const server = serverNamedAt(request, session, 2);
   if (server !== undefined) session.reply(bulkText(toJson(server.report())));
 };
@@ -29,7 +29,7 @@ const report: CommandHandler = (request, session) => {
  * RAFTCHART CHANGE `{"add":{"s4":"host:port"},"remove":["s3"]}` [group]. The connection is
  * suspended until the reply.
  */
-const change: CommandHandler = (request, session) => {
+const changeMembers: CommandHandler = (request, session) => {
   const server = serverNamedAt(request, session, 3);
   if (server === undefined) return;
   const resume = session.suspend();
@@ -43,22 +43,22 @@ const members: CommandHandler = (request, session) => {
   const server = serverNamedAt(request, session, 2);
   if (server === undefined) return;
   const report = server.members();
-  session.reply(report === undefined ? notRunning : bulkText(toJson(report)));
+  session.reply(report === undefined ? notRunningError : bulkText(toJson(report)));
 };
 
 /**
  * Handles RAFTCHART SHARDS. It replies asynchronously, as does RAFTCHART PLAN
  * `{"type":"leave","groups":["main/3"]}` below.
  */
-const shards: CommandHandler = (_request, session) => {
+const reportShards: CommandHandler = (_request, session) => {
   const { admin } = session.frontEnd.port;
-  if (admin?.shards === undefined) return session.reply(noAdmin);
+  if (admin?.shards === undefined) return session.reply(noAdminError);
   admin.shards(replyLater(session));
 };
 
-const plan: CommandHandler = (request, session) => {
+const changePlan: CommandHandler = (request, session) => {
   const { admin } = session.frontEnd.port;
-  if (admin?.plan === undefined) return session.reply(noAdmin);
+  if (admin?.plan === undefined) return session.reply(noAdminError);
   admin.plan(argumentText(request, 2), replyLater(session));
 };
 
@@ -71,8 +71,8 @@ function replyLater(session: RedisSession): (error: string | undefined, result?:
   };
 }
 
-const notRunning = errorReply('ERR the server is not running');
-const noAdmin = errorReply('ERR no server of a cluster is behind this port');
+const notRunningError = errorReply('ERR the server is not running');
+const noAdminError = errorReply('ERR no server of a cluster is behind this port');
 
 function runOnServer(
   request: Request,
@@ -101,7 +101,7 @@ function serverNamedAt(
   };
   if (request.count > index + 1) return reject(wrongArity(`raftchart|${keyword(request, 1)}`));
   const { admin } = session.frontEnd.port;
-  if (admin === undefined) return reject(noAdmin);
+  if (admin === undefined) return reject(noAdminError);
   if (request.count <= index) return admin;
   const group = argumentText(request, index);
   const { servers = new Map<string, ServerAdmin>() } = admin;
@@ -121,7 +121,14 @@ const asyncFlags = `${adminFlags} no_multi`;
 
 export const operatorCommands: readonly RedisCommand[] = [
   container('raftchart', -2, 'Administers this server.', [
-    command('raftchart|status', -2, adminFlags, noKeys, 'Returns the status as JSON.', report),
+    command(
+      'raftchart|status',
+      -2,
+      adminFlags,
+      noKeys,
+      'Returns the status as JSON.',
+      reportStatus,
+    ),
     command('raftchart|snapshot', -2, adminFlags, noKeys, 'Starts a snapshot.', snapshot),
     command(
       'raftchart|transfer',
@@ -138,7 +145,7 @@ export const operatorCommands: readonly RedisCommand[] = [
       asyncFlags,
       noKeys,
       'Starts a membership change, given as JSON, and returns its log index.',
-      change,
+      changeMembers,
     ),
     command(
       'raftchart|shards',
@@ -146,7 +153,7 @@ export const operatorCommands: readonly RedisCommand[] = [
       asyncFlags,
       noKeys,
       'Returns the assignment of slots to groups as JSON.',
-      shards,
+      reportShards,
     ),
     command(
       'raftchart|plan',
@@ -154,7 +161,7 @@ export const operatorCommands: readonly RedisCommand[] = [
       asyncFlags,
       noKeys,
       'Changes the shard plan by an event, given as JSON.',
-      plan,
+      changePlan,
     ),
   ]),
 ];

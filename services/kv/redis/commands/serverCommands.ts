@@ -30,7 +30,7 @@ function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
     requested.length === 0 ||
     requested.some((word) => allSectionsKeywords.has(word) || word === section);
   const usedNames = new Set<string>();
-  return sections(frontEnd)
+  return infoSections(frontEnd)
     .filter(([title]) => isRequested(title.toLowerCase()))
     .map(([title, lines]) => {
       const text = lines.map(([name, value]) => {
@@ -43,7 +43,7 @@ function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
     .join('\r\n');
 }
 
-function sections(frontEnd: FrontEnd): readonly (readonly [string, readonly InfoLine[]])[] {
+function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly InfoLine[]])[] {
   const status = frontEnd.port.status();
   return [
     ['Server', serverLines(frontEnd)],
@@ -140,8 +140,8 @@ const info: CommandHandler = (request, session) =>
   session.reply(verbatim(infoText(session.frontEnd, argumentTexts(request, 1).map(toLowerCase))));
 
 const configGet: CommandHandler = (request, session) => {
-  const matching = session.frontEnd.settings.matching(argumentTexts(request, 2));
-  session.reply(mapReply(matching.map(([name, value]) => [name, bulkText(value)])));
+  const matchingSettings = session.frontEnd.settings.matching(argumentTexts(request, 2));
+  session.reply(mapReply(matchingSettings.map(([name, value]) => [name, bulkText(value)])));
 };
 
 const configSet: CommandHandler = (request, session) => {

@@ -24,7 +24,7 @@ import {
   type RedisCommand,
 } from './command.js';
 
-const queued = statusReply('QUEUED');
+const queuedReply = statusReply('QUEUED');
 const execWithoutMulti = errorReply('ERR EXEC without MULTI');
 const discardWithoutMulti = errorReply('ERR DISCARD without MULTI');
 const nestedMulti = errorReply('ERR MULTI calls can not be nested');
@@ -44,10 +44,10 @@ export function tryQueue(
 ): boolean {
   const { transaction } = session.client;
   if (transaction === undefined || immediateCommands.has(definition.name)) return false;
-  if (!transaction.isAborted) queue(transaction, definition, request, session);
+  if (!transaction.isAborted) addToTransaction(transaction, definition, request, session);
   const bytesMax = session.frontEnd.limits.commandBytesMax;
   if (transaction.length <= bytesMax) {
-    session.reply(queued);
+    session.reply(queuedReply);
   } else {
     transaction.abort();
     session.reply(
@@ -61,7 +61,7 @@ export function tryQueue(
  * Adds a command to the open transaction. A store command's handler runs now, against a session
  * that only records the encoded command. Any other handler is deferred until EXEC.
  */
-function queue(
+function addToTransaction(
   transaction: QueuedTransaction,
   { run, flags }: RedisCommand,
   request: Request,
@@ -69,10 +69,10 @@ function queue(
 ): void {
   if (flags.includes('denyoom')) transaction.mayGrow = true;
   if (flags.includes('write') || flags.includes('readonly')) {
-    const record: RedisSession['execute'] = (command, hooks) =>
+    const recordCommand: RedisSession['execute'] = (command, hooks) =>
       transaction.add(command, hooks?.transformReply);
     const onReply = (reply: Reply) => transaction.defer(() => reply, reply.length);
-    return run!(request, interceptedSession(session, record, onReply));
+    return run!(request, interceptedSession(session, recordCommand, onReply));
   }
   const requestCopy = copyRequest(request);
   transaction.defer(() => {

@@ -26,7 +26,7 @@ const scanKeysMax = 50_000;
 /** Approximate limit on the size of one SCAN reply. */
 const scanBytesMax = 1024 * 1024;
 
-const tooManyKeys = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
+const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 export const clear: KvOperation = (keyspace) => {
   keyspace.clear();
@@ -70,19 +70,21 @@ export const scan: KvOperation = (keyspace, command) => {
   const lastSlot = command.hasMore ? Number(command.integer()) : slotCount - 1;
   const { end } = hashRangeOf({ first: lastSlot, last: lastSlot });
   const matches: Reply[] = [];
-  let bytes = 0;
+  let replyByteCount = 0;
   let examinedCount = 0;
   let previousHash = -1;
-  const next = keyspace.visit(from, (key, hash) => {
+  const nextCursor = keyspace.visit(from, (key, hash) => {
     if (hash >= end) return false;
-    if (hash !== previousHash && (examinedCount >= countMax || bytes > scanBytesMax)) return false;
+    if (hash !== previousHash && (examinedCount >= countMax || replyByteCount > scanBytesMax))
+      return false;
     previousHash = hash;
     examinedCount++;
-    if (isMatch(spanText(key))) bytes += matches.push(keyReply(key)) && key.end - key.start;
+    if (isMatch(spanText(key)))
+      replyByteCount += matches.push(keyReply(key)) && key.end - key.start;
     return true;
   });
-  const isFinished = next === undefined || next >= end;
-  return array([bulkText(isFinished ? '0' : String(next)), array(matches)]);
+  const isFinished = nextCursor === undefined || nextCursor >= end;
+  return array([bulkText(isFinished ? '0' : String(nextCursor)), array(matches)]);
 };
 
 /** KEYS: returns all keys that match a pattern. */
@@ -90,18 +92,18 @@ export const keys: KvOperation = (keyspace, command) => {
   const isMatch = globFilter(spanText(readArgument(command)));
   const ranges = readRanges(command) ?? [allSlots];
   const matches: Reply[] = [];
-  let bytes = 0;
+  let replyByteCount = 0;
   for (const { begin, end } of ranges.map(hashRangeOf)) {
     keyspace.visit(begin, (key, hash) => {
       if (hash >= end) return false;
       if (isMatch(spanText(key))) {
         matches.push(keyReply(key));
-        bytes += key.end - key.start + keyFramingBytes;
+        replyByteCount += key.end - key.start + keyFramingBytes;
       }
-      return bytes <= replyBytesMax;
+      return replyByteCount <= replyBytesMax;
     });
   }
-  return bytes <= replyBytesMax ? array(matches) : tooManyKeys;
+  return replyByteCount <= replyBytesMax ? array(matches) : tooManyKeysError;
 };
 
 /**

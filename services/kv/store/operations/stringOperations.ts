@@ -196,9 +196,9 @@ export const getRange: KvOperation = (keyspace, command) => {
 
 export const getAll: KvOperation = (keyspace, command) => {
   const values = readArguments(command).map((key) => keyspace.get(key)?.value ?? nil);
-  let bytes = 0;
-  for (const value of values) bytes += value.length;
-  return bytes > replyBytesMax ? replyTooLong : array(values);
+  let replyByteCount = 0;
+  for (const value of values) replyByteCount += value.length;
+  return replyByteCount > replyBytesMax ? replyTooLong : array(values);
 };
 
 const zeroText = latin1Bytes('0');

@@ -20,10 +20,10 @@ import {
 
 type RunOperation = (keyspace: Keyspace, command: Uint8Array, version: number) => Reply;
 
-const repliesTooLong = errorReply(
+const repliesTooLongError = errorReply(
   `ERR the replies of a transaction exceed ${replyBytesMax} bytes; this command was not run`,
 );
-const nestedTransaction = errorReply('ERR transactions cannot be nested');
+const nestedTransactionError = errorReply('ERR transactions cannot be nested');
 
 /** Creates the EXEC operation, which executes each command with `run`. */
 export const transaction =
@@ -31,12 +31,12 @@ export const transaction =
   (keyspace, command, version) => {
     const commands = readCommandsIfUnchanged(command, keyspace);
     if (commands === undefined) return nilArray;
-    const runLimited = limitedRunner(run, keyspace, version);
+    const runIfReplyFits = limitedRunner(run, keyspace, version);
     let bytesLeft = replyBytesMax;
     const replies = commands.map((subcommand) => {
-      const reply = runLimited(subcommand, bytesLeft);
+      const reply = runIfReplyFits(subcommand, bytesLeft);
       if (reply !== undefined) bytesLeft -= fieldSize(reply.length);
-      return reply ?? repliesTooLong;
+      return reply ?? repliesTooLongError;
     });
     return array(replies);
   };
@@ -48,11 +48,11 @@ export const transaction =
 export const batch =
   (run: RunOperation): KvOperation =>
   (keyspace, command, version) => {
-    const runLimited = limitedRunner(run, keyspace, version);
+    const runIfReplyFits = limitedRunner(run, keyspace, version);
     const replies: Reply[] = [];
     let bytesLeft = Number.POSITIVE_INFINITY;
     for (const subcommand of readRemainingFields(command)) {
-      const reply = runLimited(subcommand, bytesLeft);
+      const reply = runIfReplyFits(subcommand, bytesLeft);
       if (reply === undefined) break;
       replies.push(reply);
       bytesLeft = Math.min(bytesLeft, replyBytesMax) - fieldSize(reply.length);
@@ -68,7 +68,8 @@ const limitedRunner =
   (run: RunOperation, keyspace: Keyspace, version: number) =>
   (command: Uint8Array, bytesLeft: number): Reply | undefined => {
     const opcode = command[0] ?? 0;
-    if (opcode === operation.transaction || opcode === operation.batch) return nestedTransaction;
+    if (opcode === operation.transaction || opcode === operation.batch)
+      return nestedTransactionError;
     // A write's reply size must be checked before the write runs. A read changes nothing, so its
     // reply size can be checked afterwards.
     if (returnedValueBytes(keyspace, command) > bytesLeft) return undefined;
