@@ -69,8 +69,8 @@ export function joinServer(options: JoinOptions): Promise<void> {
 
 interface StoreInitializer {
   /**
-   * Whether a store that already belongs to this server was initialized in the way that is now
-   * requested.
+   * Whether the store was initialized in the way that is now requested. Called only for a store
+   * that already belongs to this server.
    */
   readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
@@ -152,9 +152,10 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
 }
 
 /**
- * Returns the bootstrap fingerprint of an opened store. It normally comes from the store's
- * identity, but is missing there if the first release wrote the folder or the server joined later.
- * It is then taken from the configuration, or computed from the members if they have never changed.
+ * Returns the bootstrap fingerprint of an opened store. The fingerprint normally comes from the
+ * store's identity. The identity lacks it if the first release wrote the folder, or if the server
+ * joined later. The fingerprint is then taken from the configuration, or computed from the members
+ * if they have never changed.
  */
 export function recoveredFingerprint(
   { identity }: Recovered,

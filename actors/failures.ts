@@ -5,8 +5,8 @@ export interface FailedInstance {
   readonly machine: string;
   readonly key: string;
   /**
-   * The message of the error that the instance's machine threw, or that one of its activities
-   * failed with.
+   * The error message. Either the instance's machine threw the error, or one of the instance's
+   * activities failed with it.
    */
   readonly error: string;
 }

@@ -90,9 +90,7 @@ export class Applier {
     return { entries: this.#entriesSinceSnapshot, bytes: this.#bytesSinceSnapshot };
   }
 
-  /**
-   * Subtracts what a new snapshot covers from the amount of log applied since the last snapshot.
-   */
+  /** Subtracts the entries and bytes that a new snapshot covers from `appliedSinceSnapshot`. */
   onSnapshotStored({ entries, bytes }: AppliedSize): void {
     this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);
     this.#bytesSinceSnapshot = Math.max(0, this.#bytesSinceSnapshot - bytes);

@@ -70,7 +70,9 @@ export type DedupDecision =
   | { readonly type: 'answered'; readonly answer: CachedResult }
   /** The session does not exist, so it is unknown whether the command was applied earlier. */
   | { readonly type: 'expired' }
-  /** The client has already acknowledged this command's result, so it is no longer cached. */
+  /**
+   * The client has already acknowledged this command's result, so the result is no longer cached.
+   */
   | { readonly type: 'forgotten' }
   /** The sequence number is too far ahead (see `requestsInFlightMax`). The entry has no effect. */
   | { readonly type: 'tooFar' };
@@ -174,8 +176,8 @@ export class SessionTable {
   }
 
   /**
-   * Returns a point-in-time view of the sessions. The view shares each session's cached results
-   * with the table, which copies them before it changes them.
+   * Returns a point-in-time view of the sessions. The view and the table share each session's
+   * cached results. The table copies a session's results before changing them.
    */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;

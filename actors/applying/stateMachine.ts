@@ -1,6 +1,6 @@
 /**
- * Defines the interfaces of the replicated state machine, which applies committed commands in order
- * (§2), and of its codec.
+ * Defines the interfaces of the replicated state machine and of its codec. The state machine
+ * applies committed commands in order (§2).
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failures.js';
@@ -27,10 +27,11 @@ export interface StateMachine<C, R, Q = never, A = never> {
   /** Evaluates a query against the current state, without changing it. */
   query?(query: Q): A;
   /**
-   * Runs a long-polling query. The query states what the client already knows, and `answer` is
-   * called once the result differs from that. It is called at most once: synchronously, or during a
-   * later apply or restore. Must not change the state. Returns an idempotent cancel function. The
-   * server may also pass the same query to `query` at any time, to get the current result.
+   * Runs a long-polling query, which states what the client already knows. Calls `answer` when the
+   * result differs from what the client knows. That call happens at most once: synchronously, or
+   * during a later apply or restore. Must not change the state. Returns an idempotent cancel
+   * function. The server may also pass the same query to `query` at any time, to get the current
+   * result.
    */
   watch?(query: Q, answer: (answer: A) => void): () => void;
   /**
@@ -59,8 +60,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
   beginRestore?(): IncrementalRestore;
   /**
    * Called at startup before the recovered log is replayed. Returns a function that is called when
-   * the replay ends, before the first new entry. Use it to suppress side effects; the state must
-   * not depend on it.
+   * the replay ends, before the first new entry. Use this hook to suppress side effects during the
+   * replay. The state must not depend on the hook.
    */
   replay?(): () => void;
   /**

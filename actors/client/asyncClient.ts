@@ -58,7 +58,8 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
 
   /**
    * Applies a command exactly once and resolves with its result. Commands are sent in call order.
-   * Rejects with a {@link RaftError}: RAFT_APPLY_THREW if the state machine threw.
+   * On failure, rejects with a {@link RaftError}. The error's code is RAFT_APPLY_THREW if the state
+   * machine threw.
    */
   async execute(command: C, options: CallOptions = {}): Promise<R> {
     return this.#call<R>('command', command, options);

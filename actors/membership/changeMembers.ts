@@ -85,7 +85,7 @@ class PendingChange {
   #termAtResponse = 0;
   /** Index of the change's first configuration entry, once known. */
   #firstEntryIndex: number | undefined;
-  /** The reason why the request's outcome is unknown; undefined unless it is unknown. */
+  /** Why the request's outcome is unknown. Set only while the outcome is unknown. */
   #unknownReason: string | undefined;
   #isFinished = false;
 
@@ -159,9 +159,9 @@ class PendingChange {
   }
 
   /**
-   * Finishes the wait if the change has completed or was cancelled. Returns whether the request
-   * must be resent. That is the case if an entry of a later term is committed and the log still
-   * lacks the change, which means that the change was lost when the leader changed.
+   * Finishes the wait if the change has completed or was cancelled. Returns true if the request
+   * must be resent because it was lost in a change of leader. The request counts as lost if an
+   * entry of a later term is committed and the log still lacks the change.
    */
   #checkProgress(view: MembershipView | undefined): boolean {
     const hasResponse = this.#firstEntryIndex !== undefined || this.#unknownReason !== undefined;
@@ -204,8 +204,8 @@ export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLo
 }
 
 /**
- * Whether a configuration already includes the requested change, or will include it once its change
- * in progress completes.
+ * Whether a configuration already includes the requested change, or will include it once the
+ * membership change in progress completes.
  */
 function satisfiesChange({ members, wanted }: MembershipView, change: MembersChange): boolean {
   const { add = {}, remove = [], move = {} } = change;

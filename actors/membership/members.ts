@@ -79,8 +79,8 @@ export interface MembershipManagerOptions {
   readonly context: () => ServerContext | undefined;
   readonly post: (event: EventOf<'ChangeMembers'>) => void;
   /**
-   * Called when the configuration of a membership change is found to be committed, including at
-   * startup.
+   * Called when this server learns that a configuration from a membership change is committed. This
+   * can also happen at startup.
    */
   readonly onMembersChanged: () => void;
   /** Called once for each newly committed configuration, in order. */
@@ -319,8 +319,8 @@ export class MembershipManager {
   }
 
   /**
-   * Returns the members with their current addresses. Before the first membership change these are
-   * the startup addresses, which that change then records in the log.
+   * Returns the members with their current addresses. Until the first membership change, the
+   * current addresses are those given at startup. The first change records them in the log.
    */
   #knownMembers(config: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
     const { servers } = this.#options;

@@ -1,6 +1,7 @@
 /**
  * Checks that the cluster still has a quorum once a change is in the log. A configuration takes
- * effect when it is appended, so one without a quorum can be neither committed nor undone.
+ * effect when it is appended. A configuration without a quorum can therefore be neither committed
+ * nor undone.
  */
 import { votersOf } from '../../machines/change.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
@@ -11,8 +12,8 @@ import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHands
 
 export interface MoveResults {
   /**
-   * The handshake error of each server whose address changes; undefined if it answered at its new
-   * address.
+   * The handshake error of each server whose address changes. The value is undefined for a server
+   * that answered at its new address.
    */
   readonly errors: ReadonlyMap<ServerId, Error | undefined>;
   /**
@@ -91,9 +92,10 @@ export function validateResultingQuorum(
 }
 
 /**
- * Whether a follower has responded since `sinceMs`. It must also hold the latest no-op or
- * configuration entry, if that entry is committed. Otherwise its last contact time proves nothing:
- * an election resets that time, and after a move it may date from the old address.
+ * Whether a follower has responded since `sinceMs`. If the latest no-op or configuration entry is
+ * committed, the follower must also hold that entry. Without the entry, the last contact time
+ * proves nothing. An election resets that time, and after a move the time may date from the old
+ * address.
  */
 function isContactCurrent(
   { id: ownId, configuration, commitIndex, leadership }: ServerContext,
