@@ -139,8 +139,8 @@ export interface ServerOptions<C, R, Q = never, A = never> {
   /** Limits on the number, size and duration of watches at this server. */
   readonly watches?: Partial<WatchLimits>;
   /**
-   * An XState inspector, such as one from `@statelyai/inspect`, that receives every step. For
-   * development.
+   * An XState inspector that receives every step, for use in development. `@statelyai/inspect`
+   * provides such inspectors.
    */
   readonly inspect?: Inspect | undefined;
 }

@@ -276,9 +276,9 @@ export class ServerActor {
   }
 
   /**
-   * Accepts a proposal if this server is the leader and is neither overloaded nor transferring
-   * leadership, and returns its log position. The proposals of one event-loop tick share one write
-   * and one message. They are appended before the server handles any other event.
+   * Accepts a proposal and returns its log position. The server must be the leader, and must be
+   * neither overloaded nor transferring leadership. The proposals of one event-loop tick share one
+   * write and one message. They are appended before the server handles any other event.
    */
   propose(proposal: ProposedEntry, settle: SettleCallback): ProposeResult {
     const rejection = this.#checkAdmission();
@@ -335,8 +335,8 @@ export class ServerActor {
    * report its progress.
    */
   changeMembers(change: MembersChange, done: ChangeStartCallback): void {
-    // Defer the change: during a step of the statechart its event would only be queued, but
-    // `startChange` needs it to be processed at once.
+    // Defer the change, because `startChange` needs its event to be processed at once. During a
+    // step of the statechart, the event would only be queued.
     this.#time.clock.defer(() => {
       const rejection = this.#checkAdmission();
       if (rejection === undefined) this.#members.startChange(change, done);

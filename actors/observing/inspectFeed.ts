@@ -2,8 +2,9 @@
  * Feeds a server's steps to XState inspectors. The server steps its machine directly instead of
  * running an XState actor, so this module synthesizes the inspection events.
  *
- * Costs nothing without an inspector. With one, every step is copied to plain values (the context
- * lazily), so it is meant for development, not production load.
+ * The feed costs nothing without an inspector. With an inspector, every step is copied to plain
+ * values, although the context is copied only when it is read. Inspection is therefore meant for
+ * development, not for production load.
  */
 import type { Observable, Subscription } from 'rxjs';
 import type { ServerEvent } from '../../machines/context.js';

@@ -20,7 +20,8 @@ export type RaftEvent =
   /** The target of a leadership transfer did not take over within an election timeout. */
   | { readonly type: 'transferAborted'; readonly to: ServerId }
   /**
-   * A membership change advanced or ended: a new configuration was committed, which `status` shows.
+   * A membership change advanced or ended, because a new configuration was committed. `status`
+   * shows that configuration.
    */
   | { readonly type: 'membersChanged'; readonly status: Status }
   /** The server was removed from its cluster, and has stopped permanently. */
@@ -41,8 +42,9 @@ export type RaftEvent =
       readonly error: Error;
     }
   /**
-   * A follower lost entries up to `index` that it had acknowledged, and the leader resends them.
-   * Either the follower runs on an old copy of its data folder, or its disk loses synced writes.
+   * A follower lost entries up to `index` after acknowledging them. The leader resends those
+   * entries. Either the follower runs on an old copy of its data folder, or its disk loses synced
+   * writes.
    */
   | { readonly type: 'entriesForgotten'; readonly by: ServerId; readonly index: number }
   /**
@@ -82,8 +84,8 @@ export type LossReason =
   | 'noQuorum';
 
 /**
- * Returns an `entriesForgotten` event if a follower rejected AppendEntries in a way that lowered
- * its match index, which means that it lost entries it had acknowledged.
+ * Returns an `entriesForgotten` event if a follower's rejection of AppendEntries lowered its match
+ * index. A lower match index means that the follower lost entries that it had acknowledged.
  */
 export function detectLostEntries(
   event: ServerEvent,

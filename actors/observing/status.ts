@@ -146,7 +146,7 @@ function followersOf(
 }
 
 /**
- * Returns the timestamp of the first entry after `index` that has one. Entries that precede the
+ * Returns the timestamp of the first timestamped entry after `index`. Entries that precede the
  * log's first command have no timestamp.
  */
 function stampAfter(log: Log, index: number): number | undefined {

@@ -1,7 +1,7 @@
 /**
  * Serves linearizable reads at the leader, and advances log time. When a state machine timer is due
- * by the leader's clock, the leader proposes a `tick` entry. It does so before serving a read, and
- * when no other entries are being appended.
+ * by the leader's clock, the leader proposes a `tick` entry. The leader checks for a due timer
+ * before serving a read, and also while no other entries are being appended.
  */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';

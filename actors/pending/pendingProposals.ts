@@ -1,7 +1,7 @@
 /**
- * Tracks local proposals until their outcome is known. The entry applied at a proposal's index
- * settles it: `done` if it is the proposed entry, otherwise `notDone`. After a timeout the outcome
- * is `unknown` (§8).
+ * Tracks local proposals until their outcome is known. A proposal is settled when an entry is
+ * applied at its index. The outcome is `done` if that entry is the proposed entry, and `notDone`
+ * otherwise. After a timeout the outcome is `unknown` (§8).
  */
 
 import { pushAll } from '../../machines/arrays.js';

@@ -51,9 +51,9 @@ export class ReadQueue {
   }
 
   /**
-   * Fails the pending reads when the server loses leadership or stops; they are safe to retry.
-   * Confirmed reads are kept if their read index is at most `commitIndex`, since those entries will
-   * still be applied.
+   * Fails the pending reads when the server loses leadership or stops. The failed reads are safe to
+   * retry. A confirmed read is kept if its read index is at most `commitIndex`, since committed
+   * entries will still be applied.
    */
   rejectPending(reason: string, commitIndex = 0): void {
     const uncommitted = this.#confirmedBatches.filter((batch) => batch.readIndex > commitIndex);

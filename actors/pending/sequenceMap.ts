@@ -21,8 +21,8 @@ export class SequenceMap<T extends object> {
   #end = 0;
   #occupiedSlotCount = 0;
   /**
-   * Entries with keys below `#first`. They are kept outside the ring, so that a long-lived entry
-   * does not force it to grow.
+   * Entries with keys below `#first`. They are kept outside the ring buffer, so that a long-lived
+   * entry does not force the buffer to grow.
    */
   #stragglers = new ChurnMap<number, T>();
 

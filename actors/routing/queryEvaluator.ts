@@ -101,12 +101,15 @@ export class QueryEvaluator {
   }
 }
 
-/** Returns a request's backpressure hook, or one that runs immediately if it has none. */
+/**
+ * Returns a request's backpressure hook. If the request has none, returns a hook that runs its
+ * callback immediately.
+ */
 export function backpressureOf(request: Forwarded): Backpressure {
   return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
 }
 
-/** Returns a copy of the query that limits the size of the result that the leader may send back. */
+/** Returns a copy of the query with a size limit for the result that the leader sends back. */
 export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest {
   const answerBytesMax = forwardedResultBytesMax;
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes, answerBytesMax };

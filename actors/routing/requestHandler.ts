@@ -103,7 +103,10 @@ export class ForwardedResults {
   }
 }
 
-/** Omits a large result from the leader's response if the forwarding server captures it itself. */
+/**
+ * Omits a large result from the leader's response if the forwarding server captures the result from
+ * its own state machine.
+ */
 function omitLargeResult(
   request: ForwardRequest,
   response: ForwardAnswer,
@@ -156,8 +159,8 @@ export class RequestHandler {
   }
 
   /**
-   * Serves a forwarded request. Rejects it if it is addressed to the leader of another term,
-   * because serving it could reorder the sender's requests.
+   * Serves a forwarded request. Rejects a request that is addressed to the leader of another term,
+   * because serving that request could reorder the sender's requests.
    */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
@@ -167,8 +170,8 @@ export class RequestHandler {
         if (response.type === 'done' && response.isLeftOut)
           return queries.serveForwarded(forwarded);
         const trimmedResponse = omitLargeResult(forwarded, response, forwardedResultBytesMax);
-        // The sender must apply the entry to get the result. Start a dummy read, because the
-        // heartbeats that confirm leadership for it tell the sender the new commit index at once.
+        // The sender must apply the entry to get the result. Start a dummy read, which makes the
+        // leader send heartbeats at once. Those heartbeats tell the sender the new commit index.
         if (trimmedResponse !== response) actor.read(() => {});
         forwarded.answer(trimmedResponse);
       });

@@ -9,8 +9,8 @@ import { turnLimits } from '../turnLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
 /**
- * Returns a decoder that checks a snapshot's integrity, and that its last included entry is
- * `expected`.
+ * Returns a decoder that checks a snapshot's integrity. The decoder also checks that the snapshot's
+ * last included entry is `expected`.
  */
 function createVerifier(expected: LogBase, onHead?: (snapshot: Snapshot) => void): SnapshotDecoder {
   return new SnapshotDecoder({
@@ -51,11 +51,11 @@ interface OutgoingTransfer {
 }
 
 /**
- * Reads, verifies and sends each chunk that the statechart requests. The snapshot stays open during
- * a transfer, so a newer one can replace it in the store.
+ * Reads, verifies and sends each chunk that the statechart requests. The snapshot file stays open
+ * during a transfer, so the store can safely replace it with a newer snapshot.
  *
- * A follower cannot report damage: it only asks for offset 0 again. So the sender verifies the
- * checksums itself, and starts over whenever the transfer does.
+ * A follower cannot report damage, and only asks for offset 0 again. The sender therefore verifies
+ * the checksums itself. Verification restarts whenever the transfer restarts.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;

@@ -95,8 +95,7 @@ export class Snapshots {
    */
   #cancelReplacement: (() => void) | undefined;
   /**
-   * How much log had been applied since the previous snapshot when the snapshot in progress was
-   * started.
+   * The value of `appliedSinceSnapshot` at the moment when the snapshot in progress was started.
    */
   #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
@@ -213,14 +212,15 @@ export class Snapshots {
   /** Sends a snapshot chunk to a follower. */
   send(effect: SendChunk): void {
     const { base, offset } = effect.message;
-    // Reopen the file at the start of a transfer. It may have been deleted while the follower was
-    // down, which an open handle would not reveal.
+    // Reopen the file at the start of a transfer. The file may have been deleted while the follower
+    // was down, and an open handle would not reveal the deletion.
     if (offset === 0 && base.index === this.#snapshotIndex) this.#sender.reopen(effect.to);
     this.#sender.send(effect);
   }
 
   /**
-   * Ends the transfer to a follower if its response shows that it no longer needs that snapshot.
+   * Ends the transfer to a follower if the follower's response shows that the snapshot is no longer
+   * needed.
    */
   checkTransferDone(from: ServerId, before: ServerSnapshot, after: ServerSnapshot): void {
     const installing = before.context.leadership?.progress[from]?.installing;
@@ -278,7 +278,10 @@ export class Snapshots {
     });
   }
 
-  /** Restores a received snapshot. If a restore is in progress, this one follows it. */
+  /**
+   * Restores a received snapshot. If another restore is in progress, waits for that restore to end
+   * first.
+   */
   restore(base: LogBase): void {
     this.#options.covered(base.index);
     this.#onNewSnapshot(base);

@@ -61,8 +61,8 @@ export interface ReadableFile {
 }
 
 /**
- * Given the number of bytes of a file that are preallocated so far, returns whether preallocation
- * is far enough ahead of need that it may slow down.
+ * Returns whether preallocation is far enough ahead of the writes that it may slow down.
+ * `allocatedBytes` is how much of the file has been preallocated so far.
  */
 export type HasTime = (allocatedBytes: number) => boolean;
 

@@ -136,10 +136,10 @@ export interface StoreListener {
    */
   failed(error: Error): void;
   /**
-   * Reports whether the disk has free space for another segment. If it has none, the store still
-   * accepts writes that fit in the preallocated segment, so that term and vote stay writable. The
-   * server should then hold back all other writes. Writes that do not fit wait in order until there
-   * is space, or are dropped by `close`.
+   * Reports whether the disk has free space for another segment. Without free space, the store
+   * still accepts writes that fit in the preallocated segment, so that term and vote stay writable.
+   * The server should then hold back all other writes. A write that does not fit is queued, in
+   * order, until there is space. `close` drops such queued writes.
    */
   room(hasRoom: boolean): void;
 }
@@ -153,9 +153,9 @@ export interface StoreListener {
  */
 export interface LogStore {
   /**
-   * Locks the store until `close` and recovers its state. Fails with {@link StoreDamaged} on
-   * corruption, or with `StoreLocked` if the store is in use; in both cases nothing is modified and
-   * no lock is kept.
+   * Locks the store until `close` and recovers its state. Fails with {@link StoreDamaged} if the
+   * data is corrupt. Fails with `StoreLocked` if the store is in use. After either failure, nothing
+   * has been modified and no lock is kept.
    */
   open(done: (error: Error | undefined, recovered: Recovered) => void): void;
   /**
@@ -208,8 +208,8 @@ export interface LogStore {
   isThreadPoolBusy?(): boolean;
   /**
    * Calls back once all queued writes are durable or have failed, and all files are closed.
-   * Abandons snapshot writers and closes snapshot readers. Idempotent; every call gets its
-   * callback.
+   * Abandons snapshot writers and closes snapshot readers. May be called repeatedly, and each call
+   * invokes its own `done`.
    */
   close(done: () => void): void;
 }

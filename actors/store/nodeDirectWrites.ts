@@ -11,8 +11,8 @@ const blockBytes = 4096;
 /** Maximum size of the cached part of the file (the window). Larger writes use buffered I/O. */
 const windowBytesMax = 1024 * 1024;
 /**
- * Minimum number of bytes to read when the cached window moves to a part of the file whose content
- * has to be loaded from disk.
+ * Minimum number of bytes to read from disk when the cached window moves and its new content must
+ * be loaded.
  */
 const readAheadBytes = 256 * 1024;
 

@@ -24,8 +24,9 @@ const explanations: Readonly<Record<string, readonly [reason: string, remedy: st
 export type NodeDiskError = Error & { readonly code: string };
 
 /**
- * Wraps a `node:fs` error in a one-line message, keeping its `code` and setting it as the cause.
- * `action` names the failed operation, for example `write wal-0000000001.log`.
+ * Wraps a `node:fs` error in a new error with a one-line message. The new error has the same
+ * `code`, and has the original error as its cause. `action` names the failed operation, for example
+ * `write wal-0000000001.log`.
  */
 export function nodeDiskError(
   cause: NodeJS.ErrnoException,

@@ -21,8 +21,8 @@ import { nodeDiskError } from './nodeDiskError.js';
 import { trackWrite } from './nodeThreadPool.js';
 
 /**
- * Whether to use O_DSYNC. It is used only on Linux: on other systems it does not flush the drive's
- * own cache, whereas Node's fdatasync does.
+ * Whether to use O_DSYNC. The flag is used only on Linux. On other systems O_DSYNC does not flush
+ * the drive's own cache, whereas Node's fdatasync does.
  */
 const usesWriteThrough = process.platform === 'linux';
 /** Flags for opening the descriptor of a {@link NodeDiskFile}. */

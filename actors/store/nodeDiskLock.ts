@@ -55,8 +55,8 @@ function lockByAbstractSocket(path: string, done: LockCallback): void {
 }
 
 /**
- * Also creates the lock socket in the folder, which other network namespaces can see. `release`
- * frees the abstract socket, which is already held.
+ * Creates the lock socket in the folder, so that other network namespaces can see the lock. The
+ * caller already holds the abstract socket, and `release` frees that socket.
  */
 function addLockSocket(path: string, release: Release, done: LockCallback): void {
   createLockSocket(path).then(
@@ -118,9 +118,9 @@ function createLockFile(folder: string): boolean {
 }
 
 /**
- * Removes the lock file if its process is gone, and returns whether it did. The file is renamed and
- * checked again first: if two processes race, the slower one must not remove the lock that the
- * faster one has just created.
+ * Removes the lock file if the process that wrote it is gone. Returns whether the file was removed.
+ * Before the removal, the file is renamed and checked again. If two processes race, this stops the
+ * slower process from removing the lock that the faster process has just created.
  */
 function removeStaleLock(folder: string): boolean {
   const lockPath = join(folder, lockFileName);

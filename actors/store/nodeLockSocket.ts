@@ -1,10 +1,12 @@
 /**
- * A folder lock that works across containers: a Unix socket in the folder. It is reachable from
- * every network namespace that mounts the folder, and refuses connections once its process exits.
+ * A folder lock that works across containers: a Unix socket in the folder. The socket is reachable
+ * from every network namespace that mounts the folder, and refuses connections once its process
+ * exits.
  *
- * Each contender first creates its own socket and then probes the others, so of two concurrent
- * contenders at least one sees the other. If both do, the lower name wins. Sockets are never
- * reused: the lock holder removes stale ones.
+ * Each process that wants the lock first creates its own socket, and then probes the other sockets.
+ * If two processes compete, at least one therefore sees the other. If each sees the other, the
+ * socket with the lower name wins. Sockets are never reused, and the lock holder removes stale
+ * sockets.
  */
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs/promises';
