@@ -1,11 +1,11 @@
 /**
- * Aligns the clock with which this server timestamps entries to the cluster's time, in case the
- * machine's clock was already wrong at startup.
+ * Aligns this server's clock, which timestamps entries, with the cluster's time. This matters if
+ * the machine's clock was already wrong at startup.
  *
  * Once an entry with a recent timestamp arrives from the leader, log time is authoritative, so the
- * next leader continues from it. Until then the server uses the median of its own and its peers'
- * clocks, ignoring those that are behind log time. Of two middle values it picks the earlier, since
- * expiring late does less harm than expiring early.
+ * next leader continues from log time. Until then the server uses the median of its own and its
+ * peers' clocks, ignoring clocks that are behind log time. If there are two middle values, the
+ * server picks the earlier one, since a late expiry does less harm than an early expiry.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
@@ -80,9 +80,9 @@ export class ClusterTime {
 }
 
 /**
- * Whether the entry's timestamp is recent, which holds if the entry is from the leader's term and
- * still uncommitted. No-op and configuration entries do not count, since they repeat the previous
- * timestamp.
+ * Whether the entry's timestamp is recent. A timestamp counts as recent if the entry is from the
+ * leader's term and is still uncommitted. No-op and configuration entries do not count, since they
+ * repeat the previous timestamp.
  */
 function isFreshlyStamped(entry: Entry, { term, leaderCommit }: AppendEntriesRequest): boolean {
   if (entry.term !== term || entry.index <= leaderCommit) return false;

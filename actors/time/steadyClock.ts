@@ -14,7 +14,7 @@ const instantCorrectionMsMax = 20;
 export const jumpMinMs = 1_000;
 /**
  * Rate at which this clock catches up with the wall clock when they differ by more than
- * `stepMsMax`. At this rate, correcting a 30-minute difference takes ten hours.
+ * `instantCorrectionMsMax`. At this rate, correcting a 30-minute difference takes ten hours.
  */
 const slewRate = 0.05;
 /**

@@ -72,9 +72,9 @@ export class Timers {
   }
 
   /**
-   * If a heartbeat is overdue, calls the listener's `overdue` and returns true. Does so at most
-   * once per heartbeat period. Call this before long work, because the event loop runs timers only
-   * after all pending I/O.
+   * If a heartbeat is overdue, calls the listener's `overdue` and returns true. This happens at
+   * most once per heartbeat period. Call this method before long-running work, because the event
+   * loop runs timers only after all pending I/O.
    */
   checkOverdue(nowMs: number): boolean {
     const { deadlineMs, periodMs } = this.#timers.heartbeat;

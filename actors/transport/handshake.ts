@@ -2,9 +2,10 @@
  * The handshake: what a server states about itself when a connection opens, and what it checks
  * about its peer.
  *
- * A server's identity includes its data folder. A known server id with a new store id has lost its
- * votes and acknowledged entries, and could elect a second leader, so it is rejected until an
- * operator intervenes. Clients are anonymous, and may only send requests.
+ * A server's identity includes its data folder. If a known server presents a new store id, that
+ * server has lost its votes and acknowledged entries. It could help to elect a second leader, and
+ * is therefore rejected until an operator intervenes. Clients are anonymous, and may only send
+ * requests.
  */
 
 import type { ServerId } from '../../machines/entry.js';
@@ -26,14 +27,14 @@ import type { Newcomer, TransportNotice, TransportOptions } from './transport.js
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
 
 /**
- * The feature level that introduced entries and requests of kind `newerCommand`, and version 2 of
- * the rules of replicated machines (`services/replicated/rules.ts`).
+ * The feature level that introduced entries and requests of kind `newerCommand`. This level also
+ * introduced version 2 of the behavior of replicated machines (see `services/replicated/rules.ts`).
  */
 export const newerCommandLevel = 2;
 
 /**
- * The feature level that introduced entries of kind `level4Command`, with which the key-value store
- * starts to track key creations (`services/kv/server/creationTracking.ts`).
+ * The feature level that introduced entries of kind `level4Command`. The key-value store uses such
+ * an entry to start tracking key creations (`services/kv/server/creationTracking.ts`).
  */
 export const creationTrackingLevel = 4;
 
@@ -143,8 +144,8 @@ export class Handshake {
   joinHandshake(receiverId: ServerId, onReply: (joiningServer: Newcomer) => void): DialerHandshake {
     return {
       ...this.dialerHandshake('forward', receiverId),
-      // Omit this server's address. Otherwise the joining server would connect to it before
-      // becoming a member.
+      // Omit this server's address. Otherwise the joining server would connect to this server
+      // before becoming a member.
       hello: () => ({ ...this.hello('forward', receiverId), address: '' }),
       validateReply: (reply) => {
         const reason = validateResponder(reply, receiverId);
@@ -233,9 +234,9 @@ export class Handshake {
   }
 
   /**
-   * Rejects a peer whose cluster was bootstrapped separately. The two logs start alike and then
-   * diverge, so the longer one would overwrite committed entries of the other. Both servers report
-   * the same error message.
+   * Rejects a peer whose cluster was bootstrapped separately. The logs of the two clusters start
+   * alike and then diverge, so the longer log would overwrite committed entries of the shorter log.
+   * Both servers report the same error message.
    */
   #validateBootstrap(hello: Hello): string | undefined {
     const { serverId } = this.#options;

@@ -1,11 +1,12 @@
 /**
- * Tracks the peers that a server admits and dials. At first these are the servers that it was
- * started with, and later those in its log. An unknown server is accepted as a peer too if it has a
- * newer configuration.
+ * Tracks the peers that a server admits and dials. At first the peers are the servers given at
+ * startup. Later they are the servers named in the log. An unknown server is also accepted as a
+ * peer if its configuration is newer.
  *
- * A server that was down while all others were replaced knows none of them, and could never catch
- * up if it admitted only known peers. Each hello (the first handshake frame) therefore carries the
- * sender's configuration index and address, and the newer configuration wins (§6).
+ * A server that was down while all other servers were replaced knows none of the new servers. It
+ * could never catch up if it admitted only known peers. Each hello (the first handshake frame)
+ * therefore carries the sender's configuration index and address, and the newer configuration wins
+ * (§6).
  */
 import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
@@ -22,8 +23,8 @@ export interface PeerInfo {
 }
 
 /**
- * Maximum number of unknown servers that are admitted. It exceeds the size of any cluster, but is
- * small enough that all of them can be dialed.
+ * Maximum number of unknown servers that are admitted. The limit exceeds the size of any cluster,
+ * but is small enough that every admitted server can be dialed.
  */
 const unknownServersMax = 64;
 
@@ -83,9 +84,10 @@ export class KnownServers {
   }
 
   /**
-   * Returns the addresses to dial for a server: the one from the newest configuration, then the one
-   * given at startup. The fallback lets servers that all moved at once find each other and record
-   * their new addresses. Empty for unknown and removed servers.
+   * Returns the addresses to dial for a server: first the address from the newest configuration,
+   * then the address given at startup. If all servers move at once, the startup addresses let them
+   * find each other and record their new addresses. The list is empty for unknown and removed
+   * servers.
    */
   addressesOf(id: ServerId): readonly string[] {
     if (this.#retired.has(id)) return [];

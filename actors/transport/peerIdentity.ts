@@ -3,7 +3,8 @@ import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
 
 /**
- * What the connection itself proves about a peer. Never based on data that the peer sends over it.
+ * What the connection itself proves about a peer. The identity is never based on data that the peer
+ * sends over the connection.
  */
 export interface PeerIdentity {
   /**

@@ -21,8 +21,8 @@ export function requiredFeatureLevel(kind: string): number {
 }
 
 /**
- * Returns an error response if one of the servers that would receive the request runs a release
- * that is too old for its kind.
+ * Returns an error response if a server that would receive the request runs a release that is too
+ * old for this kind of request.
  */
 export function checkFeatureLevels(
   featureLevels: ReadonlyMap<ServerId, number> | undefined,

@@ -130,8 +130,8 @@ function writeFirstBatch(
 }
 
 /**
- * Whether segments without an identity file could be left over from an interrupted bootstrap, which
- * writes only one batch before the identity.
+ * Whether segments without an identity file could be left over from an interrupted bootstrap. A
+ * bootstrap writes only one batch before it writes the identity file.
  */
 export function isInterruptedBootstrap(folder: string, segments: readonly SegmentImage[]): boolean {
   return segments.every(({ number, bytes }) => {

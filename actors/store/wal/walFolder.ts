@@ -39,7 +39,7 @@ export const emptyRecovered: Recovered = {
   knownStores: {},
 };
 
-/** Reads a folder. Calls back with undefined if it has not been completely bootstrapped. */
+/** Reads a folder. Calls back with undefined if the folder has not been completely bootstrapped. */
 export function readWalFolder(disk: Disk, done: Done<WalFolder | undefined>, group = 0): void {
   disk.list((listError, names) => {
     if (listError !== undefined) return done(listError, undefined);
@@ -180,8 +180,8 @@ function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
 }
 
 /**
- * Opens the preallocated spare segment, and overwrites any partly written batch in it with zeros.
- * Removes the segment instead if it has no header.
+ * Opens the preallocated spare segment, and overwrites any partly written batch in the segment with
+ * zeros. If the segment has no header, removes the segment instead.
  */
 function repairSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
   const { spare, tornRange } = folder.log;

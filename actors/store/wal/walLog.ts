@@ -54,7 +54,7 @@ export class WalLog {
   #isOutOfSpace = false;
   /**
    * Rewrites the batch that failed for lack of space. Undefined if there is no such batch, or while
-   * it is being rewritten.
+   * that batch is being rewritten.
    */
   #retryWrite: (() => void) | undefined;
   #isClosed = false;

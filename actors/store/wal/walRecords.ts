@@ -47,8 +47,8 @@ export interface Checkpoint {
 
 /**
  * The pseudo server id under which the commit index is stored in a `knownStore` record. Reusing
- * that record kind lets the first release still read the log. It ignores the record, since no real
- * server has this id.
+ * that record kind lets the first release still read the log. That release ignores the record,
+ * since no real server has this id.
  */
 export const commitIndexId = '';
 /** Size of a commit index record; also an upper bound for its size inside a checkpoint. */

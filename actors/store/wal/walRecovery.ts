@@ -42,8 +42,8 @@ export interface SegmentImage {
 }
 
 /**
- * The byte range of a torn batch, which a crash left partly written. It must be overwritten with
- * zeros before the log is appended to.
+ * The byte range of a torn batch, meaning a batch that a crash left partly written. The range must
+ * be overwritten with zeros before anything is appended to the log.
  */
 export interface TornRange {
   readonly segment: number;
@@ -141,7 +141,7 @@ class Recovery {
 
   /**
    * Checks that segment numbers are consecutive, and that the previous segment has a batch. A
-   * segment is created only after its predecessor has one.
+   * segment is created only after the previous segment has received a batch.
    */
   #checkSegmentOrder(segment: SegmentImage, position: number): void {
     const expectedNumber = this.#firstSegment + position;
@@ -276,7 +276,7 @@ class Recovery {
 
   /**
    * Marks the bytes from `offset` on as a partly written batch. Throws if a later batch exists,
-   * since that proves that they were once written completely.
+   * because a later batch proves that these bytes were once written completely.
    */
   #markTorn({ number, bytes }: SegmentImage, offset: number): undefined {
     if (this.#tornRange !== undefined) this.#throwCorruptBatch(number, offset);

@@ -182,8 +182,8 @@ export interface ReconciledLog {
 /**
  * Reconciles the replayed log with the newest snapshot. A received snapshot is committed before the
  * log is reset, so a crash can separate the two steps. The log is kept if it contains the
- * snapshot's last entry, and discarded otherwise (Figure 13, 6 and 7). Returns undefined if entries
- * are missing that the snapshot does not cover.
+ * snapshot's last entry, and discarded otherwise (Figure 13, steps 6 and 7). Returns undefined if
+ * the snapshot does not cover all entries that are missing from the log.
  */
 export function reconcileWithSnapshot(
   replay: WalReplay,

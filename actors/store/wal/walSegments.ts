@@ -73,7 +73,7 @@ export class WalSegments {
   #isSpareAwaited = false;
   /**
    * Whether creating the spare segment failed for lack of space. No new attempt is made until
-   * `retry` is called.
+   * `retrySpareCreation` is called.
    */
   #isOutOfSpace = false;
   #isReportRequested = false;
@@ -123,9 +123,9 @@ export class WalSegments {
   }
 
   /**
-   * Starts creating the spare segment, unless one exists or the disk is known to be full. Does not
-   * start before the current segment has a durable batch, because recovery assumes that the segment
-   * before a spare has one.
+   * Starts creating the spare segment, unless a spare exists or the disk is known to be full. Does
+   * nothing until the current segment has a durable batch. Recovery assumes that the segment before
+   * a spare contains a batch.
    */
   prepareSpare(): void {
     if (

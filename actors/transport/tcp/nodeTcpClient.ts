@@ -118,8 +118,8 @@ class TcpClient implements TcpClientPort {
   #queuedWatchCount = 0;
   #stream: TcpForwardStream | undefined;
   /**
-   * Streams to previously used servers that still have pending requests. Each maps to the timer
-   * that closes it if the responses take too long.
+   * Streams that still have pending requests, although the client has switched to another server.
+   * Each stream maps to a timer that closes the stream if the responses take too long.
    */
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #switchIntervalMs: number;
@@ -203,8 +203,8 @@ class TcpClient implements TcpClientPort {
 
   /**
    * Long-polls the server for the member list as long as this connection lasts. Older servers do
-   * not support this. If the server is joining and knows no members yet, it is polled again, since
-   * it may be the only server that this client can reach.
+   * not support this request. A joining server may know no members yet. Such a server is polled
+   * again, since it may be the only server that this client can reach.
    */
   #watchMembers(stream: TcpForwardStream, from: Address, knownIndex: number): void {
     const membersRequest = { kind: 'members', sessionId: 0, sequence: knownIndex } as const;
@@ -297,8 +297,8 @@ class TcpClient implements TcpClientPort {
     if (remainingMs <= 0) {
       return stream.close(`no response to pending requests for ${silenceMs} ms`);
     }
-    // Check again after at most `silenceMs`. A request may be sent meanwhile, and its timeout is
-    // shorter than that of the pending watches.
+    // Check again after at most `#silenceMs`. A new request may be sent meanwhile, and a request
+    // times out sooner than the pending watches do.
     const nextCheckMs = Math.min(remainingMs, this.#silenceMs);
     this.#silenceTimer = setTimeout(() => this.#checkSilence(), nextCheckMs);
   }

@@ -108,7 +108,7 @@ export class TcpConnection {
   }
 
   /**
-   * The tag that was passed to `beginFrame` for the oldest queued frame; Infinity if none is
+   * The tag that was passed to `beginFrame` for the oldest queued frame; Infinity if no frame is
    * queued.
    */
   get oldestQueuedTag(): number {
@@ -229,8 +229,8 @@ export class TcpConnection {
     if (writer.length > 0 && socket.writableLength <= socketBytesMax) {
       socket.write(writer.finish());
       // The socket was given the writer's buffer without a copy, since copying would make the write
-      // a third more expensive. The buffer can be reused only if the kernel accepted all of it;
-      // otherwise the socket still refers to it.
+      // a third more expensive. The buffer can be reused only if the kernel accepted all of its
+      // bytes. Otherwise the socket still refers to the buffer.
       if (socket.writableLength === 0) writer.reset();
       else this.#writer = new ByteWriter();
     }
