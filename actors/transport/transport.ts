@@ -143,7 +143,9 @@ export interface ForwardRequest {
 export interface Forwarded extends ForwardRequest {
   /** Only the leader of this term may process the request. Undefined means any leader. */
   readonly term: number | undefined;
-  /** Sends the response. Only the first call counts, and it is dropped if the requester is gone. */
+  /**
+   * Sends the response. Later calls are ignored. The response is dropped if the requester is gone.
+   */
   answer(answer: ForwardAnswer): void;
   /** Calls `run` once if the connection has ended, or ends, before the response is sent. */
   whenGone(run: () => void): void;
@@ -182,9 +184,9 @@ export type ForwardAnswer =
  */
 export interface ForwardStream {
   /**
-   * Sends a request. `answer` is called exactly once, asynchronously: with `notDone` if the request
-   * was not sent or the peer has no subscriber on `forwarded$`, and with `unknown` if it may have
-   * arrived but its response is lost.
+   * Sends a request. `answer` is called exactly once, asynchronously. It gets `notDone` if the
+   * request was not sent or the peer has no subscriber on `forwarded$`. It gets `unknown` if the
+   * request may have arrived but the response is lost.
    */
   request(request: ForwardRequest, answer: (answer: ForwardAnswer) => void): void;
   /** Closes the stream. Idempotent. */
@@ -253,10 +255,10 @@ export interface Transport {
    */
   reach?(reach: Reach): void;
   /**
-   * Probes a server that is about to be added or moved, which may be this one: connects, runs the
-   * handshake, and disconnects. Calls back once, with a one-line error if the server is
-   * unreachable, has another id, is from another cluster, or has a different store id than before.
-   * The error is a RangeError if this transport can never use the address.
+   * Probes a server that is about to be added or moved: connects, runs the handshake, and
+   * disconnects. A server may probe itself. Calls back once. The callback gets a one-line error if
+   * the probed server is unreachable, has another id, is from another cluster, or has a different
+   * store id than before. The error is a RangeError if this transport can never use the address.
    */
   meet?(
     serverId: ServerId,
@@ -264,7 +266,8 @@ export interface Transport {
     done: (error: Error | undefined, newcomer?: Newcomer) => void,
   ): void;
   /**
-   * Closes all connections. Idempotent; every call gets its callback, after which nothing arrives.
+   * Closes all connections. Idempotent. Each call invokes its `done`. No messages are delivered
+   * after that.
    */
   close(done: () => void): void;
 }

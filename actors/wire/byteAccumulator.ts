@@ -10,7 +10,7 @@ import { ByteWriter } from './bytes.js';
 /** Chunks below this size are copied at once, since retaining a chunk has a memory overhead. */
 const retainedChunkBytesMin = 4096;
 /**
- * The final buffer is allocated early only from this total size on. For less data, joining the
+ * The minimum total size for which the final buffer is allocated early. For less data, joining the
  * chunks at the end is fast enough.
  */
 const preallocateBytesMin = 1024 * 1024;

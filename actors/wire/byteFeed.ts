@@ -2,7 +2,8 @@
 
 /**
  * A parser coroutine: yields the number of bytes that it needs next, and receives exactly that
- * many. It must validate a length from the input before yielding it, since that much is allocated.
+ * many. The parser must validate any length from the input before yielding it, because a buffer of
+ * that length is allocated.
  */
 export type ByteParser<T> = Generator<number, T, Uint8Array>;
 

@@ -8,17 +8,17 @@ const twoTo21 = 2 ** 21;
 /** From this length on, `Uint8Array.set` copies faster than a loop. */
 const bulkCopyBytesMin = 16;
 /**
- * A writer's buffer shrinks back to this size once `smallUsesMax` consecutive uses have needed no
- * more. A single large write thus does not hold memory forever, while repeated large writes still
- * reuse the buffer instead of slowly allocating a new one.
+ * A writer's buffer shrinks back to this size after `smallUsesMax` consecutive uses that fit in
+ * this size. A single large write thus does not hold memory forever. Repeated large writes still
+ * reuse the buffer, which avoids slow allocations.
  */
 const retainedBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
 
 const encoder = new TextEncoder();
 /**
- * With these options, the decoder rejects invalid UTF-8 and keeps a leading U+FEFF, which it drops
- * by default.
+ * With these options, the decoder rejects invalid UTF-8 and keeps a leading U+FEFF. By default, it
+ * would drop that character.
  */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 const decoder = new TextDecoder('utf-8', decoderOptions);
@@ -28,7 +28,7 @@ export class ByteWriter {
   /** A view of `#bytes`, used because one `setUint32` is a third faster than four byte stores. */
   #view: DataView;
   #length = 0;
-  /** How many times in a row the writer held at most `keepBytesMax` bytes when it was reset. */
+  /** How many times in a row the writer held at most `retainedBytesMax` bytes when it was reset. */
   #smallUseCount = 0;
 
   constructor(capacity = 1024) {

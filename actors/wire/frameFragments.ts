@@ -83,7 +83,7 @@ export class FragmentAssembler {
   }
 }
 
-/** Size of a forwarded request's header, which is everything except its command, in bytes. */
+/** Size in bytes of a forwarded request's header. The header is everything except the command. */
 const requestHeaderBytes = 42;
 /**
  * The byte offsets of two fields in a forwarded request: the session id and the command length. The

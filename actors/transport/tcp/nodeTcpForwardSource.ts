@@ -1,6 +1,6 @@
 /**
- * The receiving end of a TCP request stream, whose sender is a forwarding server or a client. It
- * decodes requests, sends responses, and applies backpressure.
+ * The receiving end of a TCP request stream. It decodes the requests of a forwarding server or a
+ * client, sends responses, and applies backpressure.
  */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/entry.js';
@@ -105,9 +105,8 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 
   /**
-   * Sends a response once the send buffer has capacity. If the buffer is full, a watch gets an
-   * *overloaded* response instead of waiting, since the client can repeat it without missing
-   * anything.
+   * Sends a response once the send buffer has capacity. If the buffer is full, a watch immediately
+   * gets an *overloaded* response, since the client can repeat the watch without missing anything.
    */
   respond(forwarded: TcpForwarded, response: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {

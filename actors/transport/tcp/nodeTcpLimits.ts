@@ -60,8 +60,8 @@ export interface TcpOptions {
     /** Limit on connected clients. Further ones are rejected. Default: 1,024. */
     readonly connectionsMax?: number;
     /**
-     * Limit on the unsent bytes, and on the bytes of pending requests, of each client connection.
-     * Default: 4 MiB.
+     * Two limits of this size apply to each client connection: one on its unsent bytes, and one on
+     * the bytes of its pending requests. Default: 4 MiB.
      */
     readonly queueBytesMax?: number;
     /** Memory limit for the partially received requests of all clients. Default: 64 MiB. */

@@ -15,8 +15,8 @@ import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
 /**
- * If a link sends nothing for this fraction of `silenceMs`, it restarts the timeout after which it
- * considers the peer unresponsive.
+ * The longest pause in sending that does not restart the timeout for an unresponsive peer, as a
+ * fraction of `silenceMs`.
  */
 const sendGapFraction = 0.2;
 
@@ -152,8 +152,8 @@ export class TcpLink {
     this.#connection = undefined;
     this.#isEstablished = false;
     this.#hasReceived = false;
-    // Report the peer's rejection unchanged, so that it is recognized as a duplicate if this server
-    // has reported the same reason.
+    // Report the peer's rejection unchanged. If this server has already reported the same reason,
+    // the error reporter then recognizes the duplicate.
     const isRejection = reason.startsWith(peerRejectionPrefix);
     this.#reportError(isRejection ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
     const { reconnectMinMs, reconnectMaxMs } = this.#context.limits;
@@ -199,7 +199,8 @@ function prerequisiteIndex(message: Message): number {
 
 /**
  * Whether a message may overtake queued entries and snapshot chunks. A heartbeat must not overtake
- * entries that it depends on: it would be rejected, and the entries resent.
+ * entries that it depends on: the follower would reject the heartbeat, and the leader would resend
+ * the entries.
  */
 function isUrgent(message: Message, oldestQueuedIndex: number): boolean {
   if (message.type === 'InstallSnapshotRequest') return false;

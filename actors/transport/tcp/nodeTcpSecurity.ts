@@ -15,8 +15,8 @@ type SecurityOptions = Pick<
 >;
 
 /**
- * Returns an error message if any of the addresses would be used without TLS where that is not
- * allowed.
+ * Returns an error message if an address is not a loopback address and the options neither
+ * configure TLS nor allow plain text.
  */
 export function validatePlainText(
   { tls, plainTextBeyondLoopback = false }: SecurityOptions,
@@ -35,7 +35,8 @@ export function validatePlainText(
 }
 
 /**
- * Returns a function that decides, by its token, whether to admit a client without a certificate.
+ * Returns a function that checks the token of a client without a certificate, and decides whether
+ * to admit that client.
  */
 export function createTokenCheck({
   tls,

@@ -19,7 +19,10 @@ import {
 
 export { type TlsOptions, tlsFiles } from './nodeTlsFiles.js';
 
-/** TLS options, or a function that returns them and is polled so that certificates can rotate. */
+/**
+ * TLS options, or a function that returns them. The function is polled so that certificates can
+ * rotate.
+ */
 export type TlsSource = TlsOptions | (() => TlsOptions);
 
 /** Minimum interval, in ms, between two reloads of the certificates from a `TlsSource` function. */
