@@ -1,6 +1,6 @@
 /**
- * Measures the CPU time that a follower's statechart needs to handle a one-entry AppendEntries,
- * including the stepper that runs it.
+ * Measures the CPU time that a follower's statechart needs to handle a one-entry AppendEntries. The
+ * time includes the stepper that runs the statechart.
  */
 import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from '../machines/context.js';

@@ -56,9 +56,9 @@ export interface LoadProtocol {
    */
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
   /**
-   * Parses a received chunk. For each response that it completes, calls `onResponse` with the start
-   * time of the request. Returns any control frames to send, and throws if an operation failed. The
-   * caller overwrites `chunk` afterwards.
+   * Parses a received chunk. For each response that the chunk completes, calls `onResponse` with
+   * the start time of the request. Returns any control frames to send, and throws if an operation
+   * failed. The caller overwrites `chunk` afterwards.
    */
   receive(chunk: Uint8Array, onResponse: (startMs: number) => void): Uint8Array | undefined;
 }

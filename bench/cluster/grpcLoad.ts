@@ -1,7 +1,7 @@
 /**
  * Load generator for etcd's KV service. It sends pre-encoded gRPC calls over a subset of HTTP/2
- * (RFC 9113, RFC 7541). It avoids `node:http2`, which would take several times as much of the CPU
- * time that the generator shares with the servers.
+ * (RFC 9113, RFC 7541). Using `node:http2` would take several times as much CPU time, and the
+ * generator shares the CPUs with the servers.
  */
 import { type Load, type LoadGenerator, type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate, putRequest, rangeRequest } from './grpcMessage.js';
@@ -67,7 +67,10 @@ function connectionPreface(): Uint8Array {
   ]);
 }
 
-/** Encodes the headers of a connection's first call. Four of them enter the HPACK dynamic table. */
+/**
+ * Encodes the headers of a connection's first call. Four of these headers are added to the HPACK
+ * dynamic table.
+ */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,
@@ -220,8 +223,8 @@ class GrpcProtocol implements LoadProtocol {
   constructor(port: number, operation: GrpcOperation, block: RequestBlock) {
     this.#operation = operation;
     this.#requestBlock = block;
-    // The first call adds its headers to the HPACK dynamic table, which later calls refer to. Its
-    // response is ignored.
+    // The first call adds its headers to the HPACK dynamic table, so that later calls can refer to
+    // them. The response to the first call is ignored.
     const path = `/etcdserverpb.KV/${operation.method}`;
     const headers = firstHeaderBlock(path, `127.0.0.1:${port}`);
     const message = operation.encode(keyName(0));
@@ -270,8 +273,8 @@ class GrpcProtocol implements LoadProtocol {
   }
 
   /**
-   * Handles the end of a call. A call counts as failed if it returned no message. Its status cannot
-   * be used, because that is in compressed headers, which this client does not decode.
+   * Handles the end of a call. A call counts as failed if it returned no message. The gRPC status
+   * cannot be checked, because this client does not decode the compressed headers that contain it.
    */
   #onStreamEnd(streamId: number, onResponse: (beganMs: number) => void): void {
     if (streamId === openingStreamId) return;

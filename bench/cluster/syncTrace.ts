@@ -33,8 +33,8 @@ function isWithin(inner: Interval, outer: Interval): boolean {
 }
 
 /**
- * Number of `Date.now()` ticks to sample. One is not enough, because the process may be preempted
- * and notice that tick late.
+ * Number of `Date.now()` ticks to sample. A single sample is not enough, because the process may be
+ * preempted and notice the tick late.
  */
 const clockSampleCount = 10;
 

@@ -1,7 +1,7 @@
 /**
- * Spawns processes and creates temporary folders for the benchmarks. They are killed and removed
- * when the benchmark exits, fails or is interrupted. Only SIGKILL of the benchmark itself leaves
- * them behind.
+ * Spawns processes and creates temporary folders for the benchmarks. When the benchmark exits,
+ * fails or is interrupted, the processes are killed and the folders are removed. Only SIGKILL of
+ * the benchmark itself leaves them behind.
  */
 import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -10,7 +10,7 @@ const serverCount = 3;
 
 export class RaftchartCluster extends ProcessCluster {
   readonly name = 'killed';
-  /** The Raft addresses, which native clients use too. */
+  /** The servers' Raft addresses. Native clients connect to the same addresses. */
   readonly addresses: readonly string[];
   /** Number of Raft groups. Every process hosts a server of each group. */
   readonly groups: number;

@@ -11,7 +11,7 @@ export function gapMs({ fromMs, toMs }: Gap): number {
 }
 
 /**
- * Returns the gaps of at least `msMin` that end in (fromMs, toMs], in order. A gap that is still
+ * Returns the gaps of at least `gapMsMin` that end in (fromMs, toMs], in order. A gap that is still
  * open ends at `toMs`. `acknowledgedMs` must be ascending.
  */
 export function gapsWithin(
@@ -39,7 +39,7 @@ export function longestGap(acknowledgedMs: readonly number[], fromMs: number, to
   );
 }
 
-/** Counts the acknowledgements in each of `count` bins of `binMs`, starting at `fromMs`. */
+/** Counts the acknowledgements in each of `binCount` bins of `binMs`, starting at `fromMs`. */
 export function countsPerBin(
   acknowledgedMs: readonly number[],
   fromMs: number,

@@ -3,8 +3,8 @@ import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { type CaseName, killCases } from './cases/killCases.js';
 
 /**
- * The name of a scenario: `faults` injects every fault, `members` changes the membership, `shards`
- * moves slots, and each case kills leaders under one adverse condition.
+ * The name of a scenario. `faults` injects every fault, `members` changes the membership, and
+ * `shards` moves slots. Each of the other scenarios kills leaders under one adverse condition.
  */
 export type ScenarioName = 'faults' | 'members' | 'shards' | CaseName;
 

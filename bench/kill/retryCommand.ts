@@ -12,7 +12,7 @@ const retryDelayMs = 200;
 
 /**
  * Resolves when the command succeeds, with the error messages of the failed attempts. Throws on
- * timeout. Output goes to `<folder>/<name>.log`. An error that matches `alreadyDone` counts as
+ * timeout. Output goes to `<folder>/<logName>.log`. An error that matches `alreadyDone` counts as
  * success, because an earlier attempt took effect.
  */
 export async function retryCommand(

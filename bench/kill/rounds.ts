@@ -1,6 +1,6 @@
 /**
- * Plans the rounds of a trial, each of which injects one fault. Afterwards finds each round's gaps
- * (times without an acknowledgement), and checks them against limits.
+ * Plans the rounds of a trial. Each round injects one fault. After the trial, this module finds
+ * each round's gaps (times without an acknowledgement) and checks them against limits.
  */
 import { defaultSettings } from '../../machines/settings.js';
 import { draw } from '../../sim/random.js';
@@ -46,8 +46,8 @@ export interface PlannedRound {
 }
 
 /**
- * A completed round, which lasts from its fault until the next one. Times come from the clock of
- * the append history.
+ * A completed round. A round lasts from its own fault until the next round's fault. Times come from
+ * the clock of the append history.
  */
 export interface Round extends PlannedRound {
   /** The time just before the fault's first signal was sent. */
@@ -127,8 +127,8 @@ const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop le
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 
 /**
- * Returns, for each round, the gaps in acknowledgements that end in it. `acknowledgedMs` must be
- * ascending.
+ * Returns, for each round, the gaps in acknowledgements that end during that round.
+ * `acknowledgedMs` must be ascending.
  */
 export function gapsOfRounds(
   rounds: readonly Round[],

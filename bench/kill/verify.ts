@@ -95,8 +95,8 @@ function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined):
 }
 
 /**
- * Checks real-time order: a tag that was acknowledged before another was sent must precede it.
- * `inValue` lists the tags of one value in order.
+ * Checks real-time order: if one tag was acknowledged before a second tag was sent, the first must
+ * precede the second in the value. `appendsInValue` lists the tags of one value in order.
  */
 function checkRealTimeOrder(appendsInValue: readonly SentTag[]): string[] {
   let earliestAcknowledged: SentTag | undefined;

@@ -1,8 +1,8 @@
 /**
  * Measures word count on generated text (500 MB, or the size argument in MB). It runs `mapreduce
- * run` with one and two workers, for the built-in app and a naive one. The baselines are `tr | sort
- * | uniq -c` and a plain Node process. All must produce the same counts. Only the fastest round of
- * each is used, since noise only adds time.
+ * run` with one and two workers, for the built-in app and a naive app. The baselines are `tr | sort
+ * | uniq -c` and a plain Node process. All contenders must produce the same word counts. Only each
+ * contender's fastest round is used, since noise only adds time.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -18,8 +18,8 @@ import { GeneratedText } from './generatedText.js';
 const defaultMegabytes = 500;
 const roundCount = 3;
 /**
- * Returns the speedup that a second worker must achieve. It is lower for small inputs, where
- * startup time dominates.
+ * Returns the speedup that a second worker must achieve. The required speedup is lower for small
+ * inputs, where startup time dominates.
  */
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 

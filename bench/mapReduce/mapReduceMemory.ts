@@ -96,7 +96,10 @@ async function measureJob(app: string, inputPath: string, megabytes: number, fol
   return { megabytes, worker: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
 }
 
-/** The kernel forgets a process's peak memory when it exits, so it must be sampled often. */
+/**
+ * The interval between memory samples. It is short because the kernel forgets a process's peak
+ * memory when the process exits.
+ */
 const sampleIntervalMs = 20;
 
 /** Tracks the peak resident memory (VmHWM) of a process and its direct children. */

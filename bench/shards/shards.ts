@@ -60,7 +60,8 @@ async function measureJoin(cluster: RaftchartCluster, print: Print): Promise<str
 }
 
 /**
- * The workloads. `ratioMin` is the lowest acceptable throughput of three groups relative to one.
+ * The workloads. `ratioMin` is the lowest acceptable ratio of the throughput of three groups to
+ * that of one group.
  */
 const workloads = [
   { outstanding: 64, ratioMin: 0.65 },
@@ -180,8 +181,8 @@ const baselineMs = 1_000;
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
 /**
- * Number of timed moves after the warm-up move. Just as many further moves are used to measure how
- * long keys are unavailable.
+ * Number of timed moves after the warm-up move. The same number of additional moves is used to
+ * measure how long keys are unavailable.
  */
 const moveCount = 4;
 

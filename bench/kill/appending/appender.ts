@@ -192,8 +192,8 @@ export async function connectRedis(port: number, timeoutMs: number): Promise<Red
     () => true,
     () => false,
   );
-  // Limit the wait here. The kernel accepts connections even for a suspended process, which then
-  // never responds, and ioredis would keep waiting even after `disconnect`.
+  // Limit the wait for the connection. The kernel accepts connections even for a suspended process,
+  // but that process never responds. ioredis would then keep waiting even after `disconnect`.
   if (await Promise.race([isReady, sleep(connectTimeoutMs).then(() => false)])) return client;
   client.disconnect();
   return undefined;
@@ -214,8 +214,8 @@ async function append(client: Redis, key: string, text: string): Promise<AppendO
 }
 
 /**
- * Classifies a failed command. An error reply means that it was not executed. After any other
- * error, its outcome is unknown.
+ * Classifies a failed command. An error reply means that the command was not executed. After any
+ * other error, the outcome is unknown.
  */
 export function outcomeTypeOf(error: unknown): 'notDone' | 'unknown' {
   return error instanceof ReplyError ? 'notDone' : 'unknown';

@@ -42,7 +42,7 @@ export interface SystemClient {
 }
 
 export interface BackgroundLoad {
-  /** The keys that the load wrote, which are read at the end. */
+  /** The keys that the load wrote. The test reads them at the end. */
   readonly keys: readonly string[];
   readonly stop: () => Promise<void>;
   /** Checks the final values of the load's keys, and returns a message for each wrong one. */
@@ -141,8 +141,8 @@ export function bigValue(key: string, writeNumber: number): string {
 }
 
 /**
- * Checks that each key holds its last acknowledged value or one with unknown outcome, and that at
- * least one write was acknowledged.
+ * Checks that each key holds the value of its last acknowledged write, or of a write with unknown
+ * outcome. Also checks that at least one write was acknowledged.
  */
 export function verifyBigKeys(
   bigKeys: readonly BigKey[],

@@ -16,7 +16,7 @@ const processTimeoutMs = 60_000;
 
 export class ChangingCluster extends ProcessCluster {
   readonly name = 'changing';
-  /** The Raft addresses of the initial members. Native clients are given no others. */
+  /** The Raft addresses of the initial members. Native clients are given only these addresses. */
   readonly addresses: readonly string[];
   readonly #folder: string;
   readonly #clientPorts: number[];
@@ -95,9 +95,9 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async waitForExit(server: ServerIndex): Promise<void> {
-    // Remove the server from `#running` both before and after any restart in progress, because that
-    // restart would add it again. The restarted server then learns that it was removed from the
-    // cluster.
+    // Remove the server from `#runningServers` both before and after any restart in progress,
+    // because that restart would add it again. The restarted server then learns that it was removed
+    // from the cluster.
     this.#runningServers.delete(server);
     await this.#lastRestart;
     this.#runningServers.delete(server);
@@ -127,8 +127,8 @@ export class ChangingCluster extends ProcessCluster {
   }
 
   /**
-   * Waits until a joining server listens. The server exits if every member that it could reach has
-   * been killed; in that case it is restarted.
+   * Waits until a joining server listens. A joining server exits if every member that it could
+   * reach has been killed. This method then restarts the joining server.
    */
   async #waitUntilListening(server: ServerIndex): Promise<void> {
     await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {

@@ -78,8 +78,9 @@ export interface MemberRound {
 }
 
 /**
- * The longest time without an acknowledgement that a membership change may cause if no servers are
- * killed, after machine noise is subtracted. The limit depends on the role of the removed server.
+ * The longest time without an acknowledgement that a membership change may cause, by the role of
+ * the removed server. The limit applies only if no servers are killed. An allowance for machine
+ * noise is subtracted from the measured time first.
  */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
@@ -133,8 +134,8 @@ export function membersSummary(
 /**
  * Returns a message for each membership change that delayed acknowledgements for too long although
  * no server was killed. A change starts processes that compete for CPU, so an allowance for machine
- * noise is subtracted first. It is the load generator's own stall or a multiple of `baselineGapMs`,
- * whichever is larger.
+ * noise is subtracted first. The allowance is the load generator's own stall or a multiple of
+ * `baselineGapMs`, whichever is larger.
  */
 export function verifyMemberGaps(
   rounds: readonly MemberRound[],

@@ -1,6 +1,7 @@
 /**
  * The counter workload: clients increment one counter per slot. An acknowledged INCR must count
- * exactly once, one with unknown outcome at most once, and a rejected one never.
+ * exactly once. An INCR with unknown outcome may count at most once, and a rejected INCR must not
+ * count.
  */
 import { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
