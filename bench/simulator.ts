@@ -52,8 +52,8 @@ interface SimulatorSpeed {
 }
 
 /**
- * Simulates the schedule and returns the speed. It is based on CPU time, which is less sensitive to
- * other load than wall time.
+ * Simulates the schedule and returns the speed. The speed is based on CPU time, because other load
+ * affects CPU time less than wall time.
  */
 function measureSpeed(schedule: Schedule<number>): SimulatorSpeed {
   const before = process.cpuUsage();

@@ -1,8 +1,8 @@
 /**
- * Benchmarks replicated statecharts with 100,000 turnstile instances (or the size argument), each
- * with a timer, on three servers in this process. Measures memory per instance, how the time per
- * event depends on the instance count, snapshot cost, and the growth of a copy-on-write snapshot
- * view.
+ * Benchmarks replicated statecharts with 100,000 turnstile instances (or the size argument) on
+ * three servers in this process. Each instance has a timer. Measures memory per instance, how the
+ * time per event depends on the instance count, and the cost of a snapshot. Also measures how much
+ * memory an open copy-on-write snapshot holds as instances change.
  */
 import { assign, setup } from 'xstate';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
@@ -20,8 +20,8 @@ const instanceBytesMax = 1_200;
 /** Maximum ratio of the time per event with all instances to the time with 1 % of the instances. */
 const slowdownMax = 1.5;
 /**
- * Limit for the memory that an open snapshot view holds after 1 % of the instances have changed, as
- * a share of the memory of all instances.
+ * Limit for the memory that an open copy-on-write snapshot holds after 1 % of the instances have
+ * changed. It is a fraction of the memory of all instances.
  */
 const viewShareMax = 0.35;
 const pauseMsMax = 100;
@@ -125,8 +125,8 @@ async function timeOperations(count: number, operation: (index: number) => Promi
 }
 
 /**
- * Returns the memory that an open snapshot view holds after 1 % of the instances have changed, as a
- * share of the memory of all instances.
+ * Returns the memory that an open copy-on-write snapshot holds after 1 % of the instances have
+ * changed. The result is a fraction of the memory of all instances.
  */
 function measureViewShare(instances: Instances, count: number): number {
   const bytesBeforeRestore = liveBytes();

@@ -53,8 +53,8 @@ export class MonitoredServer {
   }
 
   /**
-   * Calls `check` on the process's reports until it returns a value. Throws if the process exits
-   * first.
+   * Calls `check` on the process's reports until `check` returns a value. Throws if the process
+   * exits first.
    */
   waitForReport<T>(
     description: string,

@@ -86,8 +86,8 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
 }
 
 /**
- * Returns the time by which the server was leader and had applied its whole log, which must have at
- * least `entries` entries.
+ * Waits until the server is leader and has applied its whole log, and returns the time at which
+ * that happened. The log must have at least `entries` entries.
  */
 function waitUntilApplied(server: MonitoredServer, entries: number): Promise<number> {
   return server.waitForStatus(

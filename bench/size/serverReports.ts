@@ -45,8 +45,8 @@ export interface LoopDelays {
   readonly p99: number;
   readonly longest: number;
   /**
-   * The longest delay, counting each delay only up to the CPU time that the process used during it.
-   * This excludes time in which the process was descheduled.
+   * The longest delay, after capping each delay at the CPU time that the process used during that
+   * delay. This excludes time in which the process was descheduled.
    */
   readonly longestOnCpu: number;
 }

@@ -1,8 +1,8 @@
 /**
  * Benchmarks three server processes with a million keys of 100 bytes (or the size argument).
  * Measures a snapshot under write load, and how an empty server catches up when the others have
- * compacted their logs. The catch-up runs three times: undisturbed, with the server suspended
- * during the snapshot installation, and with the server killed during it.
+ * compacted their logs. The catch-up runs three times. The first run is undisturbed. In the other
+ * two, the empty server is suspended or killed while it installs the snapshot.
  */
 import { cpSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';

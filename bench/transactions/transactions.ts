@@ -1,7 +1,7 @@
 /**
- * Compares cross-group transactions with those of etcd, which keeps all keys in one group, and
- * checks fairness under contention. Both systems have three servers on this machine and the same
- * disk, and run in alternating rounds.
+ * Compares raftchart's cross-group transactions with etcd's transactions, and checks fairness under
+ * contention. etcd keeps all keys in one Raft group. Both systems have three servers on this
+ * machine and the same disk, and run in alternating rounds.
  */
 
 import { maxOf, minOf, pushAll } from '../../machines/arrays.js';
@@ -116,8 +116,8 @@ export class CrossGroupKeys {
   }
 
   /**
-   * Returns `groups` keys that all belong to different groups: `key` itself, and keys that follow
-   * it.
+   * Returns `groups` keys that all belong to different groups. The first is `key`, and the others
+   * are taken from the benchmark keys after `key`.
    */
   acrossGroups(key: string, groups: number): readonly string[] {
     if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);

@@ -1,8 +1,8 @@
 /**
  * Bootstraps the local cluster of `raftchart start`, but only if no server has data. If one
- * server's folder is empty while others are not, it has been wiped. That server has forgotten its
- * votes and acknowledged entries, so bootstrapping it again could lose committed data. It stays
- * down until it is replaced.
+ * server's folder is empty while others are not, that folder has been wiped. The server has then
+ * forgotten its votes and acknowledged entries, so bootstrapping it again could lose committed
+ * data. Such a server stays down until it is replaced.
  */
 import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -37,9 +37,9 @@ export function validateFolderOwner(
 }
 
 /**
- * Bootstraps a new cluster if no server has data. Returns whether it did, and which servers have
- * lost their data. If some servers have data but they are not a majority, changes nothing and
- * rejects with a {@link CliError}.
+ * Bootstraps a new cluster if no server has data. Returns whether the cluster is new, and which
+ * servers have lost their data. If only a minority or exactly half of the servers have data,
+ * changes nothing and rejects with a {@link CliError}.
  */
 export async function bootstrapCluster(
   plan: ClusterPlan,
@@ -120,8 +120,8 @@ export async function bootstrapServers(
       bootstrapped.push(server);
     }
   } catch (error) {
-    // Roll back by deleting the identity files, which is safe since no server has run. A folder
-    // without that file counts as empty, so the next start bootstraps all servers again.
+    // Roll back by deleting the identity files. This is safe because no server has run. A folder
+    // without an identity file counts as empty, so the next start bootstraps all servers again.
     for (const { folder } of bootstrapped) await unlink(join(folder, identityName));
     throwAsCliError(error);
   }

@@ -84,9 +84,9 @@ export function nextServerId(usedIds: readonly ServerId[]): ServerId {
 }
 
 /**
- * Returns the commands that replace each member that has no local data with a new server. The new
- * server takes over the ports of the old one, so that the ports for clients and for additional Raft
- * groups do not change.
+ * Returns the commands for replacing the members that have no local data. Each new server takes
+ * over the ports of the member that it replaces, so that the ports for clients and for additional
+ * Raft groups do not change.
  */
 export function replacementLines(
   plan: ClusterPlan,

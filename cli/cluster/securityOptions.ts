@@ -1,6 +1,6 @@
 /**
  * Command-line options that secure the Raft port: TLS, a client token, or explicit trust in the
- * network. `docs/security.md` describes what each protects against.
+ * network. `docs/security.md` describes the threats that each option addresses.
  */
 import type { Command } from 'commander';
 import { readSecretFile } from '../../actors/transport/tcp/nodeSecretFile.js';
@@ -17,7 +17,7 @@ export interface ProtectionOptions {
   readonly tlsKey?: string;
   /**
    * The path of the certificate of the CA that signed the native (non-Redis) clients. Only servers
-   * use it.
+   * use this option.
    */
   readonly tlsClientCa?: string;
   /** Path of the file with the token that native clients must present. */

@@ -219,16 +219,16 @@ interface FirstGroupOptions {
   readonly cluster: string;
   readonly data: string;
   /**
-   * The servers' addresses in the first Raft group, from which those of the other groups are
-   * derived. Default: the addresses stored in each group's folder.
+   * The servers' addresses in the first Raft group. The addresses in the other groups are derived
+   * from these. Default: the addresses stored in each group's folder.
    */
   readonly servers?: Readonly<Record<ServerId, string>> | undefined;
   readonly listen?: Address | undefined;
 }
 
 /**
- * Returns the additional groups in the data folder. Rejects with a {@link CliError} if one belongs
- * to another server.
+ * Returns the additional groups in the data folder. Rejects with a {@link CliError} if a group's
+ * folder belongs to another server.
  */
 async function hostedGroups({
   id,

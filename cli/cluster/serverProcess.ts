@@ -39,9 +39,9 @@ export interface ServerListener {
 }
 
 /**
- * The state of a server process. It is `up` while it accepts Redis clients, `down` after an
- * unexpected exit, `stopped` after an exit on request, and `removed` after its removal from the
- * cluster.
+ * The state of a server process. The state is `up` while the server accepts Redis clients. It is
+ * `down` after an unexpected exit, `stopped` after an exit on request, and `removed` after the
+ * server was removed from the cluster.
  */
 export type ServerState = 'starting' | 'up' | 'stopping' | 'stopped' | 'removed' | 'down';
 

@@ -106,8 +106,8 @@ function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroupCount: number)
 }
 
 /**
- * Exits the process. It is called if a hung disk keeps the bootstrap from finishing after a stop
- * signal.
+ * Exits the process. This function is called if a hung disk keeps the bootstrap from finishing
+ * after a stop signal.
  */
 function abortBootstrap(): void {
   console.error('raftchart: the disk did not respond in time; the bootstrap is incomplete');
@@ -232,7 +232,8 @@ class LocalCluster {
 
 /**
  * Checks that the cluster's ports are free. Rejects with a {@link CliError} that names the first
- * unavailable one. If a port is taken after this check, the server that needs it reports the error.
+ * unavailable port. If another program takes a port after this check, the affected server reports
+ * the error.
  */
 async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<void> {
   for (const { id, redisPort, raftPort } of servers) {
@@ -267,8 +268,8 @@ function portErrorMessage(
 }
 
 /**
- * Derives the plan from the servers' data if the membership has ever changed, since `--servers`
- * then does not describe the cluster. Returns undefined otherwise. Rejects with a `CliError` if the
+ * If the membership has ever changed, derives the plan from the servers' data, because `--servers`
+ * no longer describes the cluster. Otherwise returns undefined. Rejects with a `CliError` if the
  * data is damaged.
  */
 async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefined> {

@@ -8,7 +8,10 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
-/** How a server stops: `handOver` makes a leader transfer leadership first, and `now` does not. */
+/**
+ * How a server stops. With `handOver`, a leader first transfers its leadership. With `now`, it
+ * stops without a transfer.
+ */
 export type StopMode = 'handOver' | 'now';
 
 /** Receives a server's reports, and requests its shutdown. */
@@ -21,8 +24,9 @@ export interface Supervisor {
 }
 
 /**
- * A signal that arrives within this time of the first one counts as a duplicate. Duplicates occur
- * because npm forwards a signal that its children already received from the terminal.
+ * A signal that arrives within this time of the first signal counts as a duplicate. Duplicates
+ * occur because the terminal signals both npm and npm's children, and npm then forwards the signal
+ * to the children.
  */
 const duplicateSignalWindowMs = 300;
 

@@ -1,7 +1,7 @@
 /**
- * Bootstraps the Raft groups of a local cluster other than the first. Like the first group, each is
- * bootstrapped only once. If a server's folder is empty while the other servers have run, it was
- * wiped, and is not bootstrapped again.
+ * Bootstraps the additional Raft groups of a local cluster. Like the first group, each group is
+ * bootstrapped only once. If a server's folder is empty although the other servers have run, that
+ * folder was wiped and is not bootstrapped again.
  */
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../../actors/membership/survey.js';

@@ -1,7 +1,8 @@
 /**
  * Prepares a new server to join a running cluster: fetches the membership, checks that the id is
  * free, and only then initializes the empty folder. Afterwards, an operator adds the server to the
- * cluster. If it has the address of an existing member, the operator replaces that member instead.
+ * cluster. If the new server has the address of an existing member, the operator replaces that
+ * member instead.
  */
 import { promisify } from 'node:util';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
@@ -32,8 +33,8 @@ const retryDelayMs = 50;
 
 /**
  * Initializes the empty folder of a joining server, for the first Raft group and for every other
- * group that the cluster's processes host. Returns the first group's membership. Rejects with a
- * {@link CliError}, without changing anything, if the server cannot join.
+ * group that the cluster's processes host. Returns the first group's membership. If the server
+ * cannot join, changes nothing and rejects with a {@link CliError}.
  */
 export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
@@ -128,7 +129,10 @@ function openClientPort(options: JoinClusterOptions): TcpClientPort {
   }
 }
 
-/** Retries a request until a server responds, all addresses have failed, or it times out. */
+/**
+ * Retries a request until a server responds, all addresses have failed, or `responseTimeoutMs` has
+ * passed.
+ */
 function requestWithRetry(
   port: TcpClientPort,
   { join: addresses }: JoinClusterOptions,

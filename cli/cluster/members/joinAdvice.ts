@@ -1,4 +1,7 @@
-/** Builds the commands that `serve --join` tells the operator to run. They must work as printed. */
+/**
+ * Builds the commands that `serve --join` tells the operator to run. Each command must work exactly
+ * as printed.
+ */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';

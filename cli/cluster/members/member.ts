@@ -147,8 +147,9 @@ async function startChange(
 }
 
 /**
- * Prints the progress of a membership change until the cluster reports a configuration that is
- * committed, has no change in progress, and is at log index `index` or later.
+ * Prints the progress of a membership change until the cluster reports a settled configuration at
+ * log index `index` or later. A configuration is settled if it is committed and has no change in
+ * progress.
  */
 async function waitUntilSettled(
   index: number,

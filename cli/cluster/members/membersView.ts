@@ -1,6 +1,7 @@
 /**
- * Fetches a cluster's membership from its servers. If they disagree, the newest configuration is
- * used. Among equally new ones, the leader's report is preferred.
+ * Fetches a cluster's membership from its servers. If the servers disagree, the newest
+ * configuration is used. If several servers report that configuration, the leader's report is
+ * preferred.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';

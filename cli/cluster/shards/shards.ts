@@ -30,9 +30,9 @@ export async function showShards(options: ShardsOptions): Promise<void> {
 }
 
 /**
- * Applies `event` to the shard plan, unless the plan already includes it, and waits until all slots
- * have moved. Rejects with a {@link CliError} if the change is invalid or a signal interrupts the
- * wait.
+ * Applies `event` to the shard plan, unless the plan already includes that change. Then waits until
+ * all slots have moved. Rejects with a {@link CliError} if the change is invalid or a signal
+ * interrupts the wait.
  */
 export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
   const stopSignals = new StopSignals();

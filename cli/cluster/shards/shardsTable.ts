@@ -78,8 +78,8 @@ export function progressText(report: ShardsReport, totalSlots: number, elapsedMs
   const matchesPlan = report.groups.every(({ slots, slotsPlanned }) => slots === slotsPlanned);
   const leavingGroup = report.groups.find(({ isLeaving }) => isLeaving);
   if (remainingSlots === 0 && !matchesPlan) return 'the plan is being sent to the groups';
-  // Wait until the groups confirm that the group being removed is empty. If its servers were
-  // stopped before that, the removal would stall.
+  // Wait until the groups confirm that the leaving group is empty. If the leaving group's servers
+  // were stopped before this confirmation, the removal would stall.
   if (remainingSlots === 0)
     return leavingGroup && `the groups confirm that nothing is left in ${leavingGroup.name}`;
   const movedSlots = Math.max(0, totalSlots - remainingSlots);
