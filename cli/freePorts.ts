@@ -1,6 +1,6 @@
 /**
  * Probes and reserves loopback ports. A reservation lasts until the process exits, even while no
- * server listens on the port, so tests and benchmarks can run concurrently and restart servers.
+ * server listens on the port. This lets tests and benchmarks run concurrently and restart servers.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { createServer } from 'node:net';
@@ -45,8 +45,8 @@ export async function freeBasePort(offsets: readonly number[]): Promise<number> 
 
 /**
  * Reserves a TCP port by binding the UDP port of the same number as a lock. Only one process can
- * bind it, it does not block TCP, and it is released on exit. Returns undefined if the port is
- * reserved or in use.
+ * hold this lock. The lock does not block TCP and is released on exit. Returns undefined if the
+ * port is reserved or in use.
  */
 async function reservePort(port: number): Promise<Socket | undefined> {
   const socket = createSocket('udp4').unref();

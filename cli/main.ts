@@ -42,7 +42,10 @@ const actions: Actions = {
   },
 };
 
-/** Reads the version from package.json, whose path is relative to the compiled file in dist/cli. */
+/**
+ * Reads the version from package.json. The path is relative to this module's compiled file in
+ * dist/cli.
+ */
 function readVersion(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   return (JSON.parse(text) as { version: string }).version;
@@ -61,14 +64,14 @@ function reportError(error: unknown): void {
     return;
   }
   const { message, stack = '' } = error instanceof Error ? error : new Error(String(error));
-  // Print the summary last. When a server fails, `raftchart start` shows only its last line as the
-  // reason.
+  // Print the summary last. When a server fails, `raftchart start` shows only the server's last
+  // line of output as the reason.
   console.error(`${stack}\nraftchart: internal error, please report it: ${message}`);
 }
 
 /**
- * Returns the error as a `CliError`, or undefined if it is a bug in this program. An uncaught error
- * from a user's module does not count as such a bug.
+ * Returns the error as a `CliError`. Returns undefined if the error indicates a bug in this
+ * program. An uncaught error from a user's module does not count as such a bug.
  */
 function asCliError(error: unknown): CliError | undefined {
   if (error instanceof CliError) return error;

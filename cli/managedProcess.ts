@@ -1,6 +1,6 @@
 /**
- * A child process whose output is collected, and that can be awaited, signalled and stopped.
- * `raftchart start`, the benchmarks and the end-to-end tests all spawn their processes with it.
+ * Wraps a child process and collects its output. Callers can await, signal and stop the process.
+ * `raftchart start`, the benchmarks and the end-to-end tests all use this wrapper.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { waitFor } from './polling.js';
 
 /**
- * The path of the CLI's entry point. It is valid only if this module runs from compiled code.
- * Running that file directly skips the build step of the launcher, `raftchart.js`.
+ * The path of the CLI's entry point. The path is valid only if this module runs from compiled code.
+ * Running the entry point directly skips the build step of the launcher, `raftchart.js`.
  */
 export const compiledMainPath = fileURLToPath(new URL('main.js', import.meta.url));
 

@@ -1,6 +1,6 @@
 /**
- * Parsers for option values. For an invalid value, each throws an InvalidArgumentError, which
- * Commander reports as a usage error.
+ * Parsers for option values. Each parser throws an InvalidArgumentError for an invalid value.
+ * Commander reports that error as a usage error.
  */
 import { InvalidArgumentError } from 'commander';
 import { isEncoding } from '../actors/textEncoding.js';
@@ -14,8 +14,8 @@ import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';
 
 /**
- * The most servers that `raftchart start` runs. More would only slow each other down on one
- * machine.
+ * The maximum number of servers that `raftchart start` runs. More servers would only slow each
+ * other down on one machine.
  */
 export const serversMax = 9;
 /** The maximum number of Raft groups per process. It is low because the groups share one thread. */
@@ -89,8 +89,8 @@ export function folderValue(text: string): string {
 }
 
 /**
- * Parses `--port` of `raftchart start`. Its maximum leaves room for the Redis and Raft ports of all
- * servers.
+ * Parses `--port` of `raftchart start`. The highest accepted value leaves room for the Redis and
+ * Raft ports of all servers.
  */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
@@ -145,7 +145,7 @@ export function seedValue(text: string): number {
   return parseInteger(text, 0, seedCount - 1);
 }
 
-/** Derives a default seed from the clock. It is always valid for `--seed`. */
+/** Derives a default seed from the clock. The result is always valid for `--seed`. */
 export function clockSeed(nowMs = Date.now()): number {
   return nowMs % seedCount;
 }

@@ -1,10 +1,11 @@
-/** Polling loops that wait for a condition that depends on another process. */
+/** Polling loops for waiting until another process makes a condition true. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export { sleep };
 
 /**
- * Tests a condition, and returns undefined while it does not hold. An exception ends the polling.
+ * Tests a condition. Returns undefined as long as the condition is false. An exception ends the
+ * polling.
  */
 type ConditionCheck<T> = () => T | undefined | Promise<T | undefined>;
 

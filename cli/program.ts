@@ -48,13 +48,16 @@ const exitCodesHelp =
   'undecided.';
 
 /**
- * The default of `--connect` and `--redis`: the Redis address of the first server that `raftchart
- * start` runs. The next constant lists all three servers.
+ * The default of `--connect` and `--redis`. It is the Redis address of the first server under
+ * `raftchart start`. `defaultAddresses` lists all three servers.
  */
 const defaultAddress = '127.0.0.1:7001';
 const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
-/** Builds the parser. It throws a CommanderError instead of exiting the process. */
+/**
+ * Builds the command-line parser. The parser throws a CommanderError instead of exiting the
+ * process.
+ */
 export function program(version: string, actions: Actions): Command {
   const raftchart = new Command('raftchart')
     .description(

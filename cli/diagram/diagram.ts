@@ -99,7 +99,8 @@ function transformedChart(
 }
 
 /**
- * Calls `transform`. If it fails on an unknown state name, reports that as bad input for `option`.
+ * Calls `transform`. If the call fails on an unknown state name, reports the failure as bad input
+ * for `option`.
  */
 function withOptionErrors(option: string, transform: () => Chart): Chart {
   try {
@@ -133,8 +134,8 @@ const countsSchema: Schema = {
 };
 
 /**
- * Annotates a chart with the coverage in `file`: the output of `simulate --json`, or counts by
- * transition name. Throws a usage error (exit code 2) for bad input.
+ * Annotates a chart with the coverage in `file`. The file holds either the output of `simulate
+ * --json` or a count for each transition name. Throws a usage error (exit code 2) for bad input.
  */
 function withCoverageFile({ chart, isSimulated }: DiagramSource, file: string): Chart {
   const text = inputText(file);
@@ -161,8 +162,8 @@ function parseCounts(text: string, fileName: string): Coverage {
 }
 
 /**
- * Throws if `counts` has entries but none for a transition of this chart. It may also have entries
- * for other charts.
+ * Throws if `counts` has entries but none of them names a transition of this chart. Additional
+ * entries for other charts are allowed.
  */
 function assertCountsMatch(chart: Chart, counts: Coverage, fileName: string): void {
   const transitionNames = statesOf(chart).flatMap(({ transitions }) =>

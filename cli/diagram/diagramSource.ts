@@ -108,8 +108,8 @@ function selectMachine(
 }
 
 /**
- * Whether an export is an XState 5 machine, even from another copy of the package. It checks for
- * `root`, which XState 4 machines lack.
+ * Whether an export is an XState 5 machine. Also recognizes machines from another copy of the
+ * package. The check relies on `root`, a property that XState 4 machines lack.
  */
 function isMachineEntry(entry: [string, unknown]): entry is [string, AnyStateMachine] {
   const [, value] = entry;

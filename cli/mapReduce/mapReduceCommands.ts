@@ -162,7 +162,8 @@ function addAppOptions(command: Command): Command {
 }
 
 /**
- * Parses one `--set name=value` option, and returns the previous parameters with this one added.
+ * Parses one `--set name=value` option. Returns a copy of `previous` that includes the new
+ * parameter.
  */
 function parameterValue(text: string, previous: Parameters): Parameters {
   const [name = '', value] = text.split(/=(.*)/su);

@@ -1,6 +1,6 @@
 /**
- * Displays the progress of `mapreduce run`. On a terminal the display is redrawn in place.
- * Otherwise it prints one line per stage.
+ * Displays the progress of `mapreduce run`. On a terminal, the display is redrawn in place. Without
+ * a terminal, one line is printed per stage.
  */
 
 import { oneLine } from '../../actors/oneLine.js';
@@ -34,8 +34,8 @@ function rateText(bytes: number, seconds: number): string {
 }
 
 /**
- * Describes a part of the input that the job skipped. The reason for skipping comes from user code
- * and may span several lines, so it is reduced to one.
+ * Describes a part of the input that the job skipped. The reason for skipping is reduced to a
+ * single line, because user code may supply several lines.
  */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;

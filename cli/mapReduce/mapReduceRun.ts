@@ -86,8 +86,8 @@ function jobOptionsOf(
 }
 
 /**
- * Waits for the job to end. A stop signal cancels a local job. For a job on a cluster, it only ends
- * the wait.
+ * Waits for the job to end. A stop signal cancels a local job. If the job runs on a cluster, the
+ * signal ends only the wait, and the job continues.
  */
 async function waitForJob(
   run: MapReduceRun,

@@ -1,6 +1,7 @@
 /**
- * `raftchart mapreduce serve`: runs one server of a cluster that coordinates jobs. It is separate
- * from `serve`, which runs the key-value store, because a cluster replicates one state machine.
+ * `raftchart mapreduce serve`: runs one server of a cluster that coordinates jobs. A cluster
+ * replicates only one state machine, so this command is separate from the key-value store's
+ * `raftchart serve`.
  */
 
 import { createServer } from '../../actors/server.js';

@@ -25,8 +25,7 @@ export async function mapReduceStream(
   { app: name, set, separator, encoding }: StreamOptions,
 ): Promise<void> {
   const { stdout } = process;
-  // Redirect whatever the app itself prints to stderr, so that it does not mix with the result on
-  // stdout.
+  // Redirect the app's own output to stderr, to keep that output apart from the result on stdout.
   Object.defineProperty(process, 'stdout', { value: process.stderr });
   const isBuiltIn = (builtInApps as readonly string[]).includes(name);
   const app = await loadApp(isBuiltIn ? name : resolve(name), set).catch((error: unknown) => {

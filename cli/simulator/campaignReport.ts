@@ -51,7 +51,7 @@ export function campaignOf({ violations, ...result }: CampaignResult): Campaign 
   return { ...counts, failures };
 }
 
-/** Returns the result of one run, which is the last line of `replay --json`. */
+/** Returns the result of one run. `replay --json` prints this result as its last line. */
 export function runResult(seed: number, run: Run) {
   const { ok, digest, virtualMs, events, violations, faults, sometimes, detected } = run;
   return { ok, seed, virtualMs, events, digest, violations, faults, sometimes, detected };
@@ -131,8 +131,9 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
 }
 
 /**
- * Formats a table of how often each situation that the simulator tracks for coverage occurred.
- * Situations that never occurred are left out, because they are listed separately.
+ * Formats a table of the situations that the simulator tracks for coverage, with the number of
+ * occurrences of each. Situations that never occurred are left out, because they are listed
+ * separately.
  */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
   const seen = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
@@ -153,7 +154,8 @@ function formatNumber(value: number, digits = 0): string {
 }
 
 /**
- * Lists the transitions that no run took. For one that is known to be unreachable, adds the reason.
+ * Lists the transitions that no run took. If a transition is known to be unreachable, the list also
+ * gives the reason.
  */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];

@@ -11,7 +11,7 @@ import type { FaultKind } from '../../sim/faults/fault.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** One of the `of` parts into which a campaign is split. `index` counts from 0. */
+/** One part of a split campaign. `of` is the number of parts, and `index` counts from 0. */
 export interface CampaignShard {
   readonly index: number;
   readonly of: number;

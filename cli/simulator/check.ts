@@ -74,8 +74,9 @@ export interface CheckOptions {
 const historyBytesMax = 256 * 1_024 * 1_024;
 
 /**
- * The maximum length of two lists in the report of a violation: the last operations of the longest
- * valid order, and the operations that cannot follow that order.
+ * The maximum number of operations shown in each of the two lists in a violation report. The first
+ * list shows the end of the longest valid order. The second shows the operations that cannot follow
+ * that order.
  */
 const operationsShownMax = 5;
 const lineLengthMax = 200;

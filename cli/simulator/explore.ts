@@ -64,8 +64,8 @@ function formatCount(count: number): string {
 export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly servers: number;
   /**
-   * The path of a file with the actions to take before the search starts, one per line, as a trace
-   * prints them.
+   * The path of a file that lists the actions to take before the search starts. Each line holds one
+   * action, in the format of a printed trace.
    */
   readonly prefix?: string;
   /** Whether a write becomes durable only in a separate, later action of the search. */

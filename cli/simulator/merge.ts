@@ -1,6 +1,6 @@
 /**
- * `raftchart merge`: combines the results of the parts (shards) into which a batch of simulated
- * runs was split.
+ * `raftchart merge`: combines partial results of a batch of simulated runs. Each result comes from
+ * one part (shard) of the batch.
  */
 import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';

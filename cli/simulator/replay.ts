@@ -51,7 +51,7 @@ export interface PageFilesOptions {
   readonly svg?: string;
   /**
    * The number of forks (alternative continuations of the run) to simulate from each of 60 points
-   * in time. The HTML page shows how many of them fail.
+   * in time. The HTML page shows how many forks fail.
    */
   readonly futures?: number;
   /** Stops at this virtual time, in ms. */

@@ -1,6 +1,6 @@
 /**
- * Simulates forks ("futures") of a run, which are alternative continuations from a point in time,
- * and shows the progress.
+ * Simulates forks ("futures") of a run, and shows the progress. A fork is an alternative
+ * continuation of the run from some point in time.
  */
 import process from 'node:process';
 import { allLaws } from '../../properties/laws/allLaws.js';
@@ -15,7 +15,7 @@ const progressIntervalMs = 10_000;
 
 /**
  * Simulates `forkCount` alternative continuations of a run from each of 60 points in time. Returns
- * undefined if it is stopped early, because partial results would mislead.
+ * undefined if `shouldStop` ends the simulation early, because partial results would mislead.
  */
 export async function runFutures(
   { schedule, seed, run }: Film,

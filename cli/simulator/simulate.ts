@@ -49,15 +49,15 @@ export interface SimulateOptions {
   /** The folder for failure reports. */
   readonly out: string;
   /**
-   * The number of forks (alternative continuations) to simulate from each of 60 points in time of a
-   * failing run; 0 for none.
+   * The number of forks (alternative continuations) of a failing run to simulate from each of 60
+   * points in time. 0 disables forks.
    */
   readonly futures: number;
 }
 
 /**
- * How often the simulation yields to the event loop, in ms. The next constant is how often it
- * prints progress if there is no terminal.
+ * The interval at which the simulation yields to the event loop, in ms. `progressIntervalMs` is the
+ * interval between progress lines if there is no terminal.
  */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
@@ -147,7 +147,10 @@ async function runWithProgress(
   }
 }
 
-/** Writes a failure's report. Returns its folder, or the error that prevented writing it. */
+/**
+ * Writes a failure's report, and returns the report's folder. If writing fails, returns the error
+ * instead.
+ */
 function writeFailureReport(
   { run, violation, case: testCase }: Failure,
   film: Film,

@@ -20,8 +20,8 @@ export class LinesInPlace {
   }
 
   /**
-   * The maximum line length. Some terminals wrap a line that reaches the last column, which would
-   * break the redraw.
+   * The maximum line length. The last column stays empty, because some terminals wrap a line that
+   * reaches that column. A wrapped line would break the redraw.
    */
   get width(): number {
     return (this.#output.columns ?? columnsDefault) - 1;

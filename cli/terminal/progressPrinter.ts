@@ -1,13 +1,13 @@
 /**
- * Prints the progress of a long operation. On a terminal it is updated in place. Otherwise one line
- * is printed per stage.
+ * Prints the progress of a long operation. On a terminal, the progress line is updated in place.
+ * Without a terminal, one line is printed per stage.
  */
 import process from 'node:process';
 import { LinesInPlace } from './linesInPlace.js';
 
 /**
- * Returns a function that prints progress. Without a terminal, it skips a line that differs from
- * the previous one only in its numbers.
+ * Returns a function that prints progress. Without a terminal, the function skips any line that
+ * differs from the previous line only in its numbers.
  */
 export function createProgressPrinter(): (text: string) => void {
   const { stdout } = process;
