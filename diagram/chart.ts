@@ -46,8 +46,8 @@ export interface ChartTransition {
   /** The transition's name in coverage data, for example `leader: persisted line 1`. */
   readonly line: string;
   /**
-   * The event's name as written in the source. It is `always` for an eventless transition, and text
-   * such as `after 100 ms` for a delayed one.
+   * The event's name as written in the source. An eventless transition has the name `always`. A
+   * delayed transition has a name such as `after 100 ms`.
    */
   readonly event: string;
   readonly trigger: Trigger;
@@ -60,7 +60,10 @@ export interface ChartTransition {
   readonly condition: GuardCondition | undefined;
   /** The names of the transition's actions, in the order in which they run. */
   readonly rules: readonly string[];
-  /** The ids of the target states. There are several only for regions of a parallel state. */
+  /**
+   * The ids of the target states. A transition has several targets only if they lie in different
+   * children (regions) of a parallel state.
+   */
   readonly targets: readonly string[];
   /**
    * True if no state is exited or entered. That is the case if the transition has no target, or
@@ -78,8 +81,8 @@ export interface ChartTransition {
   /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
   /**
-   * How often the transition was taken, or true if it was taken an unknown number of times. It is
-   * absent if the chart has no coverage data.
+   * How often the transition was taken, or true if it was taken an unknown number of times. The
+   * field is absent if the chart has no coverage data.
    */
   readonly taken?: number | true;
 }
@@ -111,8 +114,8 @@ export interface ChartState {
   readonly invokes: readonly Invocation[];
   readonly initial: ChartBeginning | undefined;
   /**
-   * The state's transitions: the eventless ones first, then the rest grouped by event. The first
-   * enabled one is taken.
+   * The state's transitions. Eventless transitions come first, and the rest are grouped by event.
+   * The first enabled transition is taken.
    */
   readonly transitions: readonly ChartTransition[];
   readonly states: readonly ChartState[];
@@ -156,7 +159,9 @@ function stateOf(node: AnyStateNode): ChartState {
   };
 }
 
-/** Converts a transition. `index` is its position among those for the same event. */
+/**
+ * Converts a transition. `index` is its position among the state's transitions for the same event.
+ */
 function transitionOf(
   node: AnyStateNode,
   transition: TransitionDefinition,

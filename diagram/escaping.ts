@@ -2,9 +2,9 @@
 import { type Chart, statesOf } from './chart.js';
 
 /**
- * Maps each state id to a unique identifier. Characters that match `invalid` become underscores. An
- * identifier that is taken, or equals a `reserved` word in any letter case, gets underscores
- * appended.
+ * Maps each state id to a unique identifier. Characters that match `invalid` become underscores.
+ * Underscores are also appended while an identifier is already in use or equals a `reserved` word,
+ * ignoring case.
  */
 export function safeIdentifiers(
   chart: Chart,

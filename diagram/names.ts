@@ -79,8 +79,8 @@ function operandText(part: GuardCondition): string {
 const computedPlaceholder = '(computed)';
 
 /**
- * Names that JavaScript infers for an anonymous function from the property that holds it. They say
- * nothing about the function.
+ * The names that JavaScript infers for anonymous functions from the properties that hold them. Such
+ * a name says nothing about the function.
  */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
@@ -259,7 +259,9 @@ export interface Invocation {
   readonly id: string;
 }
 
-/** Describes an invocation. `index` is its position among those of the state `stateId`. */
+/**
+ * Describes an invocation. `index` is its position among the invocations of the state `stateId`.
+ */
 export function invocationOf(
   stateId: string,
   { id, src, input }: InvokeDefinition,

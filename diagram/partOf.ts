@@ -4,9 +4,9 @@ import { edgesOf } from './drawing/edges.js';
 import { suggestName } from './withActive.js';
 
 /**
- * Returns the chart with only the top-level state `name` in full. The other top-level states become
- * final states, or are dropped if no edge leads to them. For an unknown name, throws a RangeError
- * that suggests the nearest one.
+ * Returns the chart with only the top-level state `name` in full. Each other top-level state
+ * becomes a final state, or is dropped if no edge leads to it. If `name` is unknown, throws a
+ * RangeError that suggests the most similar name.
  */
 export function partOf(chart: Chart, name: string): Chart {
   const part = chart.states.find((state) => state.name === name);

@@ -1,11 +1,12 @@
-/** Marks the active states of a chart, which every format then highlights. */
+/** Marks the active states of a chart. Every output format highlights the marked states. */
 import { type Chart, type ChartState, statesOf } from './chart.js';
 import { nearestName } from './nearestName.js';
 
 /**
- * Returns the chart with these states and their ancestors marked as active. A state is named by its
- * id or a suffix of it: `leader.serving` for `raft.leader.serving`. Throws a RangeError for an
- * ambiguous name, and suggests the nearest name for an unknown one.
+ * Returns the chart with the named states and their ancestors marked as active. A name is a state's
+ * id or a suffix of that id, such as `leader.serving` for `raft.leader.serving`. Throws a
+ * RangeError if a name is ambiguous or unknown. For an unknown name, the error suggests the most
+ * similar name.
  */
 export function withActive(chart: Chart, names: readonly string[]): Chart {
   const active = new Set(names.map((name) => findState(chart, name)));
@@ -34,8 +35,8 @@ function findState(chart: Chart, name: string): ChartState {
 }
 
 /**
- * Returns a hint for an error message about an unknown name. It suggests the most similar of
- * `names`, or lists them all if none is similar.
+ * Returns a hint for an error message about an unknown name. The hint suggests the most similar of
+ * `names`. If no name is similar, the hint lists all `names`.
  */
 export function suggestName(name: string, names: readonly string[]): string {
   const lastSegments = names.map((candidate) => candidate.slice(candidate.lastIndexOf('.') + 1));

@@ -1,4 +1,4 @@
-/** Annotates a chart with transition coverage, which every format then shows. */
+/** Annotates a chart with transition coverage. Every output format shows the annotations. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
 /**

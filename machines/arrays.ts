@@ -1,6 +1,6 @@
 /**
- * Replacements for spreading an array into a call. Each spread element takes stack space, so a call
- * with more than about 100,000 of them throws a RangeError.
+ * Replacements for spreading an array into a call. Each spread element takes stack space, so
+ * spreading more than about 100,000 elements throws a RangeError.
  */
 
 /** Appends all `items` to `target`. */

@@ -18,7 +18,7 @@ import type { ServerId } from './entry.js';
 
 /**
  * The feature level (protocol version) that introduces membership changes. All servers must support
- * it before the first change.
+ * this level before the first change.
  */
 export const membersLevel = 3;
 
@@ -34,9 +34,10 @@ export function votersOf(config: Configuration): readonly ServerId[] {
 }
 
 /**
- * Returns the first configuration of a change whose target voters are `wanted`. Its phase is
- * *learning* if the change adds servers, *joint* if it only removes servers, and *settled* if it
- * only updates addresses. `knownMembers` supplies the current address of every server.
+ * Returns the first configuration of a change whose target voters are `wanted`. The phase is
+ * *learning* if the change adds servers. It is *joint* if the change only removes servers, and
+ * *settled* if the change only updates addresses. `knownMembers` supplies the current address of
+ * every server.
  */
 export function changeTo(
   config: Configuration,
@@ -84,8 +85,8 @@ export function settledConfiguration(config: Configuration): Configuration {
 }
 
 /**
- * Returns a single-server configuration for disaster recovery after the loss of a majority. It is
- * written offline and bypasses consensus.
+ * Returns a single-server configuration for disaster recovery after the loss of a majority. This
+ * configuration is written offline and bypasses consensus.
  */
 export function singleServerConfiguration(
   config: Configuration,
@@ -169,7 +170,10 @@ const changeSetup = setup({
   },
 });
 
-/** A membership change as a statechart. Its actions call `changeTo`, `joint` and `settled`. */
+/**
+ * A membership change as a statechart. Its actions call `changeTo`, `jointConfiguration` and
+ * `settledConfiguration`.
+ */
 export const changeMachine = changeSetup.createMachine({
   id: 'change',
   initial: 'settled',

@@ -19,7 +19,7 @@ export interface Member {
 /** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
   /**
-   * The voters that the change in progress aims for, or empty if there is no change. They are
+   * The target voters of the change in progress, or empty if no change is in progress. The list is
    * stored so that any leader can finish the change.
    */
   readonly wanted: readonly ServerId[];
@@ -34,8 +34,8 @@ export interface ChangeRecord {
    */
   readonly level: number;
   /**
-   * The bootstrap fingerprint, which identifies the initial members. It is stored for joining
-   * servers, and is empty until the first change.
+   * The bootstrap fingerprint, which identifies the initial members. The fingerprint is stored for
+   * servers that join later. The field is empty until the first membership change.
    */
   readonly founding: string;
 }
@@ -74,16 +74,16 @@ export function serversOf(config: Configuration): readonly ServerId[] {
 }
 
 /**
- * The fields of a configuration that are serialized. The index is not among them, because the log
- * entry supplies it.
+ * The serialized fields of a configuration. `index` is not serialized, because the log entry
+ * supplies it.
  */
 export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
   Partial<ChangeRecord>;
 
 /**
  * Encodes a configuration entry. JSON is used because these entries are rare and small, and
- * readable ones help with debugging. Until the first membership change only `members` and
- * `outgoing` are written, which keeps the format of the first release.
+ * readable text helps with debugging. Until the first membership change, only `members` and
+ * `outgoing` are written. This preserves the format of the first release.
  */
 export function encodeConfiguration(config: ConfigurationContent): Uint8Array {
   const { members, outgoing, wanted, retired, level = noChanges.level, founding } = config;

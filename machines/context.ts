@@ -34,8 +34,8 @@ export type DiskCondition =
   | 'full';
 
 /**
- * Recently measured latencies, in ms, which are used to scale the election timeouts. A negligible
- * latency is recorded as 0.
+ * Recently measured latencies, in ms. The server uses them to scale its election timeouts. A
+ * negligible latency is recorded as 0.
  */
 export interface Pace {
   /** Time from issuing a write until it is durable. */
@@ -85,7 +85,7 @@ export interface ServerContext {
   readonly leaderContactTerm: number;
 
   /**
-   * The sequence number of the latest disk write. `voteNumber` is that of the latest write that
+   * The sequence number of the latest disk write. `voteNumber` identifies the latest write that
    * changed the term or vote.
    */
   readonly writeNumber: number;
@@ -106,7 +106,10 @@ export interface ServerContext {
    * for another server.
    */
   readonly campaigns: number;
-  /** When the pre-vote phase began, in ms on the monotonic clock; undefined outside it. */
+  /**
+   * When the pre-vote phase began, in ms on the monotonic clock. Undefined if no pre-vote is in
+   * progress.
+   */
   readonly askingSinceMs: number | undefined;
   /**
    * Whether the server has deferred to another pre-candidate since it last heard from a leader or
@@ -137,7 +140,10 @@ export interface ServerInput {
   readonly nowMs: number;
 }
 
-/** An input to the server. `atMs` is when it is processed, on the server's monotonic clock. */
+/**
+ * An input to the server. `atMs` is the time at which the server processes the event, on its
+ * monotonic clock.
+ */
 export type ServerEvent =
   | Message
   | { readonly type: 'timer.election'; readonly atMs: number }
@@ -198,9 +204,9 @@ export type ServerEvent =
   /** A received snapshot is complete and stored. */
   | { readonly type: 'snapshotStored'; readonly snapshot: Snapshot; readonly atMs: number }
   /**
-   * A snapshot transfer failed. Without `to`, this server was receiving it, and its disk is full or
-   * the data is corrupt. With `to`, the snapshot being sent to that follower cannot be read, and a
-   * newer one exists.
+   * A snapshot transfer failed. If `to` is absent, this server was the receiver, and either its
+   * disk is full or the data is corrupt. If `to` is set, this server cannot read the snapshot that
+   * it was sending to the follower `to`, and a newer snapshot exists.
    */
   | {
       readonly type: 'snapshotFailed';
@@ -224,7 +230,10 @@ export type ServerEvent =
 
 export type EventOf<T extends ServerEvent['type']> = Extract<ServerEvent, { type: T }>;
 
-/** The result of a server rule: a context patch and the effects to perform. */
+/**
+ * The result of a server rule (the pure function behind a statechart action): a context patch and
+ * the effects to perform.
+ */
 export interface RuleResult {
   readonly patch: Partial<ServerContext>;
   readonly effects: readonly Effect[];
@@ -245,8 +254,8 @@ export function initialContext({ input }: { input: ServerInput }): ServerContext
     commitIndex: input.snapshot.base.index,
     configuration: latestConfiguration(log, input.snapshot),
     leaderId: undefined,
-    // With lease reads, act as if the leader had just been heard. Its lease may rely on this server
-    // not voting, even across a restart.
+    // With lease reads, act as if a message from the leader had just arrived. The leader's lease
+    // may rely on this server not voting, even across a restart.
     leaderContactMs: input.settings.leaseReads ? input.nowMs : Number.NEGATIVE_INFINITY,
     leaderContactTerm: 0,
     writeNumber: 0,

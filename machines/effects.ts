@@ -10,8 +10,8 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 export type TimerName = 'election' | 'heartbeat';
 
 /**
- * Sends `message` to the server `to`, once the disk write whose sequence number is `awaits` is
- * durable. If `awaits` is 0, it is sent immediately.
+ * Sends `message` to the server `to` as soon as the disk write with the sequence number `awaits` is
+ * durable. If `awaits` is 0, the message is sent immediately.
  */
 export interface Send {
   readonly type: 'send';
@@ -21,9 +21,9 @@ export interface Send {
 }
 
 /**
- * Saves Figure 2's persistent state: the current term and vote, and `entries`, which overwrite the
- * log from the first entry's index. Writes are numbered consecutively and become durable in that
- * order.
+ * Saves Figure 2's persistent state: the current term, the vote and `entries`. The entries
+ * overwrite the log, starting at the first entry's index. Writes are numbered consecutively and
+ * become durable in that order.
  */
 export interface Persist {
   readonly type: 'persist';

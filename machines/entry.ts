@@ -44,8 +44,8 @@ export interface Entry extends ProposedEntry {
   /** The term of the leader that appended the entry. */
   readonly term: number;
   /**
-   * The entry's timestamp ("log time"), in ms. It is the leader's wall-clock time at the append,
-   * but never earlier than the previous entry's timestamp.
+   * The entry's timestamp ("log time"), in ms. This is the leader's wall-clock time at the append,
+   * or the previous entry's timestamp if that is later.
    */
   readonly stampMs: number;
 }

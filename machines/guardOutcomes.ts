@@ -1,6 +1,6 @@
 /**
- * Optional tracing of guard evaluations, to explain why a server took a transition. It wraps the
- * guards in a copy of the machine, so it costs nothing when unused.
+ * Optional tracing of guard evaluations, to explain why a server took a transition. The guards are
+ * wrapped only in a copy of the machine, so tracing costs nothing when unused.
  */
 import type { ServerContext, ServerEvent } from './context.js';
 import type { server } from './server.js';

@@ -32,7 +32,10 @@ export interface Installation {
 
 type Chunk = Pick<InstallSnapshotRequest, 'from' | 'term' | 'base' | 'offset' | 'bytes' | 'isLast'>;
 
-/** Whether to accept a chunk: true for the next expected one, or the first of a newer snapshot. */
+/**
+ * Whether to accept a chunk. True for the next expected chunk, and for the first chunk of a newer
+ * snapshot.
+ */
 export function isChunkWanted(installation: Installation | undefined, chunk: Chunk): boolean {
   if (installation === undefined || isNewerSnapshot(installation, chunk)) return chunk.offset === 0;
   if (!isSameSnapshot(installation, chunk)) return false;
@@ -87,7 +90,7 @@ export function isWritingSnapshot(
 }
 
 /**
- * Returns the installation state after a chunk has been written, in which the next chunk is
+ * Returns the installation state after a chunk has been written. In that state, the next chunk is
  * expected.
  */
 export function afterChunkStored(installation: Installation): Installation {

@@ -16,8 +16,8 @@ export interface PendingReads {
 /** Figure 2's volatile state on leaders, reinitialized after each election. */
 export interface Leadership {
   /**
-   * The index of the no-op entry that the leader appended at the start of its term. Commits and
-   * reads wait for it to commit (§5.4.2, §8).
+   * The index of the no-op entry that the leader appended at the start of its term. Other commits
+   * and all reads wait until this entry is committed (§5.4.2, §8).
    */
   readonly noOpIndex: number;
   /** The sequence number of the disk write that holds the no-op. */
@@ -37,7 +37,10 @@ export interface Leadership {
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;
-  /** Whether this leader has sent TimeoutNow in this term. If so, it can no longer hold a lease. */
+  /**
+   * Whether this leader has sent TimeoutNow in this term. If so, the leader can no longer hold a
+   * lease.
+   */
   readonly hasToldTimeoutNow: boolean;
 }
 

@@ -2,9 +2,9 @@
  * The in-memory log: an immutable list of entries, stored in structurally shared chunks.
  *
  * `append` and `truncate` return a new `Log` and leave the old one intact, so the simulator and the
- * checkers can keep past versions cheaply. If no other version has appended past this log's end, an
- * append writes into the shared last chunk, where no older version can see the new entries.
- * Otherwise it first copies that chunk.
+ * checkers can keep past versions cheaply. An append normally writes into the shared last chunk,
+ * beyond the part that older versions can see. If another version has already appended past this
+ * log's end, the append first copies that chunk.
  */
 import type { Entry } from './entry.js';
 import { invariant } from './invariant.js';
@@ -12,8 +12,9 @@ import { invariant } from './invariant.js';
 const chunkLength = 256;
 
 /**
- * The entry just before a log's first entry, which a snapshot covers (`lastIncludedIndex`,
- * `lastIncludedTerm`, §7). All fields are 0 for a log that was never compacted.
+ * The entry just before a log's first entry. It is the last entry that was compacted into a
+ * snapshot (`lastIncludedIndex`, `lastIncludedTerm`, §7). All fields are 0 for a log that was never
+ * compacted.
  */
 export interface LogBase {
   readonly index: number;
@@ -70,8 +71,8 @@ export class Log {
   }
 
   /**
-   * Returns the term of the entry at `index`, or undefined if it is out of range. Unlike `entryAt`,
-   * it also accepts `base.index`.
+   * Returns the term of the entry at `index`, or undefined if `index` is out of range. Unlike
+   * `entryAt`, this method also accepts `base.index`.
    */
   termAt(index: number): number | undefined {
     if (index === this.lastIndex) return this.lastTerm;
@@ -84,8 +85,8 @@ export class Log {
   }
 
   /**
-   * Returns up to `count` entries starting at `from`, or at `firstIndex` if that is later. Their
-   * total size is at most `bytes`, unless the first entry alone is larger.
+   * Returns up to `count` entries. They start at `from` or at `firstIndex`, whichever is later.
+   * Their total size is at most `bytesMax`, unless the first entry alone is larger.
    */
   slice(from: number, count: number, bytesMax = Number.POSITIVE_INFINITY): readonly Entry[] {
     const entries: Entry[] = [];
@@ -158,7 +159,7 @@ export class Log {
 
   /**
    * Returns the index of the first entry that has the same term as the entry at `index`. A follower
-   * that rejects AppendEntries sends it as `conflictIndex` (§5.3).
+   * that rejects AppendEntries sends the result as `conflictIndex` (§5.3).
    */
   firstIndexOfTermAt(index: number): number {
     const term = this.termAt(index);
@@ -183,8 +184,8 @@ export class Log {
 
   /**
    * Returns chunks that are safe to append to. If no other version of the log has appended past
-   * this log's end, these are the shared chunks. Otherwise they are a copy, with the last chunk cut
-   * at this log's end.
+   * this log's end, returns the shared chunks. Otherwise returns a copy whose last chunk is cut at
+   * this log's end.
    */
   #writableChunks(): Entry[][] {
     const slotCount = this.lastIndex + 1 - this.#firstChunkIndex;

@@ -8,8 +8,8 @@ import type { LogBase } from './log.js';
 interface Envelope {
   readonly from: ServerId;
   /**
-   * When the receiver processes the message, in ms on its monotonic clock. Set on delivery; it is
-   * not transmitted.
+   * When the receiver processes the message, in ms on the receiver's monotonic clock. The field is
+   * set on delivery and is not transmitted.
    */
   atMs: number;
 }

@@ -1,6 +1,6 @@
 /**
- * The pre-candidate role: checks whether it could win an election before it increments its term
- * (thesis §9.6).
+ * The pre-candidate role: the server checks whether it could win an election before incrementing
+ * its term (thesis §9.6).
  */
 import { dropStale, raft, updateTerm } from './raft.js';
 

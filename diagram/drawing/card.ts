@@ -71,8 +71,8 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
 }
 
 /**
- * Places the table rows from the y offset `top` down, with a horizontal line above each event's
- * rows and padding after the last row.
+ * Places the table rows downwards from the y offset `top`. Adds a horizontal line above each
+ * event's rows, and padding after the last row.
  */
 function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];

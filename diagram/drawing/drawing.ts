@@ -1,6 +1,7 @@
 /**
- * Defines a drawing: a chart with positions for everything. A layout produces it, and the SVG
- * writer renders it. Units are pixels at natural size; x grows to the right and y downwards.
+ * Defines a drawing: a chart with positions for everything. A layout produces the drawing, and the
+ * SVG writer renders it. Units are pixels at natural size. x grows to the right, and y grows
+ * downwards.
  */
 import type { ChartState } from '../chart.js';
 import type { TextLine } from './lines.js';
@@ -40,7 +41,7 @@ export interface PlacedState {
    * (`around`), or a final state (`end`).
    */
   readonly kind: 'step' | 'state' | 'around' | 'end';
-  /** Whether the state is a region of a parallel state. */
+  /** Whether the state is a region, which means a child of a parallel state. */
   readonly isRegion?: boolean;
   readonly box: Box;
   readonly card: Card;
@@ -56,8 +57,8 @@ export interface PlacedEdge {
   readonly label: Box;
   readonly lines: readonly TextLine[];
   /**
-   * Whether the edge is part of the main path, which leads from each state to its next sibling and
-   * is drawn with emphasis.
+   * Whether the edge is part of the main path. The main path leads from each state to its next
+   * sibling, and is drawn with emphasis.
    */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
@@ -75,7 +76,7 @@ export interface Drawing {
 }
 
 /**
- * The font size of state names. The next two constants are the font size of other text, and the
+ * The font size of state names. `textFontSize` applies to all other text. `lineHeight` is the
  * height of one line in a table or label.
  */
 export const nameFontSize = 16;

@@ -1,6 +1,6 @@
 /**
- * Merges the transitions of a chart into edges, one per pair of states, and labels them. If many
- * events share a guard, the label shows only how many there are. The states' tables list them all.
+ * Merges the transitions of a chart into labelled edges, one per pair of states. If many events
+ * share a guard, the label shows only the number of events. The states' tables list every event.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import type { TextLine } from './lines.js';
@@ -30,8 +30,8 @@ export function edgesOf(chart: Chart): readonly Edge[] {
 }
 
 /**
- * Returns the edges between top-level states. Edges inside such a state, and those of the root, are
- * left out.
+ * Returns the edges between top-level states. Leaves out the edges inside a top-level state, and
+ * the edges of the root state.
  */
 export function outerEdgesOf(chart: Chart): readonly Edge[] {
   const topLevelIdById = new Map(
@@ -48,8 +48,8 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
 
 /**
  * Returns the edges to emphasize: from each state to its next sibling in source order. If a state
- * has no such edge but one of its descendants leads to that sibling, the descendant's edge is used.
- * It then replaces the edge from that descendant to its own next sibling.
+ * has no such edge, edges from its descendants to that sibling are used instead. Each of those
+ * descendants then gets no emphasized edge to its own next sibling.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const mainEdgeBySource = new Map<string, Edge>();
@@ -69,7 +69,10 @@ export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edg
   return new Set(mainEdgeBySource.values());
 }
 
-/** Returns a pair of state ids for each history state: its own, and that of its default target. */
+/**
+ * Returns a pair of ids for each history state: the id of the history state, and the id of its
+ * default target.
+ */
 export function historyDefaults(chart: Chart): readonly (readonly [from: string, to: string])[] {
   return statesOf(chart)
     .filter(({ type }) => type === 'history')

@@ -1,7 +1,7 @@
 /**
  * Lays out a detailed chart as nested boxes in layers, from the initial state down. The Eclipse
- * Layout Kernel (`elkjs`) computes the layout. It is an optional peer dependency, loaded only for
- * charts whose layout does not ship precomputed with this package.
+ * Layout Kernel (`elkjs`, an optional peer dependency) computes the layout. `elkjs` is loaded only
+ * if this package has no precomputed layout for the chart.
  */
 
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
@@ -25,9 +25,9 @@ const dotSize = 10;
 const dotIdPrefix = 'start of ';
 const margin = 14;
 /**
- * An offset that makes a state sort after its siblings on the main path (the emphasized edges from
- * each state to its next sibling). It is added to the state's position, and is larger than any
- * chart's number of states.
+ * An offset that is added to the position of a state outside the main path, so that the state sorts
+ * after its siblings on that path. The main path consists of the emphasized edges from each state
+ * to its next sibling. The offset exceeds the number of states in any chart.
  */
 const offPathOffset = 1e6;
 
@@ -80,8 +80,8 @@ export async function layeredLayout(chart: Chart, hasTables = true): Promise<Dra
 }
 
 /**
- * Computes a chart's layout with `elkjs`, even if a precomputed one exists. Returns it with the key
- * under which it is stored.
+ * Computes a chart's layout with `elkjs`, even if a precomputed layout exists. Returns the layout's
+ * storage key and the layout.
  */
 export async function computeLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
   const graph = graphOf(chart, layoutInputOf(chart));
@@ -132,7 +132,7 @@ function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
 
 /**
  * Returns the ELK options that order a state's children from the left. Children on the main path
- * (the emphasized edges) come first, and the order is otherwise that of the source.
+ * (the emphasized edges) come first. Apart from that, the children keep their source order.
  */
 function siblingOptionsOf(state: ChartState, edges: readonly EdgeToPlace[]) {
   const regions = regionsOf(state);
@@ -209,8 +209,8 @@ function childrenOf(state: ChartState, input: LayoutInput): ElkNode[] {
 }
 
 /**
- * For an edge from a state to one of its descendants, moves the start of the route from the top of
- * the state's box to just below its name and transition table.
+ * Moves the start of a route from the top of a state's box to just below the state's name and
+ * transition table. This applies only to an edge from a state to one of its descendants.
  */
 function startBelowCard(
   route: readonly Point[],
@@ -223,7 +223,10 @@ function startBelowCard(
   return isDown ? [{ x: start!.x, y: cardBottom }, next!, ...rest] : route;
 }
 
-/** Returns the regions of a parallel state, and nothing for other states. */
+/**
+ * Returns the children (regions) of a parallel state, except history states. Returns an empty list
+ * for any other state.
+ */
 function regionsOf({ type, states }: ChartState): readonly ChartState[] {
   return type === 'parallel' ? states.filter((child) => child.type !== 'history') : [];
 }
@@ -292,14 +295,16 @@ function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number
 }
 
 /**
- * The maximum length of a kink: a short sideways segment of a route, which `straightenRoute`
- * removes.
+ * The maximum length of a kink that `straightenRoute` removes. A kink is a short sideways segment
+ * of a route.
  */
 const kinkLengthMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
 const cornerClearance = 10;
 
-/** The boxes at both ends of a route, and its label, which the route must not cross. */
+/**
+ * The boxes at both ends of a route, and the box of its label. The route must not cross the label.
+ */
 interface RouteContext {
   readonly from: Box;
   readonly to: Box;
@@ -308,7 +313,7 @@ interface RouteContext {
 
 /**
  * Removes a short sideways segment at either end of a route. ELK often attaches an edge to its
- * state a few pixels beside the line that leads there, and a straight line reads better.
+ * state a few pixels to the side of the edge's long segment. A straight line reads better.
  */
 export function straightenRoute(
   route: readonly Point[],
@@ -320,7 +325,7 @@ export function straightenRoute(
 
 /**
  * Removes a kink at the start of a route by aligning the short first segment with the longer third
- * one, provided that the route then still starts at its state.
+ * segment. Leaves the route unchanged if the new start would miss the state's box.
  */
 function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readonly Point[] {
   const [start, first, second, next] = route;

@@ -1,12 +1,12 @@
 /**
  * Measures and wraps the text in a picture.
  *
- * The viewer's fonts are unknown at layout time. All text except state names therefore uses a
- * monospace font, and `characterWidth` assumes the widest common one, so that text is not clipped.
+ * The viewer's fonts are unknown at layout time, so all text except state names uses a monospace
+ * font. To avoid clipping text, `characterWidth` assumes the widest common monospace font.
  */
 import { maxOf } from '../../machines/arrays.js';
 
-/** The role of a span of text. The theme gives each a colour. */
+/** The kind of a span of text. The theme assigns a colour to each kind. */
 export type Tone = 'name' | 'event' | 'guard' | 'rule' | 'target' | 'hint' | 'never';
 
 export interface TextSpan {
@@ -21,7 +21,7 @@ export type TextLine = readonly TextSpan[];
 const characterWidth = 0.62;
 /**
  * The average character width of the bold proportional font for state names, relative to the font
- * size. The next constant is that font's maximum character width.
+ * size. `wideCharacterWidth` is that font's maximum character width.
  */
 const nameCharacterWidth = 0.68;
 const wideCharacterWidth = 1.1;

@@ -1,8 +1,8 @@
 /**
- * Lays out an overview, as in Figure 4 of the Raft paper: the top-level states in one row, in
+ * Lays out an overview, as in Figure 4 of the Raft paper. The top-level states form one row, in
  * source order. An edge to the next state is a straight arrow. Other edges run in horizontal lanes
- * below the row; the longer the edge, the lower its lane. The root's own transitions are in a table
- * at the bottom.
+ * below the row, and longer edges get lower lanes. The root's own transitions are in a table at the
+ * bottom.
  */
 
 import { maxOf, minOf } from '../../machines/arrays.js';
@@ -163,8 +163,9 @@ interface Lane {
 }
 
 /**
- * Routes edges below a row of states: down, across and up again. Longer edges run lower. Their
- * attachment points are ordered so that nested edges do not cross. There must be no self-loops.
+ * Routes edges below a row of states: down, across and up again. Longer edges run lower. The
+ * attachment points on each state are ordered so that nested edges do not cross. `edges` must not
+ * contain self-loops.
  */
 function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readonly PlacedEdge[] {
   const lanes = edges.map((edge) => laneOf(edge, row)).sort((a, b) => spanOf(a) - spanOf(b));
@@ -205,8 +206,9 @@ function rowBottom(row: readonly PlacedState[]): number {
 }
 
 /**
- * Returns a function that gives the x position at which an edge below the row attaches to a state.
- * Edges that go left attach before those that go right, and the lowest edges attach in the middle.
+ * Returns a function that computes the x position where an edge below the row attaches to a state.
+ * Edges that run to the left attach on the state's left, and the others on its right. The lowest
+ * edges attach in the middle.
  */
 function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   return (lane: Lane, side: 'left' | 'right'): number => {

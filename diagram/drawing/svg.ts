@@ -1,5 +1,5 @@
 /**
- * Writes a drawing as SVG, with one element per line and numbers rounded to a tenth, so that the
+ * Writes a drawing as SVG, with one element per line. Numbers are rounded to a tenth, so that the
  * same chart gives the same bytes.
  */
 
@@ -57,8 +57,8 @@ function hasChildren({ kind }: PlacedState): boolean {
 }
 
 /**
- * Draws the header of a state with children. It has a translucent background, and covers the edges
- * that enter the state.
+ * Draws the header of a state with children. The header has a translucent background, and covers
+ * the edges that enter the state.
  */
 function svgOfHeader({ box, card }: PlacedState): readonly string[] {
   const { x, y, width } = box;

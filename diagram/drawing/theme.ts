@@ -13,8 +13,8 @@ export interface ChartPalette {
   /** The background. */
   readonly background: string;
   /**
-   * The fill colour of leaf states. The next three fields are those of compound states, final
-   * states, and the states in an overview.
+   * The fill colour of leaf states. The next three fields are the fill colours of compound states,
+   * final states, and the states in an overview.
    */
   readonly state: string;
   readonly compound: string;
@@ -27,8 +27,8 @@ export interface ChartPalette {
   /** The fill of an active state. */
   readonly active: string;
   /**
-   * The background of the table row of a transition that was never taken. `neverEdge` is the colour
-   * of its arrow.
+   * The background of a table row whose transition was never taken. `neverEdge` is the colour of
+   * that transition's arrow.
    */
   readonly neverTaken: string;
   readonly neverEdge: string;

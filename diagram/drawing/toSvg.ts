@@ -6,7 +6,7 @@ import { type SvgOptions, svgOf } from './svg.js';
 
 /**
  * Draws a chart in full: every state with its table, and every change of state as an arrow. Rejects
- * if it needs the optional peer dependency `elkjs` and that is not installed.
+ * if the layout needs the optional peer dependency `elkjs` but `elkjs` is not installed.
  */
 export async function toSvg(chart: Chart, options: SvgOptions = {}): Promise<string> {
   return svgOf(await layeredLayout(chart), options.title ?? chart.name, options.theme);

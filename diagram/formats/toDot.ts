@@ -47,8 +47,8 @@ function linesOf(state: ChartState): readonly string[] {
     const style = [label, ...(shape ?? []), ...(isActive ? [activeFill] : [])];
     return [`${quoted(state.id)} ${formatAttributes(style)}`];
   }
-  // A parallel state has no dot that marks an initial child, but its arrows still need a node to
-  // attach to, so its dot is invisible.
+  // A parallel state has no initial child to mark with a dot. Its arrows still need a node to
+  // attach to, so the state gets an invisible dot.
   const colour = state.type === 'parallel' ? 'style=invis' : 'fillcolor="#8592a6"';
   const dot = `${quoted(anchorOf(state))} [shape=point, width=0.1, label="", ${colour}]`;
   const dashed = state.type === 'parallel' ? ['style="rounded,dashed"'] : [];
@@ -118,8 +118,8 @@ function headAttributes(state: ChartState): readonly string[] {
 }
 
 /**
- * Returns the node that a state's arrows attach to: the state itself or, if it has children, the
- * initial dot in its cluster.
+ * Returns the node that a state's arrows attach to. A leaf state is its own node. A state with
+ * children uses the initial dot in its cluster.
  */
 function anchorOf({ id, states }: ChartState): string {
   return states.length > 0 ? `start of ${id}` : id;

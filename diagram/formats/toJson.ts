@@ -1,5 +1,5 @@
 /**
- * Writes a statechart as JSON. The document holds a format version and the `Chart`, whose undefined
+ * Writes a statechart as JSON. The document holds a format version and the `Chart`. Undefined
  * fields are omitted.
  */
 import type { Chart } from '../chart.js';

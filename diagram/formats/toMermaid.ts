@@ -1,7 +1,8 @@
 /**
  * Writes a statechart as Mermaid text (`stateDiagram-v2`), which GitHub and many editors render. A
  * change of state is an arrow. Internal transitions are listed in the state's box, or in a note if
- * it has children. Mermaid has no history states, so they are labelled as such.
+ * the state has children. Mermaid has no history states, so each one becomes an ordinary state with
+ * the label "history".
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame, stateLines, transitionTexts } from '../descriptions.js';

@@ -1,7 +1,7 @@
 /**
  * Writes a statechart as PlantUML text. A change of state is an arrow, and internal transitions are
- * listed in the state's box. PlantUML cannot draw an arrow into or out of a region of a parallel
- * state, so those are listed too.
+ * listed in the state's box. PlantUML cannot draw an arrow into or out of a region (a child of a
+ * parallel state). Such transitions are therefore listed in the box too.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame, stateLines, transitionTexts } from '../descriptions.js';

@@ -154,7 +154,7 @@ function delaysOf(state: ChartState, { ids }: WriteContext) {
   }));
 }
 
-/** Returns the attributes for a delay. A named delay becomes a variable, as a guard does. */
+/** Returns the attributes for a delay. Like a guard, a named delay becomes a variable. */
 function delayAttributes(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }

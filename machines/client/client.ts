@@ -59,8 +59,8 @@ const clientSetup = setup({
   },
   actions: {
     /**
-     * Receives the effects of every rule as parameters. This default does nothing;
-     * `createClientStepper` overrides it to collect the effects.
+     * Receives the effects that the other actions produce, as parameters. This default
+     * implementation does nothing. `createClientStepper` overrides it to collect the effects.
      */
     perform: (_args, _params: { effects: readonly ClientEffect[] }) => {},
 
@@ -130,8 +130,8 @@ export const clientMachine = clientSetup.createMachine({
       },
     },
     /**
-     * The client asks the servers to close its session, so that they can free it early. The request
-     * is not retried.
+     * The client asks the servers to close its session, so that they can free the session early.
+     * The request is not retried.
      */
     closing: {
       entry: 'closeSession',

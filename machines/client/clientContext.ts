@@ -20,7 +20,10 @@ export type CallResponse =
   | { readonly type: 'threw'; readonly message: string }
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
-/** The final outcome of a request. A `notDone` request never takes effect; an `unknown` one may. */
+/**
+ * The final outcome of a request. A `notDone` request never takes effect. An `unknown` request may
+ * take effect.
+ */
 export type CallOutcome =
   | Extract<CallResponse, { type: 'done' | 'threw' }>
   | {
@@ -41,7 +44,10 @@ export interface ClientSettings {
   readonly unansweredMax: number;
   /** Maximum total size of outstanding requests, in bytes (default 64 MiB). */
   readonly unansweredBytesMax: number;
-  /** Timeout of one attempt, in ms (default 2,000). After it, the request is sent again. */
+  /**
+   * The timeout of one attempt, in ms (default 2,000). When an attempt times out, the request is
+   * sent again.
+   */
   readonly patienceMs: number;
   /** Initial backoff after a failed attempt, in ms (default 20). Doubles with each attempt. */
   readonly retryMinMs: number;
@@ -78,8 +84,8 @@ export interface ClientRequest {
    */
   readonly state: 'waiting' | 'sent' | 'resting';
   /**
-   * The request's sequence number in the session. It is assigned on the first send; 0 means that
-   * the request has none.
+   * The request's sequence number in the session, assigned on the first send. 0 means that the
+   * request has no sequence number.
    */
   readonly sequence: number;
   /** Number of times the request has been sent. */

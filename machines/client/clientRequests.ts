@@ -1,4 +1,7 @@
-/** Pure helpers for the rules in `rules/`: they create, send and remove a client's requests. */
+/**
+ * Pure helpers that create, send and remove a client's requests. The statechart actions in `rules/`
+ * use these helpers.
+ */
 import type {
   Call,
   CallFailureCause,
@@ -60,7 +63,7 @@ export function withRequestBytes(
   return { ...client, unansweredBytes: client.unansweredBytes + bytes.length };
 }
 
-/** Queues a command until a session is open and the limit on commands in flight allows it. */
+/** Queues a command until a session is open and the in-flight limit leaves room for the command. */
 export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   const request = requestFromEvent(event);
   return {
@@ -163,8 +166,8 @@ export function sendEffects(
 }
 
 /**
- * Whether the request may take effect: an attempt is in flight, or an earlier one was not
- * definitely rejected.
+ * Whether the request may take effect. That is the case if an attempt is in flight, or if an
+ * earlier attempt was not definitely rejected.
  */
 export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
   return state === 'sent' || isUncertain;
@@ -209,8 +212,8 @@ export function withoutRequests(
 }
 
 /**
- * Removes one in-flight request. It runs for every response, so it is a faster special case of
- * `withoutRequests`.
+ * Removes one in-flight request. This is a faster special case of `withoutRequests`, because the
+ * removal happens on every response.
  */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
