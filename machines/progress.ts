@@ -42,8 +42,8 @@ export interface Progress {
   readonly inFlight: readonly InFlightRequest[];
   readonly bytesInFlight: number;
   /**
-   * When replication last made progress, in ms on the monotonic clock. It is updated when
-   * `matchIndex` advances, and when a request is sent while none is in flight.
+   * When replication last made progress, in ms on the monotonic clock. This time is updated when
+   * `matchIndex` advances, and when a request is sent while no other request is in flight.
    */
   readonly movedMs: number;
   /** While snapshotting: the snapshot being sent. */
@@ -76,9 +76,9 @@ export const patchProgress = createPatcher<Progress>((progress) => ({
 }));
 
 /**
- * Returns a follower's progress at the start of a term: probing from the end of the log (Figure 2,
- * `nextIndex[]`). Its last contact is set to `nowMs`, so that a new leader does not step down
- * immediately.
+ * Returns a follower's progress at the start of a term. The leader starts by probing from the end
+ * of its log (Figure 2, `nextIndex[]`). `contactMs` is set to `nowMs`, so that a new leader does
+ * not step down immediately.
  */
 export function initialProgress(nextIndex: number, nowMs: number): Progress {
   return {
@@ -186,7 +186,7 @@ export function startSnapshotting(progress: Progress, base: LogBase, nowMs: numb
 
 /**
  * Returns a heartbeat's `prevLogIndex`. Normally this is the last index sent, so that the heartbeat
- * detects lost messages. If a lot of data is in flight and replication is making progress, it is
+ * detects lost messages. If a lot of data is in flight and replication is making progress, returns
  * `matchIndex` instead. The heartbeat can then overtake large entries without being rejected.
  */
 export function heartbeatIndex(progress: Progress, nowMs: number, settings: Settings): number {

@@ -103,8 +103,8 @@ export const raft = setup({
   },
   actions: {
     /**
-     * Receives the effects of every rule as parameters. This default does nothing; `createStepper`
-     * collects the effects.
+     * Receives the effects that the other actions produce, as parameters. This default
+     * implementation does nothing. `createStepper` collects the effects.
      */
     perform: (_args, _params: { effects: readonly Effect[] }) => {},
     /** Raises the event again, so that the target state handles it. */

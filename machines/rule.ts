@@ -1,11 +1,12 @@
 /**
- * Turns a rule into a statechart action. A rule is a pure function from `(context, event)` to `{
- * patch, effects }`. The patch is merged into the context, and the effects become the parameters of
- * the `perform` action.
+ * Turns a rule into a statechart action. A rule is a pure function that takes `(context, event)`
+ * and returns `{ patch, effects }`. The patch is merged into the context, and the effects become
+ * the parameters of the `perform` action.
  *
- * This is equivalent to `enqueueActions` with one `assign` and one `perform`, but written like
- * XState's built-in actions (a function with `resolve`), because `enqueueActions` allocates nine
- * closures and two snapshots per message. `stepper.test.ts` compares it with a plain actor.
+ * The action is equivalent to `enqueueActions` with one `assign` and one `perform`. However,
+ * `enqueueActions` allocates nine closures and two snapshots per message. The action is therefore
+ * written like XState's built-in actions, as a function with `resolve`. `stepper.test.ts` compares
+ * the behaviour with that of a plain actor.
  */
 import type { RuleResult, ServerContext, ServerEvent } from './context.js';
 
@@ -20,7 +21,9 @@ interface ResolveArguments<C> {
   readonly event: never;
 }
 
-/** A server action created by `rule`, which exposes the underlying function. */
+/**
+ * A server action created by `rule()`. Its `rule` property exposes the underlying pure function.
+ */
 export interface RuleAction {
   readonly rule: (context: ServerContext, event: ServerEvent) => RuleResult;
 }
@@ -36,8 +39,9 @@ type PerformActions<F> = readonly {
 }[];
 
 /**
- * Creates the action for a rule. The return type is `any` because XState cannot restrict an action
- * to certain events. Use a rule only on transitions whose event it accepts.
+ * Creates the statechart action for the pure function `step`. The return type is `any` because
+ * XState cannot restrict an action to certain events. Use the action only on transitions for events
+ * that `step` accepts.
  */
 export function rule<C, F>(step: (context: C, event: never) => Answer<C, F>): any {
   const action = () => {

@@ -1,6 +1,6 @@
 /**
- * Builds and caches a transition table for each state, with guard and rule names resolved to
- * functions. The table saves the lookups that XState repeats for every event.
+ * Builds and caches a transition table for each state, with guard and action names resolved to
+ * functions. The table avoids the lookups that XState repeats for every event.
  */
 import type { AnyStateNode } from 'xstate';
 import type { ServerContext, ServerEvent } from './context.js';
@@ -16,8 +16,8 @@ export interface ResolvedTransition {
   readonly transition: TransitionDefinition;
   readonly guard: ((args: { context: ServerContext; event: ServerEvent }) => boolean) | undefined;
   /**
-   * The rule to call directly. Set only if the transition has no target and a single rule; XState
-   * runs all other transitions.
+   * The pure function behind the transition's action, for calling directly. Set only if the
+   * transition has no target and exactly one action. XState runs all other transitions.
    */
   readonly rule: RuleAction['rule'] | undefined;
 }
@@ -25,8 +25,8 @@ export interface ResolvedTransition {
 export type RuleTable = ReadonlyMap<string, readonly ResolvedTransition[]>;
 
 /**
- * An optional hook on a machine. It is called for each transition that the stepper runs directly
- * instead of through XState.
+ * An optional hook on a machine. The stepper calls the hook for each transition that it runs
+ * without XState.
  */
 export interface TransitionListener {
   readonly onTransition?: (transition: TransitionDefinition) => void;

@@ -6,7 +6,7 @@ export interface Settings {
   readonly heartbeatMs: number;
   /**
    * How long the leader waits for new entries that could carry a new commit index to the followers.
-   * After this time it sends the index in a heartbeat.
+   * After this time, the leader sends the index in a heartbeat.
    */
   readonly commitNoticeMs: number;
   /** Bounds of the random election timeout (§5.2). */
@@ -25,21 +25,23 @@ export interface Settings {
   readonly bytesInFlightMax: number;
   /**
    * Whether the leader sends entries immediately only to a quorum, and in batches to the other
-   * followers. This saves CPU time. In exchange, those followers apply entries up to one heartbeat
-   * later, and the failure of a server in the quorum delays commits by `commitNoticeMs`.
+   * followers. This saves CPU time but has two costs. The other followers apply entries up to one
+   * heartbeat later. Also, the failure of a server in the quorum delays commits by
+   * `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
   /**
-   * Limit on uncommitted bytes. A command that would exceed it is rejected, unless nothing else is
-   * uncommitted.
+   * The limit on uncommitted bytes. A command that would exceed the limit is rejected, unless
+   * nothing else is uncommitted.
    */
   readonly uncommittedBytesMax: number;
   /**
-   * A snapshot is taken once this many bytes were applied since the last one. If the last snapshot
-   * is larger, its size is the threshold instead. Each entry counts as its payload plus 128 bytes.
+   * A snapshot is taken once this many bytes have been applied since the last snapshot. If the last
+   * snapshot is larger than this value, that snapshot's size is the threshold instead. Each entry
+   * counts as its payload plus 128 bytes.
    */
   readonly snapshotAfterBytes: number;
-  /** A snapshot is taken once this many entries were applied since the last one. */
+  /** A snapshot is taken once this many entries have been applied since the last snapshot. */
   readonly snapshotAfterEntries: number;
   /** Maximum size of a snapshot chunk sent to a follower. */
   readonly chunkBytesMax: number;

@@ -22,8 +22,9 @@ export interface Stepper {
    */
   step(event: ServerEvent): readonly Effect[];
   /**
-   * Continues from another snapshot of the same machine, such as an earlier one or another
-   * server's. A state-space search uses this to try several events from one state.
+   * Continues from another snapshot of the same machine, such as an earlier snapshot or the
+   * snapshot of another server. A state-space search uses this to try several events from one
+   * state.
    */
   resume(from: ServerSnapshot): void;
 }
@@ -72,8 +73,8 @@ function activeRuleTable(snapshot: ServerSnapshot): RuleTable | undefined {
 
 /**
  * Handles an event without XState in the common case: a transition with no target and a single
- * rule. This skips the computation of exited and entered states. Returns undefined, without side
- * effects, if the transition needs XState.
+ * action. This skips the computation of exited and entered states. If the transition needs XState,
+ * returns undefined and has no side effects.
  */
 function tryFastStep(
   table: RuleTable,

@@ -1,6 +1,6 @@
 /**
  * All access to undocumented XState internals is confined to this file. `xstateInternals.test.ts`
- * covers each one, so an incompatible XState release fails there first.
+ * covers each internal, so an incompatible XState release fails those tests first.
  */
 import {
   type AnyActorScope,
@@ -76,7 +76,7 @@ export function innermostNode(snapshot: object): AnyStateNode | undefined {
 
 /**
  * Returns a copy of a snapshot with another context. The copy can share the snapshot's methods,
- * because they use `this`. The properties are listed explicitly for speed: see `patch.ts`.
+ * because the methods use `this`. The properties are listed explicitly for speed: see `patch.ts`.
  */
 export function withContext<S extends { readonly context: unknown }>(
   snapshot: S,
@@ -210,8 +210,8 @@ export function isBuiltInAction(action: unknown): boolean {
 export interface BuiltInEvent {
   readonly kind: 'after' | 'done' | 'error' | 'snapshot';
   /**
-   * The id of the actor or state that the event concerns. For an elapsed delay, it is the delay
-   * followed by the state's id, such as `1000.order.placed`.
+   * The id of the actor or state that the event concerns. For an elapsed delay, the value is the
+   * delay followed by the state's id, such as `1000.order.placed`.
    */
   readonly about: string;
   readonly isOfActor: boolean;
@@ -266,7 +266,10 @@ export function isPromiseLogic(logic: unknown): boolean {
   }
 }
 
-/** Returns an actor's observers. XState throws globally if one of them has no error handler. */
+/**
+ * Returns an actor's observers. XState throws an actor's error globally if any observer has no
+ * error handler.
+ */
 export function observersOf(actor: object): Iterable<{ error?: (error: unknown) => void }> {
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }

@@ -80,7 +80,7 @@ export function startElection(
 
 /**
  * Estimates the round-trip time from how long the pre-vote took. The estimate is capped, so that an
- * outage does not inflate it.
+ * outage cannot inflate the result.
  */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
@@ -194,8 +194,8 @@ export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequ
 /**
  * Whether to delay this server's own campaign in favour of a pre-candidate. If an election takes
  * longer than the random delay between candidates, votes would split repeatedly. A server that is
- * not campaigning therefore waits for the result. It waits only once; otherwise a server that
- * cannot win could block all others.
+ * not campaigning therefore waits for the result. The server waits only once. Otherwise a
+ * pre-candidate that cannot win could block all other servers.
  */
 function shouldYield(context: ServerContext): boolean {
   const { leadership, askingSinceMs, hasYielded, settings } = context;
@@ -211,8 +211,8 @@ export function refusePreVote(
 }
 
 /**
- * Leader stickiness: whether this follower has heard from the leader within its minimum election
- * timeout, which is scaled by measured latencies (thesis §4.2.3).
+ * Whether this follower has heard from the leader within the minimum election timeout (leader
+ * stickiness, thesis §4.2.3). That timeout is scaled by measured latencies.
  */
 export function hearsFromLeader(context: ServerContext, event: { readonly atMs: number }): boolean {
   return event.atMs - context.leaderContactMs < followerTimer(context).minMs;
@@ -232,9 +232,9 @@ export function hasLostQuorum(context: ServerContext, event: { readonly atMs: nu
 }
 
 /**
- * The assumed worst-case throughput to a follower. When the leader checks that a quorum still
- * responds, it uses this rate to allow extra time for a follower with much data in flight. The
- * extra time grows if the cluster is measured to be slow.
+ * The assumed worst-case throughput to a follower. The leader uses this rate when checking that a
+ * quorum still responds: a follower with much data in flight gets extra time. The extra time grows
+ * if measurements show that the cluster is slow.
  */
 const worstCaseBytesPerMs = 10_000;
 
@@ -249,9 +249,9 @@ function hasQuorumRespondedSince(context: ServerContext, sinceMs: number): boole
 }
 
 /**
- * Whether this server may start an election: it needs a healthy disk and must be a voter (thesis
- * §4.2.1). A removed server may campaign until its removal commits, because it may be the only one
- * with that entry, and the others still need its vote (thesis §4.2.2).
+ * Whether this server may start an election. The server needs a healthy disk and must be a voter
+ * (thesis §4.2.1). A removed server may campaign until its removal commits. It may be the only
+ * server that has the removal entry, and the other servers still need its vote (thesis §4.2.2).
  */
 export function mayCampaign({ id, configuration, commitIndex, disk }: ServerContext): boolean {
   const { voters, retired, index } = configuration;

@@ -43,9 +43,9 @@ export function askForEarlierEntries(context: ServerContext, event: AppendReques
 
 /**
  * Stores the request's entries and updates the commit index (Figure 2, AppendEntries 3 to 5). Only
- * a real conflict truncates the log; a late duplicate changes nothing. The response waits until the
- * entries are durable. A heartbeat's response acknowledges only what is already durable, so that
- * slow writes do not delay it.
+ * a real conflict truncates the log, so a late duplicate changes nothing. The response waits until
+ * the entries are durable. The response to a heartbeat acknowledges only entries that are already
+ * durable, so slow writes do not delay that response.
  */
 export function acceptEntries(context: ServerContext, event: AppendRequest): RuleResult {
   const matchIndex = event.prevLogIndex + event.entries.length;
@@ -109,8 +109,8 @@ function appendNewEntries(
 }
 
 /**
- * Returns the entries without the leading ones that the log already has with the same term (Figure
- * 2, AppendEntries 3 and 4).
+ * Skips the leading entries that the log already has with the same term, and returns the rest
+ * (Figure 2, AppendEntries 3 and 4).
  */
 function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
   const firstNewPosition = entries.findIndex((entry) => {
@@ -133,8 +133,8 @@ export function hearLeaderOnly(context: ServerContext, event: AppendRequest): Ru
 }
 
 /**
- * Restarts the election timer when a fragment of a large message arrives from the leader, as a
- * heartbeat would.
+ * Restarts the election timer when a fragment of a large message arrives from the leader. The
+ * fragment counts as a heartbeat.
  */
 export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): RuleResult {
   const patch = recordLeaderContact(context, event);
@@ -143,8 +143,8 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
 }
 
 /**
- * Shortens the election timeout after the leader's connection has closed, which means that the
- * leader is down rather than slow. The extra time allowed for a busy leader is removed, and the
+ * Shortens the election timeout after the leader's connection has closed. A closed connection means
+ * that the leader is down rather than slow, so the extra time for a busy leader is removed. The
  * timeout still counts from the last contact.
  */
 export function waitNoLonger(

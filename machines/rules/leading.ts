@@ -81,8 +81,8 @@ export function clientRequest(context: ServerContext, event: EventOf<'ClientRequ
 }
 
 /**
- * Sends every follower a heartbeat. It carries the commit index and the number of the latest
- * heartbeat round for confirming reads (§5.2).
+ * Sends every follower a heartbeat. Each heartbeat carries the commit index and the latest round
+ * number for confirming reads (§5.2).
  */
 export function sendHeartbeats(
   context: ServerContext,
@@ -102,8 +102,9 @@ export function sendHeartbeats(
 }
 
 /**
- * Sends heartbeats right after this process was paused. It does not check whether a quorum still
- * responds: the heartbeat timer does that later, once the queued responses have been read.
+ * Sends heartbeats as soon as this process resumes from a pause. Does not check whether a quorum
+ * still responds. The heartbeat timer makes that check later, once the queued responses have been
+ * read.
  */
 export function showLife(context: ServerContext, { atMs }: { readonly atMs: number }): RuleResult {
   const followers = Object.keys(context.leadership!.progress);
@@ -132,8 +133,8 @@ export function recordMatch(
 }
 
 /**
- * Handles a log mismatch by moving `nextIndex` back a whole term at a time (§5.3). If the follower
- * lost entries that it had acknowledged, its `matchIndex` is reset to 0.
+ * Handles a log mismatch by moving `nextIndex` back a whole term at a time (§5.3). Resets
+ * `matchIndex` to 0 if the follower has lost entries that it had acknowledged.
  */
 export function backTrack(
   context: ServerContext,
@@ -165,8 +166,9 @@ export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted
 }
 
 /**
- * Commits the highest index that a quorum holds, if its entry is from the current term. An entry of
- * an older term can be overwritten even when a quorum holds it (§5.4.2, Figure 8).
+ * Commits the highest index that a quorum holds, if the entry at that index is from the current
+ * term. An entry of an older term can be overwritten even when a quorum holds it (§5.4.2, Figure
+ * 8).
  */
 function advanceCommitIndex(
   context: ServerContext,
@@ -192,8 +194,8 @@ function advanceCommitIndex(
 }
 
 /**
- * The sender and timing of a response: `atMs` is when it arrived, and `sentMs` is when its request
- * was sent.
+ * The sender and timing of a response. `atMs` is when the response arrived. `sentMs` is when the
+ * corresponding request was sent.
  */
 interface ResponseTiming {
   readonly from: ServerId;
@@ -202,9 +204,9 @@ interface ResponseTiming {
 }
 
 /**
- * Discards a response's send time, so that the response shows that the follower is alive but does
- * not extend the lease. This is needed because a rejection in the current term may answer a request
- * that this server sent in an older term.
+ * Discards a response's send time. The response then still proves that the follower is alive, but
+ * does not extend the lease. This is needed because a rejection in the current term may answer a
+ * request from an older term.
  */
 export function withoutSendTime({
   from,
@@ -243,8 +245,9 @@ export function handleResponse(
 }
 
 /**
- * Returns the next index to probe (§5.3). It is the index after the leader's last entry of the
- * conflicting term. If the leader has no such entry, it is the follower's first index of that term.
+ * Returns the next index to probe (§5.3): the index after the leader's last entry of the
+ * conflicting term. If the leader has no entry of that term, returns the follower's first index of
+ * that term.
  */
 function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): number {
   if (event.conflictTerm === 0) return event.conflictIndex;
@@ -340,9 +343,9 @@ function scheduleCommitNotice(
 /**
  * Cancels the early heartbeat that would announce a commit, if new entries have just carried the
  * commit index to every follower. The next heartbeat is never postponed past its regular time,
- * because it also triggers the quorum check. If some followers get their entries in batches
- * (thrifty mode), the timer is instead restarted with `commitNoticeMs`, which limits how long they
- * wait.
+ * because it also triggers the quorum check. In thrifty mode, some followers may get their entries
+ * in batches. The timer is then restarted with `commitNoticeMs` instead, to limit how long those
+ * followers wait.
  */
 function cancelCommitNotice(
   context: ServerContext,

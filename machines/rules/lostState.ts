@@ -1,7 +1,7 @@
 /**
- * Detects servers that lost durable state, because they run on an old copy of their folder or their
- * disk dropped synced writes. Raft assumes that this never happens. These checks use only existing
- * message fields, and fire only when there is no other explanation.
+ * Detects servers that have lost durable state. A server loses state if it runs on an old copy of
+ * its folder, or if its disk drops synced writes. Raft assumes that this never happens. The checks
+ * use only existing message fields, and report a loss only when there is no other explanation.
  */
 import type { Entry, ServerId } from '../entry.js';
 import { invariant } from '../invariant.js';
@@ -45,8 +45,8 @@ export function assertSameEntry(local: Entry, received: Entry): void {
 }
 
 /**
- * Whether a follower's log ends before an index that it acknowledged in this term. The only proof
- * is its response to a request that was sent after that acknowledgement arrived.
+ * Whether a follower's log ends before an index that the follower acknowledged in this term. A
+ * rejection proves this only if the rejected request was sent after the acknowledgement arrived.
  */
 export function hasLostAcknowledgedEntries(
   progress: Progress,

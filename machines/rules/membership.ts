@@ -97,8 +97,8 @@ function isSettledAndCommitted({ configuration: config, commitIndex }: ServerCon
 }
 
 /**
- * Whether the request asks for the current voters again while new servers are still catching up,
- * which cancels the change in progress.
+ * Whether the request cancels the change in progress. A request does so by asking for the current
+ * voters again while new servers are still catching up.
  */
 function isCancellation(
   { configuration: config, commitIndex }: ServerContext,

@@ -1,6 +1,7 @@
 /**
- * Builds write and send effects. Each write has a number, and each message names the write that it
- * waits for (Figure 2: "updated on stable storage before responding to RPCs").
+ * Builds write and send effects. Each write has a number. Each send effect names the write that
+ * must be durable before the message leaves (Figure 2: "updated on stable storage before responding
+ * to RPCs").
  */
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Persist, Send } from '../effects.js';
@@ -41,8 +42,8 @@ export function persistEntries(context: ServerContext, entries: readonly Entry[]
 }
 
 /**
- * Builds the effect that empties the stored log and makes it start after `base`, the last entry
- * that a stored snapshot covers (§7).
+ * Builds the effect that empties the stored log and restarts the log after `base`. `base` is the
+ * last entry that a stored snapshot covers (§7).
  */
 export function persistBase(context: ServerContext, base: LogBase): Persist {
   return {

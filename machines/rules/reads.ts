@@ -31,10 +31,10 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
 }
 
 /**
- * Whether the leader holds a lease: a quorum of servers acknowledged a request so recently that
- * none of them can have voted since. Followers withhold votes for the minimum election timeout
- * after hearing from the leader (thesis §6.4.1). TimeoutNow bypasses that rule, so sending it ends
- * the lease.
+ * Whether the leader holds a lease. A lease exists if a quorum acknowledged a request so recently
+ * that no server of that quorum can have voted since. Followers withhold votes for the minimum
+ * election timeout after hearing from the leader (thesis §6.4.1). TimeoutNow bypasses that waiting
+ * time, so sending TimeoutNow ends the lease.
  */
 export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>): boolean {
   const { id, configuration, settings } = context;
@@ -57,10 +57,7 @@ export function confirmByLease(
   return { patch: {}, effects: [{ type: 'confirmReads', batch, readIndex: commitIndex }] };
 }
 
-/**
- * Confirms each pending read for which a quorum has acknowledged the heartbeat round that the read
- * started.
- */
+/** Confirms each pending read whose heartbeat round a quorum has acknowledged. */
 export function confirmPendingReads(
   { id, configuration }: ServerContext,
   leadership: Leadership,

@@ -42,7 +42,8 @@ export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'as
 }
 
 /**
- * Whether a command can be sent immediately: none is queued, and the in-flight window has space.
+ * Whether a command can be sent immediately: no other command is queued, and the in-flight window
+ * has space.
  */
 export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boolean {
   const isNext = event.kind === 'command' && client.waiting.length === 0;
@@ -50,8 +51,8 @@ export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boo
 }
 
 /**
- * Whether a response is stale. A response with a result for a pending request is never stale, even
- * if it answers an earlier attempt.
+ * Whether a response is stale. A response that carries the result of a pending request is never
+ * stale, even if the response belongs to an earlier attempt.
  */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isForCurrentAttempt(client, event);
@@ -119,8 +120,8 @@ export function restBeforeRetry(
 }
 
 /**
- * Cancels a request. If a command was already sent and no server rejected it, its outcome is
- * `unknown`.
+ * Cancels a request. The outcome is `unknown` for a command that was already sent and not
+ * definitely rejected.
  */
 export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientRuleResult {
   const isAborted = ({ number }: ClientRequest) => number === event.number;
@@ -156,8 +157,8 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
 }
 
 /**
- * Returns a timeout outcome that quotes the last rejection. For a request that was never sent, it
- * quotes the reason why the session could not be opened.
+ * Returns a timeout outcome that quotes the last rejection. If the request was never sent, the
+ * outcome quotes the reason why the session could not be opened.
  */
 function timeoutOutcome(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';

@@ -46,9 +46,9 @@ export function sendEntries(
 }
 
 /**
- * Builds an AppendEntries request without entries. It carries the commit index and the round number
- * for confirming reads, and its response reveals lost messages. During a snapshot transfer its
- * `prevLogIndex` is 0.
+ * Builds an AppendEntries request without entries. The request carries the commit index and the
+ * round number for confirming reads. The follower's response reveals lost messages. During a
+ * snapshot transfer, `prevLogIndex` is 0.
  */
 export function heartbeatEffect(context: ServerContext, to: ServerId, nowMs: number): Effect {
   const progress = context.leadership!.progress[to]!;

@@ -73,7 +73,8 @@ export function adoptSession(
 
 /**
  * Handles an expired session. Commands that may have been applied end as `unknown`, since a retry
- * in another session would not be deduplicated. The others are queued for the next session.
+ * in another session would not be deduplicated. The remaining commands are queued for the next
+ * session.
  */
 export function loseSession(
   client: ClientContext,
@@ -102,9 +103,9 @@ export function loseSession(
 }
 
 /**
- * Abandons an idle session and queues the command for a new one. The idle session may have expired,
- * and a command sent in it would then end as `unknown`. The servers expire the abandoned session on
- * their own.
+ * Abandons an idle session and queues the command for a new session. The idle session may have
+ * expired, in which case sending the command in that session would end as `unknown`. The servers
+ * expire the abandoned session on their own.
  */
 export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   return keepWaiting({ ...client, sessionId: 0 }, event);

@@ -43,7 +43,7 @@ export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken
 /**
  * Returns the index up to which the log can be compacted. A limited number of entries before
  * `index` is kept for slow followers. If the previous snapshot is still being sent, all entries
- * after it are kept too.
+ * after that snapshot are kept too.
  */
 function compactionIndex(
   { log, leadership, settings, snapshot }: ServerContext,
@@ -97,7 +97,7 @@ export function recordInstall(context: ServerContext, event: SnapshotResponse): 
 
 /**
  * Sends the chunk that the follower requests. A duplicate response requests the chunk that is
- * already in flight, which is not sent again.
+ * already in flight. That chunk is not sent again.
  */
 export function sendNextChunk(context: ServerContext, event: SnapshotResponse): RuleResult {
   const progress = context.leadership!.progress[event.from];
@@ -188,8 +188,8 @@ export function acknowledgeChunk(context: ServerContext): RuleResult {
 
 /**
  * Installs the stored snapshot (Figure 13, steps 5 to 8). If the log contains the snapshot's last
- * entry, the entries after it are kept; otherwise the log is discarded. The response waits until
- * the result is durable.
+ * entry, the later entries are kept. Otherwise the log is discarded. The response waits until the
+ * result is durable.
  */
 export function installSnapshot(
   context: ServerContext,
@@ -278,7 +278,7 @@ function immediateResponse(
   return buildResponse(context, from, { base, offset, isInstalled, sentMs }, context.writeNumber);
 }
 
-/** Builds a response that follows a disk write. It carries no send time. */
+/** Builds a response that follows a disk write. The response carries no send time. */
 function deferredResponse(
   context: ServerContext,
   to: ServerId,

@@ -1,11 +1,12 @@
 /**
  * Thrifty replication: the leader sends each entry immediately only to the followers needed for a
- * quorum. Followers that the last commit did not need are deferred (`Leadership.spared`): they
- * receive entries in batches, with one message and one fsync per batch.
+ * quorum. Followers that the last commit did not need are called deferred (`Leadership.spared`).
+ * They receive entries in batches, with one message and one fsync per batch.
  *
  * Only the timing of messages changes, so a committed entry is still on a majority. The next
- * heartbeat flushes the deferred followers, at most `commitNoticeMs` after the entries that follow
- * a commit. That bounds the extra latency when a needed follower fails.
+ * heartbeat sends the deferred followers their held-back entries. When new entries follow a commit,
+ * that heartbeat comes at most `commitNoticeMs` later. This bounds the extra latency when a needed
+ * follower fails.
  */
 import type { ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
@@ -15,8 +16,8 @@ import type { Progress } from '../progress.js';
 import { sendEntries } from './sending.js';
 
 /**
- * Entries that are held back for batching are sent once their count or their total size reaches
- * these thresholds.
+ * The thresholds for a batch. Held-back entries are sent once their count or their total size
+ * reaches its threshold.
  */
 const batchEntriesMin = 256;
 const batchBytesMin = 32 * 1024;
@@ -37,8 +38,8 @@ export function deferUnneededFollowers(
 }
 
 /**
- * Sends entries to a follower like `sendEntries`. If the last commit did not need that follower,
- * its entries are held back until they fill a batch.
+ * Sends entries to a follower, as `sendEntries` does. If the last commit did not need that
+ * follower, the entries are held back until they fill a batch.
  */
 export function sendUnlessDeferred(
   context: ServerContext,

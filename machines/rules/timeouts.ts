@@ -1,9 +1,11 @@
 /**
- * Adaptive election timeouts. A timeout is random between two bounds (§5.2), which are the
- * configured values scaled up by measured latencies. An election succeeds only if the votes, each
- * of which needs an fsync, arrive before the next timeout (§5.6: broadcastTime « electionTimeout).
+ * Adaptive election timeouts. A timeout is chosen at random between two bounds (§5.2). The bounds
+ * are the configured values, scaled up by measured latencies. Each vote needs an fsync, and an
+ * election succeeds only if the votes arrive before the next timeout (§5.6: broadcastTime «
+ * electionTimeout).
  *
- * The bounds never fall below the settings, because stickiness and leases rely on the minimum.
+ * The bounds never fall below the settings, because leader stickiness and leases rely on the
+ * minimum timeout.
  */
 import type { ServerContext } from '../context.js';
 import type { SetTimer } from '../effects.js';
@@ -22,9 +24,9 @@ export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {
 }
 
 /**
- * Returns the longest recent gap between messages from the current leader, given that one arrives
- * at `nowMs`. The value is capped at the maximum election timeout, since a longer gap may be a
- * partition. It shrinks by 1 ms for every 8 ms that pass.
+ * Returns the longest recent gap between messages from the current leader, given that a message
+ * arrives at `nowMs`. The value is capped at the maximum election timeout, since a longer gap may
+ * be a partition. The value shrinks by 1 ms for every 8 ms that pass.
  */
 export function longestSilenceMs(context: ServerContext, nowMs: number): number {
   const { pace, settings, leaderContactMs, leaderContactTerm, currentTerm } = context;
@@ -63,7 +65,7 @@ export function estimatedElectionMs({ pace }: ServerContext): number {
 
 /**
  * Returns an election timer whose bounds are scaled up so that the minimum is twice `expectedMs`.
- * The scale factor is at least the last argument, and at most 10.
+ * The scale factor is at least `scaleFactorMin`, and at most 10.
  */
 function electionTimer(
   { settings }: Pick<TimeoutInputs, 'settings'>,

@@ -56,8 +56,8 @@ export function endTransfer({ leadership }: ServerContext): RuleResult {
 }
 
 /**
- * Sends TimeoutNow to the transfer target as soon as it durably holds the whole log. The message is
- * sent only once.
+ * Sends TimeoutNow to the transfer target as soon as the target durably holds the whole log. This
+ * function sends the message only once per transfer.
  */
 export function sendTimeoutNowIfCaughtUp(
   context: ServerContext,

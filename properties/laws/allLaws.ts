@@ -1,6 +1,7 @@
 /**
  * The complete list of invariants for one Raft group: protocol, disks, clients, membership and
- * liveness. It also includes the observers, which check nothing and only count situations.
+ * liveness. The list also includes observers. An observer checks nothing and only counts
+ * situations.
  */
 import type { Law } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
@@ -16,8 +17,8 @@ import { successorIsReady } from './raft/successorIsReady.js';
 import { electionSightings, leadershipSightings, logSightings } from './sightings.js';
 
 /**
- * Returns the invariants that hold for any state machine. If a `model` is given, they include
- * linearizability with respect to it.
+ * Returns the invariants that hold for any state machine. If `model` is given, the list also
+ * includes linearizability with respect to that model.
  */
 export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   return [

@@ -11,13 +11,13 @@ const baseQuietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
 /**
- * On slow disks, a cluster gets extra time to make progress: as long as this many fsyncs take. An
+ * The extra time that a cluster with slow disks gets to make progress, as a number of fsyncs. An
  * election and its first commit take about ten fsyncs per attempt.
  */
 const extraSyncCount = 50;
 /**
- * The duration given to a fault that should never end, in ms. It is longer than any time that a
- * cluster gets to make progress.
+ * The duration of a fault that should never end, in ms. This value exceeds every time limit that a
+ * cluster gets for making progress.
  */
 export const lastingMs = 40_000;
 

@@ -1,7 +1,7 @@
 /**
  * Checks that the outcomes reported to clients are true. A command reported as done was applied at
- * the reported index. A command reported as not done is never applied, on any server, under any id
- * with which it was sent. Only a command reported as `unknown` may or may not have been applied.
+ * the reported index. A command reported as not done is never applied on any server, under any of
+ * its ids. Only a command reported as `unknown` may or may not have been applied.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';

@@ -1,7 +1,8 @@
 /**
- * Linearizability (Herlihy and Wing 1990): some total order of all client operations, each placed
- * between its call and its response, explains every result. It is checked on the whole history at
- * the end of a run. If the checker exceeds its limits, that is reported as a separate violation.
+ * Linearizability (Herlihy and Wing 1990): some total order of all client operations explains every
+ * result. That order must place each operation between its call and its response. The whole history
+ * is checked at the end of a run. If the checker exceeds its limits, a separate violation is
+ * reported.
  */
 import type { Law } from '../../../sim/law.js';
 import {

@@ -1,7 +1,7 @@
 /**
- * Once an entry is acknowledged to a client, every later leader has it. This follows from Leader
- * Completeness if only committed entries are acknowledged, but this check relies only on the
- * responses to clients.
+ * Once an entry is acknowledged to a client, every later leader has that entry. This follows from
+ * Leader Completeness if only committed entries are acknowledged. The check does not assume that,
+ * and relies only on the responses to clients.
  */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';

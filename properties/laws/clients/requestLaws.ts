@@ -4,9 +4,9 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 /**
- * A client must retry a request under the same id. If a request was sent under several ids, at most
- * one of them may be executed (thesis §6.3). The Exactly Once invariant checks each id separately,
- * so it would miss a request that is executed under two ids.
+ * A client must retry a request under the same id. If a request was sent under several ids, it may
+ * be executed under at most one id (thesis §6.3). The Exactly Once invariant checks each id
+ * separately, and would therefore miss a request that is executed under two ids.
  */
 export const oncePerRequest: Law = {
   name: 'Once Per Request',
@@ -70,8 +70,9 @@ function describeCommand(name: CommandId): string {
 
 /**
  * Checks that a client never acknowledges a pending request. With each command, a client sends the
- * lowest sequence number that it still waits for, and servers discard the cached results below it
- * (thesis §6.3). After such an acknowledgement, the client could never learn the request's outcome.
+ * lowest sequence number that it still waits for. Servers discard the cached results below that
+ * number (thesis §6.3). A client that acknowledged a pending request could therefore never learn
+ * the request's outcome.
  */
 export const honestAcknowledgements: Law = {
   name: 'Honest Acknowledgements',

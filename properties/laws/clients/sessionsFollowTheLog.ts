@@ -1,16 +1,16 @@
 /**
  * Sessions are a function of the log (thesis §6.3): the outcome of a session command depends only
- * on the entries before it. The check builds its own session table from the applied entries. It
- * does not know the table's capacity or the session lifetime, so it accepts that a session expires
- * at any entry. But sessions must expire in LRU order, and must stay expired.
+ * on the preceding entries. The check builds its own session table from the applied entries. The
+ * check does not know the table's capacity or the session lifetime, so a session may expire at any
+ * entry. But sessions must expire in LRU order, and must stay expired.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 /**
- * The documented maximum number of sequence numbers that a session may have in use, counted from
- * its first unacknowledged one.
+ * The documented maximum number of sequence numbers that a session may have in use. The count
+ * starts at the first unacknowledged sequence number.
  */
 const requestsInFlightMax = 256;
 
@@ -28,7 +28,10 @@ interface Session {
   readonly applied: Map<number, number>;
 }
 
-/** A command's outcome: the index at which it was applied, or the reason why it was not. */
+/**
+ * A command's outcome: the index at which the command was applied, or the reason why it was not
+ * applied.
+ */
 type CommandOutcome = number | 'expired' | 'unknown' | 'notDone';
 
 class SessionsWatch implements Watch {

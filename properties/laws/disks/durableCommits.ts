@@ -70,7 +70,7 @@ class DurableCommitsWatch implements Watch {
     return this.#checkDurableFrom(firstIndex);
   }
 
-  /** Checks that the committed entries from index `first` on are durable on a quorum. */
+  /** Checks that the committed entries from `firstIndex` on are durable on a quorum. */
   #checkDurableFrom(firstIndex: number): string | undefined {
     for (let index = firstIndex; index < this.#terms.length; index++) {
       const term = this.#terms[index];

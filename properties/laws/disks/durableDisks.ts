@@ -1,7 +1,7 @@
 /**
- * A model of each server's disk, built by observing its writes. A write counts only once it has
- * been reported durable, and a restart reveals the real content. The durability invariants use this
- * model instead of trusting the servers' own state.
+ * A model of each server's disk, built by observing the server's writes. A write counts only once
+ * it has been reported durable. A restart reveals the disk's real content. The durability
+ * invariants use this model instead of trusting the servers' own state.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -110,7 +110,10 @@ export class DurableDisks {
     return before;
   }
 
-  /** Marks a disk as damaged. Its model is kept, since a running server still writes to it. */
+  /**
+   * Marks a disk as damaged. The disk's model is kept, because a running server still writes to the
+   * disk.
+   */
   markDamaged(server: ServerId): void {
     this.#damagedServers.add(server);
   }

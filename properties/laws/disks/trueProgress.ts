@@ -1,7 +1,8 @@
 /**
- * A leader correctly tracks which entries are durable. A follower's disk holds everything up to its
- * `matchIndex`, which never decreases and stays below `nextIndex` (Figure 2, volatile state on
- * leaders). The leader counts its own copy of an entry exactly when that copy is on its disk.
+ * A leader correctly tracks which entries are durable. A follower's disk holds every entry up to
+ * the follower's `matchIndex`. That index never decreases and stays below `nextIndex` (Figure 2,
+ * volatile state on leaders). The leader counts its own copy of an entry exactly when that copy is
+ * on its disk.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';

@@ -76,8 +76,9 @@ class WholeRecoveryWatch implements Watch {
 }
 
 /**
- * Returns how many pending writes survived completely (a part of the next may have survived too).
- * If several counts match the recovered state, returns the largest; if none does, undefined.
+ * Returns how many pending writes survived completely. A part of the next write may have survived
+ * too. If several counts match the recovered state, returns the largest. If no count matches,
+ * returns undefined.
  */
 function countSurvivingWrites(expected: DurableDisk, state: RecoveredState): number | undefined {
   const disk = expected.copy();

@@ -52,7 +52,8 @@ class RetiredIdsWatch implements Watch {
 
 /**
  * Checks that a cluster without faults leaves its joint configuration in bounded time, even if the
- * leader changes (§6). A change that waits for a learner to catch up may keep waiting.
+ * leader changes (§6). There is no time limit for a change that is still waiting for a learner to
+ * catch up.
  */
 const changesEnd: Law = {
   name: 'Changes End',
@@ -67,9 +68,9 @@ const changesEnd: Law = {
 };
 
 /**
- * A leader appends a configuration only after it has committed the previous one (§6) and an entry
- * of its own term (Ongaro's correction to the thesis). Consecutive configurations share a voter
- * set, so their quorums intersect.
+ * A leader appends a configuration only after two commits. The previous configuration must be
+ * committed (§6), and so must an entry of the leader's own term (Ongaro's correction to the
+ * thesis). Consecutive configurations share a voter set, so their quorums intersect.
  */
 const oneChangeAtATime: Law = {
   name: 'One Change at a Time',

@@ -1,6 +1,7 @@
 /**
- * Derives the voter sets of a configuration from its members: two if it is joint, otherwise one.
- * The invariants must not trust the voter sets that the servers compute.
+ * Derives the voter sets of a configuration from its members. A joint configuration has two sets,
+ * and any other configuration has one. The invariants must not trust the voter sets that the
+ * servers compute.
  */
 import type { Configuration, Member } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';

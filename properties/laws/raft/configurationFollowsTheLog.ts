@@ -1,6 +1,7 @@
 /**
- * A server "always uses the latest configuration in its log" (§6), or else that of its snapshot. It
- * never uses an overwritten or older one.
+ * A server "always uses the latest configuration in its log" (§6). If the log has no configuration,
+ * the server uses the configuration of its snapshot. It never uses an overwritten or older
+ * configuration.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
@@ -97,8 +98,8 @@ function updateIndexes(indexes: number[], { base, entries }: Persist): boolean {
 }
 
 /**
- * Formats all fields of a configuration. The stored encoding is unsuitable: it omits fields for
- * compatibility with the first release, so it would hide a field that is wrongly dropped.
+ * Formats all fields of a configuration. The stored encoding omits fields for compatibility with
+ * the first release. Comparing that encoding would therefore hide a field that is wrongly dropped.
  */
 function configurationText(configuration: Configuration): string {
   const fields = Object.entries(configuration).filter(([name]) => name !== 'voters');

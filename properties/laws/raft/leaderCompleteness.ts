@@ -30,7 +30,7 @@ export const leaderCompleteness: Law = {
         }
         if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
         // Find the last entry that was committed in an earlier term. By Log Matching, a log that
-        // has it also has all entries before it.
+        // has this entry also has all earlier entries.
         let index = committed.length - 1;
         while (index > 0 && (committed[index]?.inTerm ?? currentTerm) >= currentTerm) index--;
         if (index <= 0) return undefined;

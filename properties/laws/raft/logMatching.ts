@@ -2,8 +2,8 @@
  * Log Matching: two logs with an entry of the same index and term are identical up to that index
  * (Figure 3, §5.3).
  *
- * Checked by induction: in every log, an index and a term identify one content and one preceding
- * term.
+ * The check works by induction. Across all logs, entries with the same index and term must have the
+ * same content and the same preceding term.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';

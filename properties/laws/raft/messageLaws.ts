@@ -85,9 +85,9 @@ function entryText({ index, term, kind, stampMs, sessionId, sequence, bytes }: E
 }
 
 /**
- * A follower resets its election timer on every AppendEntries from its leader, even one that it
- * rejects; otherwise it would depose a healthy leader. Timeouts are randomized, so that split votes
- * are rare (§5.2).
+ * A follower resets its election timer on every AppendEntries from its leader, even if it rejects
+ * the request. Otherwise the follower would depose a healthy leader. Timeouts are randomized, so
+ * that split votes are rare (§5.2).
  */
 export const electionTimeouts: Law = {
   name: 'Election Timeouts',
@@ -186,7 +186,8 @@ class CommittedEntriesMatchWatch implements Watch {
 
 /**
  * A follower stores the chunks of a snapshot contiguously from offset 0 (§7, Figure 13, steps 2 to
- * 4). Of two snapshots from one leader it keeps the newer, in whatever order they arrive.
+ * 4). If one leader sends two snapshots, the follower keeps the newer snapshot, regardless of the
+ * order of arrival.
  */
 export const chunksInOrder: Law = {
   name: 'Pieces In Order',
@@ -229,8 +230,9 @@ class ChunksInOrderWatch implements Watch {
 }
 
 /**
- * A leader whose disk is not working blocks a cluster that could proceed without it. It must try to
- * transfer leadership to a responsive voter (thesis §3.10). The transfer need not succeed.
+ * A leader with a failing disk blocks a cluster that could proceed under another leader. Such a
+ * leader must try to transfer leadership to a responsive voter (thesis §3.10). The transfer need
+ * not succeed.
  */
 export const fitLeaders: Law = {
   name: 'Fit Leaders',

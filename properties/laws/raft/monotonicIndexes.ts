@@ -1,6 +1,6 @@
 /**
- * `commitIndex` and `lastApplied` only increase (Figure 2). Both are volatile: a restarted server
- * begins at its snapshot, which must be the newest one that it has stored.
+ * `commitIndex` and `lastApplied` only increase (Figure 2). Both are volatile, so a restarted
+ * server begins at a snapshot. That snapshot must be the newest one that the server has stored.
  */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';

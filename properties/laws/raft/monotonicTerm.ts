@@ -1,6 +1,6 @@
 /**
- * A server's term only grows (§5.1). A restart may lower it, but never below a term in which the
- * server was the leader.
+ * A running server's term only grows (§5.1). A restart may lower the term, but never below a term
+ * in which the server was the leader.
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';

@@ -1,9 +1,9 @@
 /**
  * A leader serves a read only after a majority has acknowledged a message sent after the read
- * arrived, which rules out a newer leader (§8, thesis §6.4). Alternatively it holds a lease, which
- * counts from the sending of a message and ends with a TimeoutNow (thesis §6.4.1). The read index
- * must cover everything that was committed when the read arrived. The check uses the messages
- * themselves, not the leader's round numbers.
+ * arrived. Those acknowledgements rule out a newer leader (§8, thesis §6.4). Alternatively, the
+ * leader may hold a lease. A lease counts from the sending of a message, and ends when the leader
+ * sends TimeoutNow (thesis §6.4.1). The read index must cover everything that was committed when
+ * the read arrived. The check uses the messages themselves, not the leader's round numbers.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext, ServerEvent } from '../../../machines/context.js';
@@ -104,8 +104,7 @@ class ConfirmedReadsWatch implements Watch {
         if (event.term !== currentTerm || leadership === undefined || received?.term !== event.term)
           return;
         const { acknowledgedSentMs } = this.#leaderOf(server, currentTerm);
-        // A response cannot acknowledge a message that is newer than the last one that the follower
-        // received.
+        // A response can acknowledge at most the last message that the follower received.
         const sentMs = Math.min(event.sentMs, received.sentMs);
         const latestMs = Math.max(acknowledgedSentMs.get(event.from) ?? 0, sentMs);
         acknowledgedSentMs.set(event.from, latestMs);

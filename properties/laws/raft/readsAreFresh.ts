@@ -1,6 +1,7 @@
 /**
- * Linearizable reads: a read sees every write that was acknowledged before it began (§8). It also
- * sees every entry that was committed by then, because the leader applies those before responding.
+ * Linearizable reads: a read sees every write that was acknowledged before the read began (§8). The
+ * read also sees every entry that was committed by then, because the leader applies those entries
+ * before responding.
  */
 import type { Law } from '../../../sim/law.js';
 

@@ -16,7 +16,10 @@ export const successorIsReady: Law = {
 class SuccessorIsReadyWatch implements Watch {
   readonly sometimes = { 'a successor was told': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
-  /** Servers that restarted with a different store. Their peers' messages do not reach them. */
+  /**
+   * Servers that restarted with a different store. Messages from their peers do not reach these
+   * servers.
+   */
   readonly #replacedServers = new Set<ServerId>();
 
   started(server: ServerId, { after }: ServerStep): undefined {
