@@ -1,7 +1,7 @@
 /**
- * Lists the situations that must occur at least once in a campaign, which is a series of simulated
- * runs. An invariant that held in runs which never exercised it proves nothing. The strings are the
- * keys of the invariants' `sometimes` counters.
+ * Lists the situations that must occur at least once in a campaign (a series of simulated runs). If
+ * no run exercises an invariant, the absence of violations proves nothing. The strings are the keys
+ * of the invariants' `sometimes` counters.
  */
 
 /** Situations that must occur at least once in any series of a few hundred simulated runs. */

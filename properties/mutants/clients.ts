@@ -1,5 +1,5 @@
 /**
- * Mutants of the client, and of the guarantees that it gets: commands execute exactly once, and
+ * Mutants of the client and of two guarantees given to clients: commands execute exactly once, and
  * reported outcomes are true.
  */
 

@@ -1,7 +1,6 @@
 /**
- * A mutant is a known bug that can be injected into the code: as a change of source text, as a
- * replacement for a named guard or action of the server's machine, or as a replacement for a
- * method.
+ * A mutant is a known bug that can be injected into the code. It changes source text, replaces a
+ * named guard or action of the server's machine, or replaces a method.
  */
 import { server } from '../../machines/server.js';
 import type { Schedule } from '../../sim/schedule.js';
@@ -46,8 +45,8 @@ export function provide(implementations: object): typeof server {
 }
 
 /**
- * Calls `run` with the mutant's method replaced, then restores it. Throws a TypeError if the method
- * does not exist. Text changes are not applied.
+ * Replaces the mutant's method, calls `run`, and then restores the original method. Throws a
+ * TypeError if the method does not exist. Text changes are not applied.
  */
 export function withMutant<T>({ part }: Pick<Mutant, 'part'>, run: () => T): T {
   if (part === undefined) return run();

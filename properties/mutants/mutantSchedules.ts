@@ -34,7 +34,10 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ),
     load: commandsEvery(500, 980, 5),
   },
-  /** An isolated leader appends many entries. Its successor takes a snapshot of a shorter log. */
+  /**
+   * An isolated leader appends many entries. The next leader has a shorter log and takes a snapshot
+   * of it.
+   */
   B51: {
     ...faultFree,
     settings: { snapshotAfterEntries: 5, trailingEntriesMax: 0 },
@@ -128,8 +131,8 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
 export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
   ...diskSchedules,
   /**
-   * A voter crashes before saving its vote, and the winner is cut off. The third server, which was
-   * isolated, then requests a vote in the same term.
+   * A voter crashes before saving its vote, and the winner of the election is cut off. The third
+   * server was isolated until then, and now requests a vote in the same term.
    */
   B1: {
     ...faultFree,
@@ -190,7 +193,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       }),
     ],
   },
-  /** An isolated leader appends many entries. Its successor commits fewer, and is isolated too. */
+  /**
+   * An isolated leader appends many entries. The next leader commits fewer entries, and is then
+   * isolated too.
+   */
   B8: {
     ...faultFree,
     forMs: 3_000,
@@ -221,9 +227,9 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 60_000, { kind: 'deafen', server: 'leader' })],
   },
   /**
-   * Figure 8: a leader is cut off with uncommitted entries, and its successor is cut off right
-   * after being elected. The first leader returns, and is cut off as it commits. Then the successor
-   * leads again.
+   * Figure 8 of the Raft paper. A leader is cut off with uncommitted entries, and its successor is
+   * cut off right after being elected. The first leader returns, and is cut off again just as it
+   * commits. Then the successor leads again.
    */
   B16: {
     ...faultFree,

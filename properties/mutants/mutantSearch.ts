@@ -20,7 +20,7 @@ export interface MutantSearchOptions {
   readonly nowMs: () => number;
 }
 
-/** A violation found with one seed, and the runs and time that it took. */
+/** A violation found with one seed, with the number of runs and the time needed to find it. */
 export interface Detection extends Found {
   readonly runs: number;
   readonly ms: number;
@@ -30,8 +30,8 @@ export interface MutantSearchResult {
   /** For each seed, the violation that was found, or undefined if there was none. */
   readonly catches: readonly (Detection | undefined)[];
   /**
-   * The violation found by the mutant's hand-written schedule, which is played only if random
-   * search found none.
+   * The violation found by the mutant's hand-written schedule. That schedule is played only if
+   * random search found no violation.
    */
   readonly pinned: Found | undefined;
 }
@@ -106,7 +106,10 @@ function shrinkFailure(mutant: Mutant, found: Found, shrinkRunsMax: number): Fou
   return { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
 }
 
-/** Plays the mutant's hand-written schedule with successive seeds, until one finds a violation. */
+/**
+ * Plays the mutant's hand-written schedule with successive seeds, until a run violates an
+ * invariant.
+ */
 export function playPinned(mutant: Mutant): Found | undefined {
   const { pinned: schedule } = mutant;
   if (schedule === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The vitest configuration that runs unit tests against a mutant. It applies the text changes that
- * an environment variable holds as JSON.
+ * The vitest configuration that runs unit tests against a mutant. It reads the mutant's text
+ * changes as JSON from an environment variable, and applies them to the sources.
  */
 import process from 'node:process';
 import { applyTextChange, type TextChange } from './textChange.js';

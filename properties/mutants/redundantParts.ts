@@ -1,7 +1,7 @@
 /**
- * The redundant parts of the role statecharts (equivalent mutants).
- * `properties/removal.all.test.ts` removes each part in turn, and checks that exactly these can be
- * removed without failing a test.
+ * Lists the redundant transitions and guards of the role statecharts.
+ * `properties/removal.all.test.ts` removes each part of a statechart in turn. It checks that the
+ * listed parts, and no others, can be removed without failing a test (they are equivalent mutants).
  */
 import type { Role } from '../../machines/server.js';
 

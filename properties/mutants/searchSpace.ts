@@ -15,7 +15,8 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 export interface SearchSpace {
   readonly schedules: Schedules;
   /**
-   * Plays one case to its end or its first violation. `machine` is the statechart that servers run.
+   * Plays one case until it ends or violates an invariant. `machine` is the statechart that each
+   * server runs.
    */
   play(testCase: Case, machine?: typeof serverMachine): Run;
 }

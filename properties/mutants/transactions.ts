@@ -16,8 +16,9 @@ const startTimes = Array.from(
 );
 
 /**
- * A schedule that runs transactions one after another. During each, clients read two keys: one that
- * is still locked in the first participant, and one that the last participant has already changed.
+ * A schedule that runs transactions one after another. During each transaction, clients read two
+ * keys. The first key is still locked in the first participant, while the last participant has
+ * already changed the second key.
  */
 const readsWhileLocked: GroupsSchedule = {
   ...benignGroups(['east', 'north', 'west'], 3, 2_500),
@@ -68,15 +69,15 @@ function mutant(
 }
 
 /**
- * Builds a mutant that only the random search detects, because its bug needs the passage of time or
- * more groups than the exhaustive unit test has.
+ * Builds a mutant that only the random search detects. The exhaustive unit test misses such a bug,
+ * because that test has too few groups or does not let time pass.
  */
 function searchOnlyMutant(...args: Parameters<typeof mutant>): Mutant {
   const { unitTest: _none, ...rest } = mutant(...args);
   return rest;
 }
 
-/** Builds a mutant of read-only transactions, which have an exhaustive test of their own. */
+/** Builds a mutant of read-only transactions. These transactions have their own exhaustive test. */
 function readMutant(id: string, bug: string, text: TextChange): Mutant {
   const readTest = 'services/transactions/readTransaction.test.ts';
   return { ...mutant(id, bug, [serializabilityLaw], text), unitTest: readTest };

@@ -59,7 +59,10 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
   readonly laws?: readonly Law[];
   /** Replaces the server's machine, for mutation testing. */
   readonly machine?: typeof server;
-  /** Stops after this many failures (default 3), and reports the one with the shortest schedule. */
+  /**
+   * The search stops after this many failures (default 3), and reports the failure with the
+   * shortest schedule.
+   */
   readonly failuresMax?: number;
   /** Maximum number of runs for shrinking one failure (default 1,000). 0 disables shrinking. */
   readonly shrinkRunsMax?: number;
@@ -69,8 +72,8 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
    */
   readonly reportDirectory?: string;
   /**
-   * How many alternative continuations of a failing run are played from each of 60 points in time
-   * (default 5; 0 disables them). The report page shows how many of them fail.
+   * The number of alternative continuations to play from each of 60 points in a failing run
+   * (default 5). The report page shows how many continuations fail. With 0, none are played.
    */
   readonly reportFutures?: number;
   /**
@@ -100,8 +103,7 @@ export interface SearchResult<C = number> {
   /** For each situation that exercises an invariant, how often it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
   /**
-   * The situations that a search is required to reach but that never occurred. The invariants that
-   * they exercise were therefore not tested.
+   * The required situations that never occurred in the search. Each leaves an invariant untested.
    */
   readonly missed: readonly string[];
   /** For each kind of fault, how often it was injected and how often it had an effect. */

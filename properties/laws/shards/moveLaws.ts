@@ -36,8 +36,8 @@ export class NewestStates {
 }
 
 /**
- * Returns the invariant that no shard is lost or served by two groups at once. It is checked on
- * each group's newest state.
+ * Returns the invariant that no shard is ever lost, and that no shard is served by two groups at
+ * once. The invariant is checked on each group's newest state.
  */
 export function oneOwner(view: ShardView): GroupsLaw {
   return {

@@ -1,4 +1,7 @@
-/** Convergence: once the faults are over, no group keeps shards that its plan assigns elsewhere. */
+/**
+ * The convergence invariant: once the faults are over, no group keeps shards that its plan assigns
+ * to another group.
+ */
 import { clipRanges } from '../../../services/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
