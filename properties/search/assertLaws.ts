@@ -193,8 +193,8 @@ function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>
 }
 
 /**
- * Replays a failing case up to many points in time, and continues it from each point in several
- * alternative ways.
+ * Picks many points in time in a failing run. For each point, replays the run up to there and then
+ * plays several alternative continuations.
  */
 function runContinuations<C, R>(
   options: Search<C, R>,

@@ -139,7 +139,7 @@ export function clearest<C>({ failures }: Campaign<C>): Failure<C> | undefined {
   return failures.toSorted((a, b) => scheduleSize(a) - scheduleSize(b))[0];
 }
 
-/** Generates the schedule and the seed of run `number`. */
+/** Generates the schedule and the seed of run `runNumber`. */
 export function drawn<C>(
   schedules: fc.Arbitrary<Schedule<C>>,
   seed: number,

@@ -10,8 +10,8 @@ import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachable.js';
 
 /**
- * Transitions that occur in at most one run in 200, so that random runs may miss them. Each has a
- * hand-written schedule that reaches it.
+ * Transitions that occur in at most one run in 200. Random runs may miss them, so each is also
+ * reached by a hand-written schedule.
  */
 export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
@@ -34,7 +34,8 @@ export const rareTransitions: readonly string[] = [
 ];
 
 /**
- * A campaign of this many random runs must take every transition that is not rare or unreachable.
+ * A campaign of this many random runs must take every transition except the rare and the
+ * unreachable ones.
  */
 export const runsToCover = 3_000;
 
@@ -59,7 +60,8 @@ export interface TargetedResult {
 }
 
 /**
- * Plays the targeted schedule for a transition with successive seeds, until it is taken.
+ * Plays the schedule written for `transition` with successive seeds, until a run takes that
+ * transition.
  * @throws Error if an invariant is violated
  */
 export function playTargeted(transition: string): TargetedResult {

@@ -26,7 +26,10 @@ interface ChainLink<C> {
    */
   readonly gapMs: number;
   readonly commands: readonly C[];
-  /** The one client that sends all commands, so that they keep going to the same leader. */
+  /**
+   * The client that sends all the commands. A single client is used so that the commands keep going
+   * to the same leader.
+   */
   readonly client: number;
   readonly everyMs: number;
   /** Queries during the fault, each from a different client. */
@@ -34,7 +37,8 @@ interface ChainLink<C> {
 }
 
 /**
- * The preferred targets of faults: the leader, its successor, and the servers that they depend on.
+ * The preferred targets of faults: the leader, its successor, and the servers on which a leader
+ * depends.
  */
 const preferredTargets: readonly Target[] = [
   'leader',

@@ -1,6 +1,6 @@
 /**
- * Generates faults in two phases. A sketch holds random parameters for any kind of fault. It
- * becomes a concrete fault once the run's set of fault kinds is known.
+ * Generates faults in two phases. First, a sketch is drawn: a set of random parameters that fit any
+ * kind of fault. The sketch is turned into a concrete fault once the run's fault kinds are known.
  */
 import * as fc from 'fast-check';
 import type { MessageType } from '../../machines/messages.js';
@@ -65,8 +65,8 @@ export function arbitrarySketch(forMs: number): fc.Arbitrary<FaultSketch> {
 }
 
 /**
- * Generates the server that a fault hits. It prefers the leader and servers that are at a critical
- * step of the protocol.
+ * Generates the target server of a fault. The likeliest targets are the leader and any server that
+ * is at a critical step of the protocol.
  */
 export function arbitraryTarget(): fc.Arbitrary<Target> {
   const otherTargets = ['upToDate', 'onlyUpToDate', 'follower', 'candidate'] as const;

@@ -1,7 +1,7 @@
 /**
- * Fault templates: combinations of faults that independent random timing rarely produces, each with
- * the settings and load that it needs. A run uses at most one template. Times, targets and
- * durations are random, and shrinking can remove any part.
+ * A fault template is a combination of faults that independent random timing rarely produces. Each
+ * template includes the settings and load that its faults need. A run uses at most one template.
+ * Times, targets and durations are random, and shrinking can remove any part.
  */
 import * as fc from 'fast-check';
 import type { Deed, Fault, FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
@@ -69,8 +69,8 @@ function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: Requ
 }
 
 /**
- * A leader that serves lease reads starts a transfer, which fails because TimeoutNow arrives late
- * or never. Clients keep reading, also after the transfer is aborted.
+ * A leader that serves lease reads starts a leadership transfer. The transfer fails because
+ * TimeoutNow arrives late or never. Clients keep reading, even after the transfer is aborted.
  */
 function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
   return fc
@@ -183,8 +183,8 @@ export function arbitraryTemplate<C>(options: TemplateOptions<C>): fc.Arbitrary<
 }
 
 /**
- * Picks one of the hand-written schedules that reach rare transitions. If `command` is given, it
- * generates replacements for the schedule's numeric commands.
+ * Picks one of the hand-written schedules that reach rare transitions. If the generator `command`
+ * is given, its values replace the schedule's numeric commands.
  */
 function targetedTemplate<C>(command: fc.Arbitrary<C> | undefined): fc.Arbitrary<FaultTemplate<C>> {
   const schedule = fc.constantFrom(...Object.values(targetedSchedules)).map(clampFaults);
@@ -310,7 +310,7 @@ function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGene
 
 /**
  * Many entries commit at once while servers apply only a few per tick. Meanwhile leaders fail, and
- * a follower that was isolated catches up through the log or a snapshot.
+ * a previously isolated follower catches up through the log or a snapshot.
  */
 function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
   return fc

@@ -1,6 +1,6 @@
 /**
- * Plays a case on the built-in running sum with all invariants checked, and records it for the HTML
- * page that shows a run.
+ * Plays a case on the built-in running sum, checking all invariants. The run is recorded so that an
+ * HTML page can show it.
  */
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
 import { type Film, film } from '../../sim/page/film.js';

@@ -33,7 +33,10 @@ export interface MemberChangesOptions {
   readonly forMs: number;
 }
 
-/** Adds membership changes to a third of the schedules, or to all if no other fault is allowed. */
+/**
+ * Adds membership changes to a third of the schedules. If no other kind of fault is allowed, adds
+ * them to every schedule.
+ */
 export function withMemberChanges<C>(
   baseSchedules: fc.Arbitrary<Schedule<C>>,
   { faults, hasFixedSize, forMs }: MemberChangesOptions,
@@ -84,7 +87,10 @@ function rejoinWindow(forMs: number): fc.Arbitrary<FaultWindow> {
   });
 }
 
-/** Converts changes to fault windows, assuming that each succeeds. One member always remains. */
+/**
+ * Converts membership changes to fault windows, assuming that each change succeeds. At least one
+ * member always remains.
+ */
 function changeWindows(
   sketches: readonly ChangeSketch[],
   founders: number,

@@ -1,8 +1,9 @@
 /**
- * Shrinks a failing schedule by delta debugging. Removes everything after the violation, then
- * faults and requests in ever smaller groups, then settings, and finally shortens the faults. This
- * works because the parts of a schedule are independent: each fault heals by itself, random choices
- * are keyed by their purpose, and anything that is not listed is benign.
+ * Shrinks a failing schedule by delta debugging. It first removes everything after the violation.
+ * It then removes faults and requests in ever smaller groups, resets settings, and finally shortens
+ * the faults.
+ * This works because the parts of a schedule are independent. Each fault heals by itself, random
+ * choices are keyed by their purpose, and anything that the schedule does not list is benign.
  */
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';

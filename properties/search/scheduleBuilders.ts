@@ -18,7 +18,9 @@ export const fastTimeouts: Partial<Settings> = {
 /** Settings with which a follower that lags even slightly must catch up from a snapshot. */
 export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trailingEntriesMax: 0 };
 
-/** A fault duration that is longer than every hand-written schedule that uses it, in ms. */
+/**
+ * A fault duration, in ms, that is long enough to last until the end of a hand-written schedule.
+ */
 export const untilEndMs = 5_000;
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
@@ -70,9 +72,8 @@ export function isolated(
 }
 
 /**
- * Crashes a server. Use this where isolation would have an unwanted side effect: after being
- * isolated, a server expects equally long silences from its leader, and rejects pre-votes during
- * them.
+ * Crashes a server. Use this to avoid a side effect of isolation: a server that was isolated
+ * expects equally long silences from its leader later, and rejects pre-votes during those silences.
  */
 export function crashed(at: number, server: number, dur: number): FaultWindow {
   return faultFrom(at, { kind: 'crash', server }, dur);

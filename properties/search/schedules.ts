@@ -28,8 +28,8 @@ import { withSnapshotDamage } from './snapshotDamage.js';
 
 export interface ScheduleOptions<C = number> {
   /**
-   * The cluster size, or the sizes to choose from. The default is mostly 3 and 5: three servers can
-   * never expose a vote that is counted twice.
+   * The cluster size, or the sizes to choose from. By default, most clusters have 3 or 5 servers.
+   * Five are needed because three can never expose a vote that is counted twice.
    */
   readonly servers?: number | readonly number[];
   /** The allowed fault kinds. Each run enables a random subset of them. */
@@ -53,7 +53,7 @@ export function always<C>(schedule: Schedule<C>): Schedules<C> {
   return fc.constant(schedule);
 }
 
-/** The default fault kinds: those under which every invariant must hold. */
+/** The default fault kinds. Every invariant must hold under these faults. */
 export const faultKinds: readonly FaultKind[] = survivableKinds;
 
 /**
@@ -98,8 +98,8 @@ const classicKinds: readonly FaultKind[] = [
 ];
 
 /**
- * Picks the fault kinds for one run. It usually picks only a few, because under many at once the
- * cluster gets too little done to reach interesting states.
+ * Picks the fault kinds for one run. Usually only a few are picked, because with many kinds at once
+ * the cluster makes too little progress to reach interesting states.
  */
 function arbitraryKinds(allowedKinds: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
   const faults = allowedKinds.filter(isSketched);
@@ -226,8 +226,9 @@ function assertKinds(kinds: readonly string[]): void {
 }
 
 /**
- * Generates a run's faults and client requests. The faults are either many independent ones, or a
- * few independent ones plus one or two chains of faults that are timed relative to each other.
+ * Generates a run's faults and client requests. Some runs get many independent faults. The others
+ * get a few independent faults plus one or two chains (faults that are timed relative to each
+ * other).
  */
 function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
   const { windowsMax = 24, loadMax = 60, query = fc.constant(undefined) } = options;

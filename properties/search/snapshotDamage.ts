@@ -1,6 +1,7 @@
 /**
- * Generates damage to snapshot files. The damage shows only if a follower needs the snapshot, so it
- * comes with an outage of a follower, and with commands that compact the log meanwhile.
+ * Generates damage to snapshot files. The damage has an effect only if a follower needs the
+ * snapshot. So the schedule also cuts off a follower, and sends commands that make the leader
+ * compact its log during that outage.
  */
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
@@ -15,11 +16,17 @@ interface DamageSketch {
   readonly server: Target;
   /** Whether leadership moves after the damage, possibly to the damaged server. */
   readonly isTransferred: boolean;
-  /** Whether another follower crashes for good, so that the quorum may need the returning one. */
+  /**
+   * Whether a second follower crashes permanently. A quorum may then depend on the follower that
+   * returns from its outage.
+   */
   readonly isFollowerNeeded: boolean;
 }
 
-/** Adds snapshot damage to one schedule in 24, or to all if no other fault is allowed. */
+/**
+ * Adds snapshot damage to one schedule in 24. If no other kind of fault is allowed, adds the damage
+ * to every schedule.
+ */
 export function withSnapshotDamage<C>(
   baseSchedules: fc.Arbitrary<Schedule<C>>,
   faults: readonly FaultKind[],

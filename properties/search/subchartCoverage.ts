@@ -1,7 +1,8 @@
 /**
  * Transition coverage for a server's subcharts: membership change, follower progress and snapshot
- * installation. A server stores their states as plain data and steps them with plain functions, so
- * the transition is inferred by comparing the context before and after each step.
+ * installation. A server stores each subchart's state as plain data and advances it with plain
+ * functions. Each transition must therefore be inferred by comparing the context before and after a
+ * step.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
 import { changeMachine, changeState } from '../../machines/change.js';
@@ -66,9 +67,9 @@ function installationTransition(
 }
 
 /**
- * Returns the names of the statechart transitions that lead from one value of a follower's
- * `Progress` to the next. One step can take several, for example when the leader receives a
- * response and then sends entries.
+ * Returns the names of the statechart transitions that change a follower's `Progress` from
+ * `previous` to `current`. One step can take several transitions, for example when the leader
+ * receives a response and then sends entries.
  */
 function progressTransitions(previous: Progress, current: Progress): string[] {
   const transitions: string[] = [];

@@ -1,7 +1,8 @@
 /**
- * Targeted schedules. Each is written to reach one statechart transition that a random campaign
- * takes once in thousands of runs, or never. Timing still depends on the seed, so a schedule
- * succeeds if any of {@link targetedSeedCount} seeds takes its transition.
+ * Hand-written schedules that each target one statechart transition. A random campaign takes these
+ * transitions once in thousands of runs, or never. Timing still depends on the seed, so each
+ * schedule is tried with {@link targetedSeedCount} seeds. It succeeds if any of those runs takes
+ * the targeted transition.
  */
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
@@ -54,9 +55,9 @@ const snapshotStorm = threeServerSchedule(
 );
 
 /**
- * Delays the first server's requests to the third until the third has seen the second server's
- * newer term. The first server leads and is cut off from the second, so it learns the newer term
- * from the third's response.
+ * Server 0 leads and is cut off from server 1. Its requests to server 2 are delayed until server 2
+ * has seen the newer term of server 1. The leader thus learns the newer term from the response of
+ * server 2.
  */
 function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): Schedule<number> {
   const slowLinkFromFirst = slowLink(0, 0, 2, lateMs);
@@ -70,8 +71,8 @@ function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): S
 }
 
 /**
- * Delays the first server's requests to the third, while the first server is a candidate whose
- * votes are lost. The second server, having voted for it, campaigns in the next term.
+ * Server 0 is a candidate, and the votes for it are lost. Its requests to server 2 are delayed.
+ * Meanwhile server 1, which voted for server 0, campaigns in the next term.
  */
 function lateRequestOfCandidate(...extraWindows: readonly FaultWindow[]): Schedule<number> {
   const secondCampaigns = [campaignsFirst(150, 1, 300), slowLink(400, 1, 0)];
@@ -168,8 +169,8 @@ function diskFullDuringSnapshot(chunkBytesMax: number): Schedule<number> {
 }
 
 /**
- * The votes for the first server are lost. The second server wins, but cannot reach the first for
- * `silenceMs`.
+ * The votes for the first server are lost. The second server wins the election, but cannot reach
+ * the first server for `silenceMs`.
  */
 function secondIsElected(silenceMs: number): FaultWindow[] {
   return [
@@ -256,11 +257,11 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
     dropMessages(650, 'RequestVoteResponse'),
   ]),
 
-  // The first server's votes are lost. The second is elected in the next term, and its first
-  // message to reach the first server is an AppendEntries.
+  // The votes for the first server are lost, and the second server is elected in the next term. The
+  // first message that the first server gets from the new leader is an AppendEntries.
   'candidate: AppendEntriesRequest line 1': threeServerSchedule(700, secondIsElected(23)),
-  // The second server is elected while the first is a candidate. It has compacted its log, so it
-  // must send the first server a snapshot.
+  // The second server is elected while the first is a candidate. The new leader has compacted its
+  // log, so it must send the candidate a snapshot.
   'candidate: InstallSnapshotRequest line 1': threeServerSchedule(
     700,
     [...secondIsElected(32), faultFrom(424, { kind: 'slowDisk', server: 1, extraMs: 15 })],

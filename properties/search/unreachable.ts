@@ -1,7 +1,7 @@
 /**
- * The transitions that no campaign can take, each with the reason. They stay in the charts because
- * they are ruled out only by things outside the charts: other servers, the actor or the simulated
- * network. An invariant checks these reasons at every step.
+ * Lists the transitions that no campaign can take, each with the reason. The statecharts keep these
+ * transitions because only the environment rules them out: other servers, the actor or the
+ * simulated network. An invariant checks at every step that the reasons hold.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/entry.js';

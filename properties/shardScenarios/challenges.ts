@@ -1,4 +1,7 @@
-/** The MIT labs' challenge tests: moved data is deleted, and a failed group blocks no other. */
+/**
+ * The MIT labs' challenge tests. They check that a group deletes the data it has moved away, and
+ * that a failed group does not block other groups.
+ */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/shardClerks.js';
@@ -47,7 +50,7 @@ export const deleteChallenge: ShardScenario = {
   },
 };
 
-/** While one group is permanently down, the shards of the other are still served. */
+/** While one of two groups is permanently down, the other group still serves its shards. */
 export const unaffectedChallenge: ShardScenario = {
   row: 'S13',
   name: 'Unaffected',
@@ -73,7 +76,10 @@ export const unaffectedChallenge: ShardScenario = {
   },
 };
 
-/** Shards that move from a live group are served without waiting for shards from a failed group. */
+/**
+ * A group serves the shards that arrive from a live group, without waiting for the shards that must
+ * come from a failed group.
+ */
 export const partialChallenge: ShardScenario = {
   row: 'S14',
   name: 'Partial',

@@ -53,9 +53,7 @@ export const rejection: ShardScenario = {
 /** The largest allowed log size: eight times the size at which the labs take a snapshot. */
 const raftStateBytesMax = 8_000;
 
-/**
- * After a group has left, another group serves its data, so the group that left can be shut down.
- */
+/** A group that has left can be shut down, because another group now serves its data. */
 export const joinLeave: ShardScenario = {
   row: 'S3',
   name: 'JoinLeave',
@@ -106,7 +104,7 @@ export const snapshotsAfterMoves: ShardScenario = {
   },
 };
 
-/** Servers that missed several plan changes catch up and take part in the next ones. */
+/** Servers that missed several plan changes catch up, and then take part in later changes. */
 export const missChange: ShardScenario = {
   row: 'S5',
   name: 'MissChange',

@@ -11,7 +11,10 @@ import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** A change completes only when every group has its shards, so it waits while a group is down. */
+/**
+ * A plan change completes only when every group has its shards. The change therefore stays
+ * incomplete while a group is down.
+ */
 export const joinLeaveWhileDown: ShardScenario = {
   row: '5B1',
   name: 'JoinLeave',

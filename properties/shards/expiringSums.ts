@@ -1,7 +1,7 @@
 /**
- * The state machine for random tests of shard moves: a sum in each of eight shards. Each addend is
- * stored with a blank, a filler item that expires with log time. As a result, two attempts to move
- * a shard send different chunks.
+ * The state machine for random tests of shard moves. It keeps a sum in each of eight shards. Each
+ * addend is stored together with a filler item, called a blank, that expires with log time. Because
+ * blanks expire, two attempts to move a shard send different chunks.
  */
 import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
 

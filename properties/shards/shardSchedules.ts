@@ -15,8 +15,8 @@ import { moveCommand, planCommand } from './playShards.js';
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
 /**
- * The time, in ms, that a group gets to recover after the faults. It then gets the same time again
- * to finish its work.
+ * The time, in ms, that a group gets to recover after the faults. A second period of the same
+ * length follows, in which the group must finish its work.
  */
 const recoveryMs = 4_000;
 /** The time, in virtual ms, by which the groups have usually elected leaders. */
@@ -126,8 +126,8 @@ function cutOff() {
 }
 
 /**
- * Builds a fault window in `group`. Half of the faults hit the leader, because it is the server
- * that runs moves and recovers transactions.
+ * Builds a fault window in `group`. Half of the faults hit the leader, because the leader runs
+ * shard moves and recovers transactions.
  */
 export function windowOf(sketch: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
   const server = sketch.ms % 2 === 0 ? 'leader' : sketch.server;
@@ -153,7 +153,8 @@ export interface MoveRequest {
   readonly count: number;
   readonly to: number;
   /**
-   * The group that receives the request, and may reject it. If null, the shards' owner receives it.
+   * The group that receives the request (and may reject it). If null, the request goes to the
+   * shards' owner.
    */
   readonly from: number | null;
   /** The delay until a competing move of the same shards to another group, in ms. */
@@ -172,7 +173,10 @@ function moveRequest(at: fc.Arbitrary<number>): fc.Arbitrary<MoveRequest> {
   });
 }
 
-/** A time during a move: the index of the move request, and the delay after it in ms. */
+/**
+ * A time during a shard move. `wish` is the index of the move request, and `afterMs` is the delay
+ * after that request.
+ */
 export interface MidMoveTime {
   readonly wish: number;
   readonly afterMs: number;
@@ -184,8 +188,8 @@ function midMoveTime(): fc.Arbitrary<MidMoveTime | null> {
 }
 
 /**
- * Converts a time during a move to an absolute time. A move that is requested through the plan
- * starts later than a direct one, so its delay is multiplied.
+ * Converts a time during a move to an absolute time. The delay is multiplied by five for a move
+ * requested through the plan, because such a move starts later than a direct move.
  */
 function resolveMidMoveTime(
   { wish: moveIndex, afterMs }: MidMoveTime,

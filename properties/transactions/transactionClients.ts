@@ -51,8 +51,8 @@ export class TransactionClients {
     'and that took more than one attempt': 0,
   };
   /**
-   * Batches transactions that arrive while another is in flight. Clients that are set to crash
-   * bypass it.
+   * Batches transactions that arrive while another transaction is in flight. Clients that are set
+   * to crash do not use the batcher.
    */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
@@ -80,8 +80,8 @@ export class TransactionClients {
   }
 
   /**
-   * Runs a read-only transaction without locks. If its shards keep changing during the read, runs
-   * it again as a transaction that locks them.
+   * Runs a read-only transaction without locks. If the shards keep changing during the read, falls
+   * back to a transaction that locks them.
    */
   #read(client: number, request: TransactionRequest): void {
     const calledMs = this.#groups.nowMs;
@@ -106,8 +106,8 @@ export class TransactionClients {
   }
 
   /**
-   * Sends a single step as an ordinary command outside any transaction. It may find its shard
-   * locked by one.
+   * Sends a single step as an ordinary command, outside any transaction. The command may find that
+   * a transaction has locked its shard.
    */
   #sendCommand(client: number, step: ListStep): void {
     const { history } = this;
@@ -262,8 +262,8 @@ export interface ReadClientsOptions {
 }
 
 /**
- * Runs read-only transactions. Like a process that hosts a server of every group, each client
- * first reads from a local replica, which may be stale or about to crash.
+ * Runs read-only transactions. Each client first reads from a local replica, as a process that
+ * hosts a server of every group would. That replica may be stale or about to crash.
  */
 class ReadClients {
   readonly #options: ReadClientsOptions;

@@ -13,8 +13,8 @@ import type { TransactionRequest } from './transactionClients.js';
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
 /**
- * The time, in ms, that a group gets to recover after the faults. It then gets the same time again
- * to finish its work.
+ * The time, in ms, that a group gets to recover after the faults. A second period of the same
+ * length follows, in which the group must finish its work.
  */
 const recoveryMs = 4_000;
 /** The time, in ms, at which the shards are distributed over the groups. */
@@ -29,7 +29,7 @@ const faultKinds: readonly SketchedKind[] = [
   ...(['stall', 'partition', 'deafen', 'mute', 'loss', 'delay', 'duplication', 'replay'] as const),
 ] satisfies readonly FaultKind[];
 
-/** A generated transaction step whose value to append has not been chosen yet. */
+/** A generated transaction step. If the step is an append, its value is chosen later. */
 interface StepSketch {
   readonly shard: number;
   readonly isRead: boolean;
@@ -157,8 +157,8 @@ function moveSketch() {
 }
 
 /**
- * Builds the load item that asks a group to move one shard. The group rejects it if it does not own
- * the shard.
+ * Builds the load item that asks a group to move one shard. A group that does not own the shard
+ * rejects the request.
  */
 function moveItem(
   { at: ms, shard, from, to }: Record<'at' | 'shard' | 'from' | 'to', number>,

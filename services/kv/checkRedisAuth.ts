@@ -1,6 +1,6 @@
 /**
- * Checks that the Redis port is not open to other machines without a password, because every client
- * has full access.
+ * Checks that other machines cannot use the Redis port without a password. This matters because
+ * every connected client has full access.
  */
 import { isLoopback } from '../../actors/transport/address.js';
 

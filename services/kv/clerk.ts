@@ -1,6 +1,7 @@
 /**
- * A minimal key-value client with Get, Put and Append, like the clerk of the MIT labs. Over a
- * client with a session, each operation takes effect exactly once, even if messages are lost.
+ * A minimal key-value client with Get, Put and Append, like the clerk of the MIT labs. If the
+ * underlying Raft client has a session, each operation takes effect exactly once, even when
+ * messages are lost.
  */
 
 import { type Reply, replyType } from './protocol/reply.js';

@@ -57,8 +57,8 @@ export const standaloneController: PlannerAdapter = {
 };
 
 /**
- * The adapter for a plan that is held in the first group's log, which is the default without a
- * controller.
+ * The adapter for a plan that is held in the first group's log. The plan is kept there by default
+ * when there is no controller.
  */
 export const firstGroupPlanner: PlannerAdapter = {
   codec: bytesCodec,

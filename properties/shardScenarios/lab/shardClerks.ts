@@ -51,7 +51,9 @@ function parseReply(reply: string): KvValue {
 const readTimeoutMs = 500;
 /** The delay before a retry or before following a redirect, in ms. */
 const retryDelayMs = 5;
-/** How long to wait before reloading the plan after a redirect that names no group, in ms. */
+/**
+ * The delay, in ms, before a client reloads the plan after getting a redirect that names no group.
+ */
 const reloadDelayMs = 50;
 
 export class ShardClerks {
@@ -138,7 +140,7 @@ class ClerkRouter {
     return this.#redirects.get(slot) ?? ownerOf(this.#plan.ranges, slot) ?? groupName(0);
   }
 
-  /** Loads the plan from the first group that responds with one. */
+  /** Asks the groups for the plan in turn, and returns the first plan received. */
   *#loadPlan(): Task<ShardConfiguration> {
     for (const group of this.#lab.groups.keys()) {
       const client = this.#clientOf(groupName(group));

@@ -1,6 +1,6 @@
 /**
- * The harness for sharding scenarios: groups of three servers that run a sharded key-value store,
- * and a controller that holds the plan, all on one virtual clock. The first group initially owns
+ * The harness for sharding scenarios. Groups of three servers run a sharded key-value store, and a
+ * controller holds the plan. All of them share one virtual clock. The first group initially owns
  * all shards.
  */
 import type { MakeStateMachine, StateMachine } from '../../../actors/applying/stateMachine.js';
@@ -34,7 +34,8 @@ import {
 const pollMs = 50;
 
 /**
- * Sends each new configuration to every group. A group that is down receives it once it is back up.
+ * Sends each new configuration to every group. If a group is down, it receives the configuration
+ * after restarting.
  */
 function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabClient[]): Task {
   for (let lastNumber = 0; ; yield pollMs) {
@@ -147,7 +148,9 @@ export class ShardLab extends LabTime {
     for (const group of groups) this.groups[group]!.restart(...this.groups[group]!.numbers);
   }
 
-  /** Waits until no task has finished for `quietMs`, and returns how many have finished. */
+  /**
+   * Waits until `quietMs` pass without any task finishing. Returns the number of finished tasks.
+   */
   countFinished(tasks: readonly TaskHandle[], quietMs = 2_000): number {
     const finishedCount = () => tasks.filter(({ isOver }) => isOver).length;
     for (let count = -1; ; this.sleep(quietMs)) {
@@ -198,8 +201,8 @@ export class ShardLab extends LabTime {
 const controllerMachine = (shards?: number) => replicate({ shards: shardsMachine(shards) });
 
 /**
- * Returns settings that keep a log near `limit` bytes, assuming entries of at least 50 bytes. They
- * use small segments, because a log on disk is truncated only by whole segments.
+ * Returns settings that keep a log near `limit` bytes, assuming entries of at least 50 bytes.
+ * Segments are made small, because a log on disk is truncated only by whole segments.
  */
 function limitedLog(limit: number) {
   const snapshotAfterEntries = Math.max(1, Math.floor(limit / 50));

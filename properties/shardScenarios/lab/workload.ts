@@ -1,6 +1,6 @@
 /**
- * Generates the scenarios' load, either on keys whose expected values are tracked, or on keys that
- * several clerks share.
+ * Generates the scenarios' load. It accesses either keys whose expected values are tracked, or keys
+ * that several clients share.
  */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
@@ -59,8 +59,9 @@ export class ExpectedValues {
   }
 
   /**
-   * Asserts that `keys` (default: all keys) have their expected values. It reads through a new
-   * clerk, which routes by the current plan and so exposes writes that went to a former owner.
+   * Asserts that `keys` (default: all keys) have their expected values. The reads go through a new
+   * client, so they are routed by the current plan. This exposes any write that went to a key's
+   * former owner.
    */
   check(...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
@@ -108,8 +109,8 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
 /**
- * Multiplied by the number of clerks, this gives the maximum pause between a clerk's calls, in ms.
- * The total request rate is thus the same for any number of clerks.
+ * The maximum pause between a client's calls is this many ms times the number of clients. The total
+ * request rate is thus the same for any number of clients.
  */
 const pauseMsPerClerk = 10;
 
@@ -119,7 +120,7 @@ export interface WorkloadOptions {
   readonly keys: readonly string[];
 }
 
-/** Starts the workload, and returns the means to stop it. */
+/** Starts the workload. Returns an object whose `end` method stops it. */
 export function startWorkload(lab: ShardLab, clerks: ShardClerks, options: WorkloadOptions) {
   const { count, keys } = options;
   let isOver = false;

@@ -1,7 +1,7 @@
 /**
- * Runs read-only commands whose keys are in several groups. They see a consistent snapshot without
- * writing a log entry: the keys are read optimistically, from local replicas where possible, and
- * each group then confirms that the slots read from it have not changed.
+ * Runs read-only commands whose keys are in several groups. Such a command sees a consistent
+ * snapshot without writing a log entry. The keys are first read optimistically, from local replicas
+ * where possible. Each group then confirms that the slots read from it have not changed.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TimeSlicer } from '../../../actors/timeSlicer.js';
