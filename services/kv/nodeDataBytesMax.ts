@@ -6,12 +6,13 @@ import { type CgroupFileReader, lowestCgroupLimit } from '../nodeControlGroups.j
 const processOverheadBytes = 256 * 1024 * 1024;
 
 /**
- * Returns the data limit in bytes for each of `servers` servers that share this machine or
- * container.
+ * Returns the data limit, in bytes, for one server. `servers` is the number of servers that share
+ * this machine or container.
  *
- * It is a third of a server's memory beyond `processOverheadBytes`, because the log since the last
- * snapshot may grow as large as the state, and installing a snapshot briefly holds the state twice.
- * It is never less than an eighth of the server's memory.
+ * The limit is a third of the server's memory after subtracting `processOverheadBytes`. The rest is
+ * needed for two reasons. The log since the last snapshot may grow as large as the state, and
+ * installing a snapshot briefly holds the state twice. The limit is never less than an eighth of
+ * the server's memory.
  */
 export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
   const bytesPerServer = bytes / servers;

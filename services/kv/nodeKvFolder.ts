@@ -21,8 +21,8 @@ export type FolderContent =
     };
 
 /**
- * Reads what a folder holds without changing it, so it is safe while the server runs. An
- * interrupted bootstrap counts as empty.
+ * Reads what a folder holds. Nothing is modified, so this is safe while the server runs. A folder
+ * whose bootstrap was interrupted counts as empty.
  */
 export function inspectFolder(
   folder: string,
@@ -53,8 +53,8 @@ function contentOf(file: string, bytes: Uint8Array): FolderContent | Error {
 }
 
 /**
- * The folder of a process's server in a group other than the first. It lies inside the first
- * group's folder.
+ * The data folder of one of a process's additional groups (any group except the first). This folder
+ * lies inside the first group's folder.
  */
 export interface GroupFolder {
   /** The number in the group's name: 2 for `main/2`. */
@@ -69,8 +69,8 @@ export function groupFolder(folder: string, groupNumber: number): string {
 }
 
 /**
- * Lists the groups other than the first that have a server in a folder, ordered by group number.
- * Changes nothing on disk.
+ * Lists the additional groups that have a server in `folder`, ordered by group number. The first
+ * group is not listed. Changes nothing on disk.
  */
 export function inspectGroups(
   folder: string,

@@ -46,19 +46,19 @@ const defaultDrainMs = 5_000;
 type OnDone = (error: Error | undefined) => void;
 
 /**
- * A key-value server. It opens no file, socket or timer before `start`. With several groups,
- * `status` describes the first, and `transfer` and `snapshot` apply to all.
+ * A key-value server. It opens no file, socket or timer before `start`. If it hosts several groups,
+ * `status` describes the first group, while `transfer` and `snapshot` apply to all groups.
  */
 export interface KvServer {
   start(done: OnDone): void;
   /** Finishes requests in flight and releases all resources. Idempotent. */
   stop(done: () => void): void;
   /**
-   * Transfers leadership to the given server, or to the most up-to-date follower. Calls `done` once
-   * another server leads, or with an error, within two election timeouts.
+   * Transfers leadership to the given server, or to the most up-to-date follower. Calls `done`
+   * within two election timeouts: either as soon as another server leads, or with an error.
    */
   transfer(to: ServerId | undefined, done: AdminCallback): void;
-  /** Takes a snapshot. Calls `done` once it is stored, or with an error. */
+  /** Takes a snapshot. Calls `done` once the snapshot is stored, or with an error. */
   snapshot(done: AdminCallback): void;
   status(): Status;
   /** The status of each group, by name. */
@@ -251,8 +251,8 @@ class NodeKvServer implements KvServer {
   }
 
   /**
-   * Stops hosting each group once this server is removed from it. The group is then treated as
-   * remote.
+   * Arranges to stop hosting a group once this server is removed from that group. The group is then
+   * treated as remote.
    */
   #dropRemovedGroups(hosted: Map<string, KvGroupServer>): void {
     for (const group of this.#groups) {

@@ -8,13 +8,16 @@ import { availableParallelism } from 'node:os';
 const helperThreadCount = Math.max(1, Math.min(4, availableParallelism() - 1));
 
 /**
- * Most allocations live only as long as a command. With V8's default young generation, many are
- * promoted under load and cost far more to collect; with 32 MiB the protocol runs about twice as
- * fast.
+ * The Node flags that size the heap and V8's thread pool.
  *
- * V8 also starts a full collection whenever the old generation has grown by a fraction, and counts
- * incoming buffers as growth. The heap is small because keys are off-heap, so a shard migration
- * would trigger one for every 10 MB. A larger initial size saves a third of a migration's CPU time.
+ * Most allocations live only as long as a command. With V8's default young generation, many of them
+ * are promoted under load and then cost far more to collect. With a young generation of 32 MiB, the
+ * protocol runs about twice as fast.
+ *
+ * V8 also starts a full collection whenever the old generation has grown by a certain fraction, and
+ * it counts incoming buffers as growth. Keys are stored off-heap, so the heap is small, and a shard
+ * migration would trigger a full collection for every 10 MB. A larger initial old generation saves
+ * a third of a migration's CPU time.
  */
 export const nodeOptions: readonly string[] = [
   '--max-semi-space-size=32',

@@ -85,8 +85,8 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   readonly #options: CrossGroupReadsOptions;
   readonly #validationBatcher: ReadValidationBatcher;
   /**
-   * The command, split by group. It is cleared after use to save memory, since many reads can be
-   * pending.
+   * The command, split by group. Many reads can be pending, so this field is cleared after use to
+   * save memory.
    */
   #split: SplitCommand | undefined;
 

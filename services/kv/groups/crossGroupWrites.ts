@@ -1,7 +1,7 @@
 /**
- * Runs commands whose keys are in several groups as distributed transactions. A command that cannot
- * be split by group fails with CROSSSLOT, the error that Redis Cluster gives for any command across
- * slots.
+ * Runs commands whose keys are in several groups as distributed transactions. If a command cannot
+ * be split by group, it fails with CROSSSLOT. Redis Cluster gives the same error for any command
+ * that spans slots.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
@@ -100,8 +100,8 @@ export class CrossGroupWrites {
 }
 
 /**
- * Whether a command may share a transaction with other commands. It must be an unconditional write
- * with a short reply.
+ * Whether a command may share a transaction with other commands. Only an unconditional write with a
+ * short reply may do so.
  */
 function mayBatch(command: Uint8Array): boolean {
   const [opcode] = command;

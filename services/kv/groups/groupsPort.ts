@@ -38,8 +38,8 @@ import { SlotSequencer } from './slotSequencer.js';
 
 export interface GroupsPortOptions {
   /**
-   * The groups that this process hosts: at least one, starting with the cluster's first group if it
-   * is hosted here. The list may change while the port is in use.
+   * The groups that this process hosts. There is at least one. If the cluster's first group is
+   * hosted here, it comes first. The list may change while the port is in use.
    */
   readonly hosted: readonly HostedGroup[];
   /**
@@ -160,9 +160,9 @@ const runImmediately = (run: () => void) => run();
 type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
 
 /**
- * The fast path for a cluster with one group: passes commands straight to that group. Once there
- * are more groups, it waits for the commands in flight. It then hands those that were redirected to
- * `fallback`, ahead of all later commands.
+ * The fast path for a cluster with one group: it passes commands straight to that group. Once the
+ * cluster has more groups, this path waits for the commands in flight to complete. Any redirected
+ * commands are then handed to `fallback`, ahead of all later commands.
  */
 class SingleGroupPath {
   readonly #hosted: readonly HostedGroup[];

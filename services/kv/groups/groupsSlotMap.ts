@@ -126,7 +126,7 @@ export class GroupsSlotMap implements SlotMap {
 
   /**
    * Builds the slot map from the known group statuses. A group with no known address is listed
-   * under this process, which can forward any command.
+   * under this process, because this process can forward any command.
    */
   #buildGroups(): readonly SlotGroup[] {
     const { hosted, routingTable } = this.#options;
@@ -143,8 +143,8 @@ export class GroupsSlotMap implements SlotMap {
         hostedGroup === undefined
           ? this.#hasRespondedRecently(name)
           : hostedGroup.leaderId() !== undefined;
-      // If no leader is known, direct clients to this process. It is up, and holds their commands
-      // until a leader is elected.
+      // If no leader is known, direct clients to this process. This process is known to be up, and
+      // it holds the clients' commands until a leader is elected.
       const preferredServer =
         hostedGroup === undefined ? leader : (hostedGroup.leaderId() ?? hostedGroup.serverId);
       const processes = processesOf(fronts, preferredServer, ids);

@@ -1,7 +1,7 @@
 /**
- * A cache of which group owns each slot. Its sources, by priority: the groups hosted here,
- * responses of remote groups, and the plan. An entry may be stale, in which case the group that
- * receives a request redirects it.
+ * A cache of which group owns each slot. It is filled from three sources, in order of priority: the
+ * groups hosted here, the responses of remote groups, and the plan. An entry may be stale. A
+ * request then reaches the wrong group, and that group redirects the request.
  */
 
 import {
@@ -125,8 +125,8 @@ export class RoutingTable {
 
   /**
    * Returns the hosted group that owns a slot, if any. During a migration, two hosted groups may
-   * both claim it. A group led by this process then wins, and a group that is migrating the slot
-   * away ranks last.
+   * both claim the slot. A group that is migrating the slot away is then chosen last. Among the
+   * others, a group led by this process is preferred.
    */
   #hostedOwner(slot: number): string | undefined {
     let stableOwner: string | undefined;

@@ -1,7 +1,7 @@
 /**
- * Scatter-gather for commands on the whole keyspace. Each slot is covered exactly once, even during
- * migrations: a group rejects a request unless it owns all of its slots, and the request is then
- * split in half and retried.
+ * Runs commands on the whole keyspace by sending a request to each group and merging the replies.
+ * Each slot is covered exactly once, even during migrations. A group rejects a request unless the
+ * group owns every slot in that request. A rejected request is split in half and retried.
  */
 import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
@@ -111,8 +111,8 @@ export class ScatterGather {
   }
 
   /**
-   * Runs RANDOMKEY: gets one key from each group, and uses `position / 2^32`, a fraction between 0
-   * and 1, to pick one of those keys.
+   * Runs RANDOMKEY by getting one key from each group and picking one of those keys. The pick is
+   * determined by `position / 2^32`, a fraction between 0 and 1.
    */
   #randomKey(position: Uint8Array, slots: Slots, done: OnOutcome): void {
     const keys: Reply[] = [];
@@ -183,8 +183,8 @@ export class ScatterGather {
 const allSlots = Array.from({ length: slotCount }, (_, slot) => slot);
 
 /**
- * The outcome of a write that may have partly succeeded. It must not be an error reply, because
- * that would promise that the write had no effect.
+ * The outcome of a write that may have partly succeeded. An error reply would be wrong here,
+ * because an error promises that the write had no effect.
  */
 const partialOutcome: PortOutcome = {
   type: 'unknown',

@@ -1,11 +1,11 @@
 /**
- * Sends a request to the group that owns its slots. After a redirect it retries, which is safe
- * because a redirected request had no effect. It waits at most `timeoutMs` for slots that no group
- * serves.
+ * Sends each request to the group that owns the request's slots. A redirected request had no
+ * effect, so the router can safely retry it. If no group serves the slots, the router waits for at
+ * most `timeoutMs`.
  *
- * A request for slots that have just started migrating goes to the destination group. It usually
- * enters the log after the entry that delivers the slots, so it need not wait for the source group
- * to finish the move.
+ * A request for slots that have just started migrating goes to the destination group. There the
+ * request usually enters the log after the entry that delivers the slots. The request therefore
+ * need not wait for the source group to finish the move.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
@@ -26,7 +26,8 @@ const backoffMaxMs = 50;
 
 /**
  * A request for a migrating slot is retried after this many ms, even if the local status still
- * shows the migration, because the local server may lag behind its leader.
+ * shows the migration. That status may be out of date, because the local server may lag behind its
+ * leader.
  */
 const localStatusTrustMs = 20;
 

@@ -1,7 +1,7 @@
 /**
- * Implements SCAN across groups. A cursor is a key hash, and hashes are ordered by slot, so a scan
- * walks the slots and queries the current owner of each. A key that exists during the whole scan is
- * returned exactly once, even if its slot migrates.
+ * Implements SCAN across groups. A cursor is a key hash, and hashes are ordered by slot. A scan
+ * therefore walks the slots and queries the current owner of each slot. A key that exists during
+ * the whole scan is returned exactly once, even if its slot migrates.
  */
 import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
@@ -88,7 +88,10 @@ export class SlotScan {
     else finishScan(scan, last + 1 < slotCount ? nextHash : 0);
   }
 
-  /** Returns up to `span` consecutive slots from `first` on that have the same owner. */
+  /**
+   * Returns up to `span` consecutive slots, starting at `first`. All returned slots have the same
+   * owner.
+   */
   #slotsWithSameOwner(first: number, span: number): readonly number[] {
     const group = this.#routingTable.groupOf(first);
     const slots = [first];

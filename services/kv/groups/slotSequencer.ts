@@ -20,15 +20,15 @@ import { commandFromFields, firstQueryOpcode, operation } from '../store/kvComma
 import type { SlotRequest } from './shardRouter.js';
 
 /**
- * Maximum size of a batch, in bytes. Batches are limited because servers apply each one without
- * interruption.
+ * Maximum size of a batch, in bytes. The size is limited because a server applies a whole batch
+ * without interruption.
  */
 const batchBytesMax = 256 * 1024;
 /** Maximum number of commands in a batch. */
 const batchLengthMax = 1000;
 /**
- * Maximum size, in bytes, of a write that shares a batch with writes to other slots. For a longer
- * write, copying it into the batch costs more than it saves.
+ * Maximum size, in bytes, of a write that shares a batch with writes to other slots. Copying a
+ * longer write into a batch costs more than batching saves.
  */
 const shortWriteBytesMax = 4 * 1024;
 
@@ -52,8 +52,8 @@ interface QueuedCommand {
 }
 
 /**
- * The commands that will form one log entry. They come from the heads of one or more slots' queues,
- * and are grouped by slot.
+ * The commands that will form one log entry. They are taken from the front of one or more per-slot
+ * queues, and are grouped by slot.
  */
 interface Batch {
   readonly commands: QueuedCommand[];
@@ -162,8 +162,8 @@ export class SlotSequencer {
       if (completedCount < 0) this.#queues[slot] = undefined;
       else {
         queue.splice(0, completedCount);
-        // No command of this slot has completed if the batch's execution stopped before reaching
-        // them. They are then sent again.
+        // The batch's execution may have stopped before reaching this slot's commands. In that case
+        // none of them has completed, and they are sent again.
         if (completedCount === 0 || --queue[0]!.blockedCount === 0) nextHeads.push(queue[0]!);
       }
     }
@@ -174,8 +174,9 @@ export class SlotSequencer {
 const isPending = ({ isCompleted }: QueuedCommand) => !isCompleted;
 
 /**
- * Whether a command is a short write to one slot, which may share a batch with other slots. Reads
- * may not: their replies can be megabytes, which a batch would copy on every server.
+ * Whether a command is a short write to one slot. Such a write may share a batch with writes to
+ * other slots. Reads are excluded, because their replies can be megabytes long and a batch would
+ * copy those replies on every server.
  */
 function isShortWrite({ command, slots }: QueuedCommand): boolean {
   const isWrite = command[0]! < firstQueryOpcode && !mayHaveLongReply(command);
@@ -200,9 +201,10 @@ function tryAddToBatch(batch: Batch, commands: readonly QueuedCommand[]): boolea
 }
 
 /**
- * Returns the commands at the head of a queue that can form one batch, and always at least one. A
- * batch takes single-slot commands that are reads, or writes with short replies. Reads are safe to
- * include, because the execution of a batch stops before its replies get too long.
+ * Returns the leading commands of a queue that can form one batch. At least one command is
+ * returned. A batch takes only single-slot commands, each of which is a read or a write with a
+ * short reply. Reads are safe to include, because the execution of a batch stops before its replies
+ * get too long.
  */
 function batchablePrefix(queue: readonly QueuedCommand[]): QueuedCommand[] {
   let length = 0;

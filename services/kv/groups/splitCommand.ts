@@ -1,6 +1,6 @@
 /**
- * Splits a store command with keys in several groups into one part per group, and merges their
- * replies. The parts run as one transaction.
+ * Splits a store command whose keys are in several groups into one part per group, and merges the
+ * groups' replies. The parts run as one transaction.
  */
 
 import { FieldReader } from '../protocol/fields.js';
@@ -151,8 +151,8 @@ function splitTransaction(command: Uint8Array, groupOf: SlotOwnerLookup): SplitC
   while (reader.hasMore) {
     const queued = reader.field();
     const parts = splitByKeys(queued, groupOf);
-    // An MSETNX across groups is not supported inside EXEC. It may fail while the rest of the EXEC
-    // succeeds, so its groups would need a separate commit vote.
+    // An MSETNX across groups is not supported inside EXEC. The MSETNX may fail while the rest of
+    // the EXEC succeeds, so its groups would need a separate commit vote.
     const needsOwnVote =
       queued[0] === operation.setAllIfAbsent && parts !== undefined && parts.commands.size > 1;
     if (parts === undefined || needsOwnVote) return undefined;

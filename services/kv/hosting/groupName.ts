@@ -14,8 +14,8 @@ export function groupNumber(name: string): number {
 }
 
 /**
- * Given any group's name, returns that of its cluster's first group, which is also the cluster's
- * name.
+ * Returns the name of a cluster's first group, given the name of any of its groups. The first group
+ * has the same name as the cluster.
  */
 export function firstGroup(name: string): string {
   return numberedGroupPattern.exec(name)?.[1] ?? name;

@@ -36,9 +36,9 @@ export interface GroupReconcilerOptions {
 const passIntervalMs = 250;
 
 /**
- * How long, in ms, new groups that have a leader wait for the other new groups to elect one. After
- * that, the groups with a leader join the plan alone. Waiting pays off because joining together
- * moves fewer slots.
+ * How long to wait for all new groups to elect a leader, in ms. After this time, the groups that
+ * have a leader join the plan without the others. Waiting pays off because fewer slots move when
+ * groups join together.
  */
 const joinWaitMs = 10_000;
 
@@ -95,8 +95,8 @@ export class GroupReconciler {
   }
 
   /**
-   * Adds to the plan the groups that were never in one. Only the process that leads the first
-   * hosted group does this.
+   * Adds to the plan every group that has never been part of a plan. Only the process that leads
+   * the first hosted group does this.
    */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
@@ -122,8 +122,8 @@ export class GroupReconciler {
   }
 
   /**
-   * Writes this process's Redis address, and whether it leads, to the group's log, so that other
-   * processes learn them.
+   * Records this process's Redis address in the group's log, together with whether this process
+   * leads the group. Other processes learn both facts from there.
    */
   #announce(group: ReconciledGroup): void {
     const { id: server, redisAddress } = this.#options;

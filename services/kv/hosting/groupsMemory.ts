@@ -1,7 +1,7 @@
 /**
  * Applies the memory limit across groups. Only Redis front ends enforce the limit. A process that
- * forwards writes to remote groups therefore polls them for servers that are full, meaning over
- * their limit.
+ * forwards writes to remote groups must therefore poll those groups for full servers. A server is
+ * full when it is over its memory limit.
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';

@@ -1,9 +1,9 @@
 /**
- * Balances the leaders of several groups across the processes that host them, since each process
- * has only one core for the groups that it leads.
+ * Spreads the leaders of several groups evenly over the processes that host the groups. This
+ * matters because a process has only one core for all the groups that it leads.
  *
- * It acts only after a spontaneous election or the return of a server, so it does not undo an
- * operator's transfer.
+ * The balancer acts only after a server returns, or after an election that no transfer caused. It
+ * therefore does not undo an operator's transfer.
  */
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
@@ -43,8 +43,8 @@ export class LeaderBalancer {
   /** When balancing was last triggered, in monotonic ms. Undefined if no balancing is pending. */
   #triggeredMs: number | undefined;
   /**
-   * The followers that could have taken over a leadership at the last call of `balance`. Undefined
-   * if this process led no group then.
+   * The followers that were fit to become a leader when `balance` was last called. Undefined if
+   * this process led no group at that time.
    */
   #availableFollowers: ReadonlySet<ServerId> | undefined;
 
@@ -60,8 +60,8 @@ export class LeaderBalancer {
   }
 
   /**
-   * Transfers the leadership of one group to another server, if this server leads at least two more
-   * groups than that server.
+   * Transfers the leadership of one group to the server that leads the fewest groups. This happens
+   * only if this server leads at least two groups more than that server.
    */
   balance(): void {
     const { id, groups, clock } = this.#options;
@@ -95,8 +95,8 @@ export class LeaderBalancer {
 }
 
 /**
- * Returns the servers that could take over a leadership. Such a server is up and caught up in each
- * group that this process leads, if it is a voter there.
+ * Returns the servers that could take over a leadership. A server qualifies if it is up and caught
+ * up in every one of `ledGroups` in which it is a voter.
  */
 function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
   const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];

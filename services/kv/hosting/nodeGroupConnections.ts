@@ -1,6 +1,7 @@
 /**
- * Manages a process's connections to all groups. Hosted groups are called directly. For the others,
- * the process acts as a native client and connects to their addresses in the plan.
+ * Manages a process's connections to all groups. Hosted groups are called directly. To reach any
+ * other group, the process connects as a Raft client to the addresses that the plan lists for that
+ * group.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
@@ -77,8 +78,8 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     const { security, log } = this.#options;
     if (servers.length === 0) return undefined;
     const { tls, clientToken, password, plainTextBeyondLoopback = false } = security;
-    // This token must match the one that servers require, which `nodeGroupServer.ts` passes to
-    // their transport.
+    // This token must match the token that servers require. `nodeGroupServer.ts` passes the
+    // required token to each server's transport.
     const token = clientToken ?? (tls === undefined ? password : undefined);
     try {
       const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };

@@ -1,6 +1,7 @@
 /**
- * The server of one group: a Raft server with a write-ahead log and a TCP transport, holding the
- * group's share of the keys. A process hosts one or more, behind one Redis front end.
+ * The server of one group: a Raft server that has a write-ahead log and a TCP transport, and holds
+ * the group's share of the keys. A process hosts one or more such servers behind a single Redis
+ * front end.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
@@ -45,11 +46,14 @@ export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>
 /** What a process provides to each of its group servers. */
 export interface GroupHost {
   readonly clock: Clock;
-  /** Whether the process hosts several groups, which then have smaller batches and share a CPU. */
+  /**
+   * Whether the process hosts several groups. If so, the groups share a CPU and their batches are
+   * smaller.
+   */
   readonly hasSeveralGroups: boolean;
   /**
-   * The memory limit, in bytes, for the data of all hosted groups together. `heldBytes` returns
-   * their current use.
+   * The memory limit, in bytes, for the data of all hosted groups together. `heldBytes` returns how
+   * much memory that data currently uses.
    */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
@@ -72,8 +76,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
   readonly name: string;
   readonly serverId: ServerId;
   /**
-   * Routing sends this group's commands and queries to `port`. It is the server itself, which
-   * implements `GroupAccess`.
+   * The target to which routing sends this group's commands and queries. The server is its own
+   * port, because it implements `GroupAccess`.
    */
   readonly port = this;
   readonly #shardedStore: ReturnType<typeof shardedStore>;
@@ -285,8 +289,8 @@ function createTransport({
   password,
   plainTextBeyondLoopback,
 }: HostOptions & KvGroupOptions) {
-  // If a Redis password is set, remote clients of the Raft port must present it too. Otherwise they
-  // could reach the data without it.
+  // If a Redis password is set, remote clients of the Raft port must present that password too.
+  // Otherwise the Raft port would expose the data without a password.
   const remoteClientToken = password;
   return tcpTransport({ listen, tls, clientToken, remoteClientToken, plainTextBeyondLoopback });
 }

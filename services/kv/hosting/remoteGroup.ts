@@ -1,11 +1,13 @@
 /**
  * A client for a group that other processes host. It sends requests to one of the group's servers,
- * like a native client.
+ * as any Raft client would.
  *
- * Commands must take effect in submission order. A rejected request, for example during an
- * election, is therefore retried only after all requests in flight have completed, and ahead of
- * later ones. On a timeout the connection is closed, so that no request can arrive after it was
- * reported as not done.
+ * Commands must take effect in submission order. If a request is rejected (for example during an
+ * election), it is therefore retried only after all requests in flight have completed. The retry is
+ * sent ahead of later requests.
+ *
+ * On a timeout the connection is closed. This ensures that no request arrives after being reported
+ * as not done.
  */
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';

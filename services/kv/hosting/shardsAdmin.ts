@@ -1,7 +1,7 @@
 /**
- * The admin commands of a sharded cluster, available on any process: report slot ownership, and
+ * The admin commands of a sharded cluster, available on any process. They report slot ownership and
  * change the plan. A change is validated first, because a migration to or from an unresponsive
- * group would block its slots.
+ * group would block the migrating slots.
  */
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
@@ -76,7 +76,7 @@ export interface ShardsAdminOptions {
   readonly plan: () => ShardConfiguration;
   /** The name of the cluster's first group, which creates the first plan. */
   readonly firstGroup: string;
-  /** The name of this process's first group. It is the only group known while there is no plan. */
+  /** The name of this process's first group. While there is no plan, no other group is known. */
   readonly ownGroup: string;
   readonly connectionTo: (group: string) => GroupClient;
   /** Connects to a group that is not in the plan yet. The caller must close the client. */
@@ -84,7 +84,10 @@ export interface ShardsAdminOptions {
   readonly clock: Clock;
 }
 
-/** Timeout for a group's status, in ms. A slower group has no majority or is overloaded. */
+/**
+ * Timeout for fetching a group's status, in ms. A group that takes longer has no majority or is
+ * overloaded.
+ */
 const statusTimeoutMs = 4_000;
 
 const decoder = new TextDecoder();
@@ -168,8 +171,8 @@ export class ShardsAdmin {
   }
 
   /**
-   * Returns the group that would take over the plan if `groups` left. Returns undefined if the
-   * group that now holds the plan is not among them.
+   * Returns the group that would take over the plan if `groups` left the cluster. Returns undefined
+   * if the plan's current holder is not in `groups`.
    */
   #nextPlannerAfter(groups: readonly string[]): string | undefined {
     const { planner, groups: plannedGroups } = this.#options.plan();
@@ -223,8 +226,8 @@ export class ShardsAdmin {
       toPromise((done) => client.query(slotCodec.statusQuery, done)),
       toPromise((done) => client.query(countQuery, done)),
     ]).then(async ([status, keys]) => {
-      // Fetch the members only after the status. Both requests need the group's leader, which the
-      // status query has found by now.
+      // Fetch the members only after the status. Both requests need the group's leader, and by now
+      // the status query has found that leader.
       const members = await new Promise<MembersReport | undefined>((resolve) =>
         client.members(resolve),
       );
@@ -245,9 +248,9 @@ export class ShardsAdmin {
 }
 
 /**
- * Returns the group to send a plan change to, which is normally the planner (the group that holds
- * the plan). If the change declares the planner lost, returns a surviving group, since each knows
- * the planner's successor.
+ * Returns the group that should receive a plan change. Normally this is the planner, the group that
+ * holds the plan. If the change declares the planner lost, returns any surviving group, because
+ * every group knows the planner's successor.
  */
 function planChangeRecipient(event: ShardsEvent, { planner, groups }: ShardConfiguration) {
   if (planner === undefined || event.type !== 'lose') return planner;

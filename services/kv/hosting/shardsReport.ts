@@ -33,8 +33,8 @@ export interface ShardGroupReport {
   readonly rangesPlanned: readonly Shards[];
   readonly keys: number | null;
   /**
-   * The slots that this group has yet to hand over, by destination group. `slots` is their number,
-   * and `now` is how many of them are currently migrating.
+   * The slots that this group has yet to hand over, with one item per destination group. `slots` is
+   * the number of such slots, and `now` is how many of them are currently migrating.
    */
   readonly leaving: readonly {
     readonly to: string;
@@ -44,7 +44,8 @@ export interface ShardGroupReport {
   /** Transactions that have locked slots for at least a second, blocking other commands. */
   readonly waiting: readonly {
     /**
-     * The number of slots that the transaction has locked. `forMs` is how long it has held them.
+     * `slots` is the number of slots that the transaction has locked. `forMs` is how long the locks
+     * have been held.
      */
     readonly slots: number;
     readonly forMs: number;

@@ -29,7 +29,7 @@ export const execAborted = errorReply(
 
 export const notAllowedInTransaction = errorReply('ERR Command not allowed inside a transaction');
 
-/** The reply to a command that may grow the data while the data exceeds the memory limit. */
+/** The reply sent while the memory limit is exceeded, to any command that may grow the data. */
 export const outOfMemoryError = errorReply(
   "OOM command not allowed when used memory > 'maxmemory'.",
 );
@@ -40,7 +40,7 @@ export const wrongArity = (command: string) =>
 export const invalidExpireTime = (command: string) =>
   errorReply(`ERR invalid expire time in '${command}' command`);
 
-/** The reply to a command whose keys are in several groups and that cannot run across them. */
+/** The reply to a command that has keys in several groups but cannot run across groups. */
 export const crossSlot = errorReply("CROSSSLOT Keys in request don't hash to the same slot");
 
 /** The reply to a command that the `CommandPort` reported as not executed. */

@@ -39,8 +39,8 @@ export function varintEnd(bytes: Uint8Array, offset: number): number {
 }
 
 /**
- * Returns the end offset of the field at `offset`. Only fields with a length prefix of three or
- * more bytes are checked for truncation, which throws {@link MalformedDataError}.
+ * Returns the end offset of the field at `offset`. A field is checked for truncation only if its
+ * length prefix has three or more bytes. A failed check throws {@link MalformedDataError}.
  */
 export function fieldEnd(bytes: Uint8Array, offset: number): number {
   const first = bytes[offset]!;

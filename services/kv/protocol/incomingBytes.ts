@@ -1,8 +1,8 @@
 /**
- * A receive buffer for messages that span chunks. If the buffer is empty, a chunk is adopted
- * without a copy. Otherwise it is appended, and the buffer at least doubles when it grows, so
- * copying takes amortized constant time per byte. The chunks of a long message are collected
- * separately and copied once, when it is complete.
+ * A receive buffer for messages that span chunks. If the buffer is empty, a new chunk becomes the
+ * buffer without being copied. Otherwise the chunk is appended. The buffer at least doubles
+ * whenever it grows, so copying takes amortized constant time per byte. The chunks of a long
+ * message are collected separately, and are copied once when the message is complete.
  */
 import { ByteAccumulator } from '../../../actors/wire/byteAccumulator.js';
 
@@ -29,9 +29,10 @@ export class IncomingBytes {
   }
 
   /**
-   * Adds a chunk, which the caller must not modify afterwards. Bytes before `keepFrom` may be
-   * discarded. Returns the amount by which offsets have shifted left. `neededEnd` is the offset up
-   * to which the caller needs bytes; until they have all arrived, `end` might not advance.
+   * Adds a chunk. The caller must not modify the chunk afterwards. Bytes before `keepFrom` may be
+   * discarded, and the result is the number of bytes by which offsets have shifted left.
+   * `neededEnd` is the offset up to which the caller needs bytes. `end` might not advance until all
+   * of those bytes have arrived.
    */
   push(chunk: Uint8Array, keepFrom: number, neededEnd = 0): number {
     if (this.receivedEnd + chunk.length < neededEnd) {

@@ -13,8 +13,8 @@ export interface CommandPort {
   execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
    * Performs a linearizable read, which sees every write acknowledged before this call. `whenRoom`
-   * provides backpressure: the port passes it a callback, and computes a long result only when that
-   * callback is run.
+   * provides backpressure. The port passes a callback to `whenRoom`, and does not compute a long
+   * result until that callback is run.
    */
   query(
     query: Uint8Array,
@@ -56,8 +56,8 @@ export interface DataMemory {
 }
 
 /**
- * Administrative commands for one Raft server. `transfer` and `snapshot` only start their action:
- * they return a one-line error if it cannot start, and `report` shows its progress.
+ * Administrative commands for one Raft server. `transfer` and `snapshot` only start their action,
+ * and return a one-line error if the action cannot start. `report` shows the action's progress.
  */
 export interface ServerAdmin {
   /** Transfers leadership to the given server, or to the most up-to-date follower. */
@@ -69,8 +69,8 @@ export interface ServerAdmin {
   /** The membership according to this server's log. Undefined if the server is not running. */
   members(): object | undefined;
   /**
-   * Starts a membership change, given as JSON, on whichever server leads. `done` receives an error
-   * or the log index of the change; `report` shows its progress.
+   * Starts a membership change, given as JSON, on the current leader. `done` receives an error or
+   * the log index of the change. `report` shows the change's progress.
    */
   changeMembers(change: string, done: (error: string | undefined, index?: number) => void): void;
 }
@@ -92,8 +92,9 @@ export interface ProcessAdmin extends ServerAdmin {
 }
 
 /**
- * The outcome of a command. `notDone` means that it had no effect and never will. `unknown` means
- * that it may have taken effect, or may still. For a query, both only mean that there is no result.
+ * The outcome of a command. `notDone` means that the command had no effect and never will.
+ * `unknown` means that the command may have taken effect, or may do so later. For a query,
+ * `notDone` and `unknown` both just mean that there is no result.
  */
 export type PortOutcome =
   | PortResult
@@ -109,8 +110,8 @@ export interface PortResult {
   /** The group whose log `index` refers to, if there are several groups. */
   readonly logName?: string;
   /**
-   * Set if the command was redirected, retried or run across groups. Reads submitted after it may
-   * then have run before it.
+   * Set if the command was redirected, retried or run across groups. In those cases, reads
+   * submitted later may have run before the command.
    */
   readonly wasRedirected?: boolean;
 }

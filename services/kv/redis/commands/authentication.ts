@@ -120,8 +120,8 @@ function areCredentialsValid(session: RedisSession, user: string, password: Uint
 }
 
 /**
- * Compares two byte strings. It always reads all of `candidate`, so that timing does not reveal how
- * much of it is correct.
+ * Compares two byte strings. Always reads all of `candidate`, so that the time taken does not
+ * reveal how much of `candidate` is correct.
  */
 function constantTimeEquals(secret: Uint8Array, candidate: Uint8Array): boolean {
   let difference = secret.length ^ candidate.length;

@@ -319,7 +319,8 @@ function formatClientLine(client: ClientState, nowMs: number): string {
 }
 
 /**
- * Returns the memory fields of CLIENT LIST, in bytes. Fields for buffers that only Redis has are 0.
+ * Returns the memory fields of CLIENT LIST, in bytes. A field is 0 if it describes a buffer that
+ * exists only in Redis.
  */
 function memoryFields({ transaction, watchedKeys, buffered }: ClientState): readonly Field[] {
   const { requestBytes, replyBytes } = buffered();

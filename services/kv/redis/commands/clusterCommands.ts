@@ -1,6 +1,7 @@
 /**
- * CLUSTER and related commands, for cluster-aware clients that send each command to the leader of
- * its keys' group. This is optional: any process forwards any command.
+ * CLUSTER and related commands. They let cluster-aware clients send each command straight to the
+ * leader of the group that owns the command's keys. Clients need not use them, because any process
+ * can forward any command.
  */
 import { coalesceRanges, type Shards } from '../../../shardable/shardRanges.js';
 import { notAnInteger } from '../../protocol/errors.js';
@@ -81,8 +82,8 @@ function shardsReply(view: ClusterView): Reply {
 }
 
 /**
- * Builds the reply to CLUSTER NODES: one line per process, with the slots of the groups that it
- * leads.
+ * Builds the reply to CLUSTER NODES. It has one line per process, listing the slots of the groups
+ * led by that process.
  */
 function nodesReply(view: ClusterView): Reply {
   const lines = nodesOf(view).map((node) => formatNode(node, view));
@@ -185,7 +186,7 @@ const countSlots = (ranges: readonly Shards[]) =>
 
 const slotMapOf = (session: RedisSession) => session.frontEnd.port.slots ?? standaloneSlotMap;
 
-/** Fetches the cluster's topology, converts it to a reply with `format`, and sends that. */
+/** Fetches the cluster's topology, converts it to a reply with `format`, and sends the reply. */
 function replyWithTopology(session: RedisSession, format: (view: ClusterView) => Reply): void {
   const slotMap = slotMapOf(session);
   const { localAddress: ownAddress } = session.client;
@@ -242,8 +243,8 @@ const getKeys: CommandHandler = (request, session) => {
 };
 
 /**
- * Extracts at most `countMax` keys from a SCAN reply, which may have more because of hash
- * collisions.
+ * Extracts at most `countMax` keys from a SCAN reply. The reply may contain more keys than that
+ * because of hash collisions.
  */
 function keysFromScan(scanReply: Reply, slot: number, countMax: number): Reply {
   if (scanReply[0] !== replyType.array) return scanReply;

@@ -3,8 +3,8 @@ import type { Request } from '../../protocol/request.js';
 import type { RedisSession } from '../session.js';
 
 /**
- * Positions of the keys among the arguments: first, last and step. A last of -1 means the final
- * argument; all zeros means no keys.
+ * The positions of the keys among a command's arguments. If `last` is -1, the keys extend to the
+ * final argument. If all three numbers are 0, the command has no keys.
  */
 export type KeyPositions = readonly [first: number, last: number, step: number];
 

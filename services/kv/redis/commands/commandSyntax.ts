@@ -1,6 +1,6 @@
 /**
- * The argument syntax of each command, and its translation for COMMAND DOCS, which redis-cli uses
- * for hints.
+ * The argument syntax of each command, and the translation of that syntax for COMMAND DOCS.
+ * redis-cli uses COMMAND DOCS to show hints.
  *
  * Notation: lower-case words are placeholders and upper-case words are literals. `[]` marks an
  * optional part, `{}` a group, `|` alternatives, and `...` repetition.
@@ -125,7 +125,10 @@ export interface ArgumentSpec {
   readonly name: string;
   /** A Redis argument type, such as `key`, `integer`, `pure-token`, `oneof` or `block`. */
   readonly type: string;
-  /** The literal that precedes the argument or, for a `pure-token`, constitutes it. */
+  /**
+   * The literal keyword that precedes the argument. For a `pure-token`, the keyword is the whole
+   * argument.
+   */
   readonly token?: string;
   readonly parts?: readonly ArgumentSpec[];
   readonly isOptional?: boolean;

@@ -1,6 +1,6 @@
 /**
- * The command table, and the dispatcher that looks up a request's command and checks its arity,
- * authentication and the memory limit before running it.
+ * The command table and the dispatcher. The dispatcher looks up a request's command. Before running
+ * the command, it checks the arity, the client's authentication and the memory limit.
  */
 
 import {
@@ -78,8 +78,8 @@ function reject(error: Reply, session: RedisSession): void {
 }
 
 /**
- * Replies to a known command with an error, and makes the open transaction, if any, fail. If the
- * command is EXEC, discards the transaction instead.
+ * Replies to a known command with an error. If a transaction is open, it is marked to fail at EXEC.
+ * If the rejected command is EXEC itself, the transaction is discarded instead.
  */
 function rejectCommand({ name }: RedisCommand, error: Reply, session: RedisSession): void {
   if (name !== 'exec') return reject(error, session);
@@ -95,14 +95,18 @@ function usesOtherDatabase({ name, flags }: RedisCommand, client: ClientState): 
 }
 
 /**
- * Whether a command may grow the data. Redis also rejects any command queued by MULTI, since the
- * queue takes memory. Here the queue is bounded, so a transaction that only deletes is allowed.
+ * Whether a command may grow the data, and must therefore be rejected while memory is full. Redis
+ * also rejects any command queued by MULTI, since the queue takes memory. Here the queue is
+ * bounded, so a transaction that only deletes is allowed.
  */
 function mayGrow({ name, flags }: RedisCommand, { transaction }: ClientState): boolean {
   return flags.includes('denyoom') || (name === 'exec' && transaction?.mayGrow === true);
 }
 
-/** Returns the requested subcommand, or the command itself if it has none or none is given. */
+/**
+ * Returns the requested subcommand. Returns `parent` itself if it has no subcommands, or if the
+ * request names no subcommand.
+ */
 function subcommandOf(parent: RedisCommand, request: Request): RedisCommand | undefined {
   if (parent.subcommands.length === 0 || request.count === 1) return parent;
   const name = `${parent.name}|${keyword(request, 1)}`;
@@ -131,7 +135,7 @@ function rejectUnknown(request: Request, session: RedisSession): void {
   const lowerCaseName = name.toLowerCase();
   if (lowerCaseName === 'post' || lowerCaseName === 'host:') {
     // This is an HTTP request, perhaps from a browser that a web page has directed to this port.
-    // Close the connection, so that its other lines are not run as commands.
+    // Close the connection, so that the rest of the HTTP request is not run as commands.
     session.end();
     return;
   }

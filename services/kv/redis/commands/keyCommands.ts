@@ -98,8 +98,8 @@ const renameIfAbsent: CommandHandler = (request, session) =>
   session.execute(commandFromRequest(operation.rename, renameFlag.ifAbsent, request));
 
 /**
- * Handles RENAME. Renaming a key to itself runs as RENAMENX, which leaves the key's version
- * unchanged, so that WATCH sees no change.
+ * Handles RENAME. Renaming a key to itself is run as RENAMENX. That leaves the key's version
+ * unchanged, so WATCH sees no change.
  */
 const rename: CommandHandler = (request, session) => {
   if (!hasSameKeys(request))
