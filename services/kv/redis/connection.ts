@@ -125,8 +125,8 @@ export class RedisConnection implements RedisSession {
   }
 
   /**
-   * Shuts down gracefully. Drops the requests not yet sent to the port, and closes the connection
-   * once the others have their replies.
+   * Shuts down gracefully. Drops the requests that have not been submitted to the `CommandPort`.
+   * Closes the connection once the submitted requests have their replies.
    */
   shutDown(): void {
     this.#pipeline.dropUnsubmitted();

@@ -160,8 +160,8 @@ class SocketSet {
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;
   /**
-   * Whether reaching the client limit has been logged. It is reset when the number of clients falls
-   * below 90% of the limit.
+   * Whether reaching the client limit has been logged. This flag is reset when the number of
+   * clients falls below 90% of the limit.
    */
   #hasReportedFull = false;
   readonly #closeCallbacks: (() => void)[] = [];

@@ -51,8 +51,8 @@ export class Pipeline {
   readonly #replyWindow: ReplyWindow;
 
   /**
-   * `onReady` is called when `isReady` may have become true. While the queue holds `bytesMax`
-   * bytes, long replies are only produced for the oldest request.
+   * `onReady` is called when `isReady` may have become true. While the queue holds `bytesMax` bytes
+   * or more, only the oldest request may produce a long reply.
    */
   constructor(port: CommandPort, onReady: () => void, bytesMax = Number.POSITIVE_INFINITY) {
     this.#port = port;
@@ -376,8 +376,8 @@ type ReadOrdering = 'inOrder' | 'older' | 'late';
  */
 interface Watermarks {
   /**
-   * The highest sequence number of a completed read. `index` is the highest log index that one has
-   * seen.
+   * The highest sequence number of a completed read. `index` is the highest log index that any
+   * completed read has seen.
    */
   sequence: number;
   index: number;
@@ -386,9 +386,10 @@ interface Watermarks {
 }
 
 /**
- * Detects violations of monotonic reads within a connection. Concurrent reads may see different
- * states: a long reply that backpressure defers comes from a newer state than the short ones behind
- * it. Each group has its own log, so only reads from the same group are compared.
+ * Detects when a connection's read sees an older state than an earlier read did. This can happen
+ * with concurrent reads: if backpressure defers a long reply, that reply comes from a newer state
+ * than the short replies queued behind it. Each group has its own log, so only reads from the same
+ * group are compared.
  */
 class ReadOrder {
   #lastSequence = 0;

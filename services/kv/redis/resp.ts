@@ -244,8 +244,8 @@ export interface InlineWords {
 
 /**
  * Splits an inline request, as typed with telnet, into words. Returns undefined for unbalanced
- * quotes. Double quotes support the escapes `\n \r \t \b \a \\ \"` and `\xhh`; single quotes only
- * `\'`.
+ * quotes. Double quotes support the escapes `\n \r \t \b \a \\ \"` and `\xhh`. Single quotes
+ * support only `\'`.
  */
 export function splitInline(line: Uint8Array, start: number, end: number): InlineWords | undefined {
   const words: InlineWords = { bytes: new Uint8Array(end - start), starts: [], ends: [] };

@@ -16,7 +16,10 @@ export const redisVersion = '7.4.0';
 export interface CommandHooks {
   /** Called just before the command is submitted. For a write, all earlier reads have completed. */
   readonly beforeSubmit?: () => void;
-  /** Converts the cluster's reply, or an error reply if there was none, into the client's reply. */
+  /**
+   * Converts the cluster's reply into the client's reply. If the cluster did not reply, this
+   * function receives an error reply instead.
+   */
   readonly transformReply: (reply: Reply) => Reply;
 }
 

@@ -41,12 +41,13 @@ export interface SlotGroup {
 /** A process, as shown to clients. */
 export interface SlotProcess {
   /**
-   * The process's id: 40 hexadecimal digits. All processes report the same id for it, and the id
-   * survives restarts.
+   * The process's id: 40 hexadecimal digits. All processes agree on this id, and it survives
+   * restarts.
    */
   readonly id: string;
   /**
-   * `host:port` of its Redis front end. Undefined means the address that the client connected to.
+   * The `host:port` of the process's Redis front end. Undefined means the address that the client
+   * connected to.
    */
   readonly address: string | undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Runs the administrative commands of one server, leadership transfer and snapshot, and reports
- * when they complete.
+ * Runs a server's two administrative commands: leadership transfer and snapshot. Reports when each
+ * command completes.
  */
 
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
@@ -88,8 +88,8 @@ export class AdminCommands {
   }
 
   /**
-   * Starts a snapshot, even if the latest one is up to date: its file may be damaged or gone.
-   * Returns an error message if it cannot start.
+   * Starts a snapshot. Does so even if the latest snapshot is up to date, because that snapshot's
+   * file may be damaged or gone. Returns an error message if no snapshot can be started.
    */
   beginSnapshot(): string | undefined {
     const { id, lastApplied, snapshotIndex, role } = this.#actor.status();
@@ -100,13 +100,13 @@ export class AdminCommands {
     const startError = this.#actor.takeSnapshot();
     if (startError === undefined) return undefined;
     [this.#snapshotError, this.#isSnapshotPending] = previousState;
-    // A running server that cannot start another snapshot reports no error if its latest one is up
-    // to date.
+    // Report no error if the server is running and its latest snapshot is already up to date.
     return role !== 'stopped' && snapshotIndex >= lastApplied ? undefined : startError;
   }
 
   /**
-   * Takes a snapshot, and calls `done` once one covers everything applied at the time of the call.
+   * Takes a snapshot. Calls `done` once a snapshot covers every entry that had been applied at the
+   * time of this call.
    */
   snapshot(done: AdminCallback): void {
     const targetIndex = this.#actor.lastApplied;
@@ -145,7 +145,10 @@ export class AdminCommands {
   }
 }
 
-/** Completes a command once: immediately when called, or with an error after a timeout. */
+/**
+ * A function that completes a command, at most once. Its method `failAfter` completes the command
+ * with an error after a timeout.
+ */
 interface Completion {
   (error: Error | undefined): void;
   failAfter(ms: number, reason: string): void;

@@ -34,8 +34,8 @@ export class EventNotices {
   }
 
   /**
-   * Logs when this server loses an election. It has lost once another election starts or another
-   * leader becomes known.
+   * Writes a log line when this server loses an election. The election counts as lost once another
+   * election starts or another leader becomes known.
    */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;

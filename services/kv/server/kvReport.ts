@@ -16,15 +16,15 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   readonly dataBytes: number;
   readonly dataBytesMax: number;
   /**
-   * The servers over their memory limit. While there are any, writes that may grow the data are
-   * rejected.
+   * The servers that are over their memory limit. While this list is not empty, writes that may
+   * grow the data are rejected.
    */
   readonly fullServers: readonly ServerId[];
   readonly keys: number;
   readonly expires: number;
   /**
-   * For a process with several groups, each group's report by name. The other fields describe the
-   * first.
+   * If the process hosts several groups, this holds each group's report by group name. The other
+   * fields then describe the first group.
    */
   readonly groups?: Readonly<Record<string, KvReport>>;
 }

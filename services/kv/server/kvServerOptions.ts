@@ -29,8 +29,8 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly redisHost?: string;
   readonly redisPort: number;
   /**
-   * The password that Redis clients must send with AUTH. Without `tls` and `clientToken`, it is
-   * also the token for native clients on other machines. Default: none.
+   * The password that Redis clients must send with AUTH. If neither `tls` nor `clientToken` is set,
+   * native clients on other machines also use this password as their token. Default: none.
    */
   readonly password?: string;
   /**

@@ -2,8 +2,8 @@
  * Enforces `maxmemory`, the memory limit for the data.
  *
  * Front ends reject writes before proposing them, so a rejection is definite and no stored format
- * depends on the limit. In the state machine, the limit would have to be the same on every server
- * forever.
+ * depends on the limit. If the state machine enforced the limit, the limit would have to be the
+ * same on every server forever.
  *
  * Every server holds all the data, so the smallest limit must apply to all. Once a second, each
  * server reports to the leader whether it is full and receives the list of full servers. While that
@@ -11,8 +11,8 @@
  * query itself. A leader of an earlier release replies with an error, which counts as an empty
  * list.
  *
- * The limit is soft. It can be exceeded by about two seconds of writes, by native clients and front
- * ends of earlier releases, and while the full server is down.
+ * The limit is soft: about two seconds of writes can exceed it. Native clients ignore the limit,
+ * and so do front ends of earlier releases. A server's limit is not enforced while it is down.
  */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
@@ -25,8 +25,8 @@ const pollIntervalMs = 1_000;
 /** How long the leader remembers that a server reported being full, in ms. */
 const fullReportTtlMs = 5_000;
 /**
- * After logging that it is full, a server logs this again only if its memory use has meanwhile
- * fallen below the limit by this fraction.
+ * A server that has logged being full does not log it again until its memory use has first fallen
+ * below the limit by this fraction.
  */
 const logHysteresis = 0.1;
 
@@ -138,7 +138,10 @@ export class MemoryLimit implements DataMemory {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Encodes the query for a group's full servers. It also reports whether server `id` is full. */
+/**
+ * Encodes the query that asks which servers of a group are over their memory limit. The query also
+ * tells the leader whether server `id` is over its own limit.
+ */
 export function encodeFullServersQuery(id: ServerId, isFull: boolean): Uint8Array {
   return encodeCommand(reservedOpcodes.fullServers, Number(isFull), encoder.encode(id));
 }

@@ -62,7 +62,10 @@ export class KeyCreations {
     this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);
   }
 
-  /** Whether `version` came from this group, and the key has certainly not been created since. */
+  /**
+   * Whether `version` came from this group, and the key has certainly not been created since that
+   * version was read.
+   */
   isUnchangedSince(key: ByteSpan, version: number): boolean {
     const time = version - this.firstVersion;
     if (time < 0 || time > this.time) return false;

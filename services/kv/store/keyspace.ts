@@ -3,9 +3,9 @@
  * is independent of commands and clocks.
  *
  * Keys are sorted by hash and divided into regions of 16 slots, which are divided into leaves.
- * Snapshots use copy-on-write: `freeze` copies the fixed-size list of regions and starts a new
- * generation, and a region or leaf of an older generation is copied before it is modified. Unused
- * views are garbage-collected.
+ * Snapshots use copy-on-write. `freeze` returns a read-only view: it copies the fixed-size list of
+ * regions and starts a new generation. A region or leaf of an older generation is copied before it
+ * is modified. Unused views are garbage-collected.
  */
 
 import { ExpiryQueue } from './expiryQueue.js';
@@ -30,8 +30,8 @@ export class Keyspace {
   #expiringCount = 0;
   #leafBytes = 0;
   /**
-   * The number of bytes that the keyspace has released but snapshot views from `freeze` still
-   * retain. They are counted only while a view is being read.
+   * The number of bytes that the keyspace has released but that snapshot views from `freeze` still
+   * retain. These bytes are counted only while a view is being read.
    */
   #viewBytes = 0;
   #readerCount = 0;
@@ -52,9 +52,9 @@ export class Keyspace {
   }
 
   /**
-   * Memory used by keys and values, in bytes. Includes spare capacity, and replaced data that is
-   * kept alive because a frozen view is being read. It is an upper bound, because a value may be
-   * shared with a view.
+   * Memory used by keys and values, in bytes. Includes spare capacity. While a view from `freeze`
+   * is being read, also includes the replaced data that the view keeps alive. The result is an
+   * upper bound, because a value may be shared with a view.
    */
   get heldBytes(): number {
     return this.#leafBytes + this.#viewBytes;
@@ -143,16 +143,17 @@ export class Keyspace {
   }
 
   /**
-   * Calls `visitor` for each key from hash `from` on, in order, until it returns false. The visitor
-   * must not modify the keyspace. Returns the hash at which it stopped, or undefined at the end.
+   * Calls `visitor` for each key from hash `from` on, in order, until the visitor returns false.
+   * The visitor must not modify the keyspace. Returns the hash at which the visit stopped, or
+   * undefined if it reached the end.
    */
   visit(from: number, visitor: (key: ByteSpan, hash: number) => boolean): number | undefined {
     return this.visitRecords(from, (leaf, index, hash) => visitor(leaf.keyAt(index), hash));
   }
 
   /**
-   * Calls `visitor` for each key from hash `from` on, as `visit` does, but passes the key's leaf
-   * and its index there.
+   * Calls `visitor` for each key from hash `from` on, as `visit` does. The visitor receives the
+   * key's leaf and the key's index in that leaf.
    */
   visitRecords(
     from: number,
@@ -213,7 +214,10 @@ export class Keyspace {
     }
   }
 
-  /** Returns a view that later writes do not affect. Takes constant time. */
+  /**
+   * Returns a read-only view of the keyspace. Later writes do not affect the view. Takes constant
+   * time.
+   */
   freeze(): FrozenKeyspace {
     this.#generation++;
     const creations = this.creations?.copy();
@@ -324,7 +328,10 @@ export class Keyspace {
     this.#expiringLeaves.update(leaf);
   }
 
-  /** Counts released memory as retained by views, if any view is being read. */
+  /**
+   * Counts released memory as still retained by the views from `freeze`, if any such view is being
+   * read.
+   */
   countReleasedBytes(bytes: number): void {
     if (this.#readerCount > 0) this.#viewBytes += bytes;
   }

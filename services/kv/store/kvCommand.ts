@@ -20,9 +20,9 @@ import type { Request } from '../protocol/request.js';
  * Opcodes, each with its arguments. Those from 128 on are read-only. A new opcode must also differ
  * from those in `reservedOpcodes`.
  *
- * The first release supports the writes up to `clear` and the reads up to `count`. It would answer
- * a newer write with an error and diverge, so newer writes (see `isNewerCommand`) are logged under
- * an entry kind that it rejects.
+ * The first release supports the writes up to `clear` and the reads up to `count`. A server of that
+ * release would answer a newer write with an error and diverge. So newer writes (see
+ * `isNewerCommand`) are logged under an entry kind that the first release rejects.
  */
 export const operation = {
   set: 1, //               key, value, optionally an expiry in ms
@@ -88,25 +88,25 @@ export function isNewerCommand(command: Uint8Array): boolean {
 
 /**
  * The maximum size of a query that goes through the log, in bytes. A longer query names many keys,
- * whose values every server would collect needlessly.
+ * and every server would needlessly collect their values.
  */
 const loggedQueryBytesMax = 256;
 /** The highest COUNT of a SCAN that goes through the log. Every server examines that many keys. */
 const loggedScanCountMax = 1000;
 
 /**
- * Whether a query may go through the log as a no-op entry, which orders it with the surrounding
- * writes. Every server runs it, so it must be short and cheap. A server of an earlier release that
- * does not know the opcode computes an error and changes nothing. `hasOneLog` says whether one
- * group holds all keys.
+ * Whether a query may go through the log as a no-op entry. The log then orders the query relative
+ * to the surrounding writes. Every server runs a logged query, so the query must be short and
+ * cheap. If a server's release does not know the opcode, that server computes an error and changes
+ * nothing. `hasOneLog` says whether one group holds all keys.
  */
 export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
   if (query.length > loggedQueryBytesMax) return false;
   switch (query[0]) {
     // KEYS never goes through the log, because its cost has no bound.
     case operation.keys:
-    // The query of WATCH gains nothing from the log, because EXEC cannot be submitted before it has
-    // the result.
+    // The query for WATCH gains nothing from the log, because EXEC cannot be submitted until the
+    // query's result has arrived.
     case operation.versions:
       return false;
     // With several groups, no single log could order these queries relative to all writes.
@@ -180,9 +180,9 @@ export const commandHeaderBytes = 2;
 const inPlaceBytesMin = 64 * 1024;
 
 /**
- * Encodes a command from the request's arguments `[from, to)`, with one copy from the receive
- * buffer. If the last argument fills nearly the whole buffer, the command is built in place
- * instead, which overwrites the request.
+ * Encodes a command from the request's arguments `[from, to)`, copying them once from the receive
+ * buffer. If the last argument fills nearly the whole buffer, the command is built inside that
+ * buffer instead. Doing so overwrites the request.
  */
 export function commandFromRequest(
   opcode: number,

@@ -6,8 +6,9 @@
  * frame holds `KV`, the format version, the log time and the number of keys. One frame per record
  * follows, in hash order.
  *
- * Format 2 is written once key creations are tracked. Its header also holds their first version and
- * their time, and frames with their cells as varints precede the records.
+ * Format 2 is written once key creations are tracked. Its header also holds `firstVersion` and
+ * `time` of the `KeyCreations` filter. Frames with the filter's cells, as varints, come before the
+ * records.
  */
 import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
 import { FieldReader, MalformedDataError, putVarint } from '../protocol/fields.js';
@@ -30,8 +31,9 @@ const creationsFormat = 2;
 const cellsPerFrame = 4096;
 
 /**
- * Returns a snapshot whose slices are encoded lazily. It can be iterated more than once. A record
- * larger than a slice gets a longer one, and a large value is yielded without being copied.
+ * Returns a snapshot whose slices are encoded lazily. The snapshot can be iterated more than once.
+ * A record that exceeds the normal slice size gets a longer slice. A large value is yielded without
+ * being copied.
  */
 export function writeKvSnapshot(view: FrozenKeyspace): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => encodeSlices(view) };
@@ -105,7 +107,7 @@ function putLength(target: Uint8Array, offset: number, length: number): number {
 
 /**
  * Builds a keyspace from snapshot chunks of any size. A chunk is not retained after `push`. After
- * an error, every further call throws it again; after `finish`, every call throws.
+ * an error, every further call throws the same error. Every call after `finish` throws too.
  */
 export class KvSnapshotReader implements IncrementalRestore {
   readonly #onFinish: (keyspace: Keyspace) => void;
@@ -115,8 +117,8 @@ export class KvSnapshotReader implements IncrementalRestore {
   /** Expected number of keys. Undefined until the header has been read. */
   #expectedKeyCount: number | undefined;
   /**
-   * The restored record of key creations. It is attached to the keyspace last, so that restoring a
-   * key does not count as creating it.
+   * The restored record of key creations. It is attached to the keyspace only after all keys are
+   * restored, so that a restored key does not count as newly created.
    */
   #creations: KeyCreations | undefined;
   /** How many cells of `#creations` are still to be read. */

@@ -128,8 +128,8 @@ function createStateMachine(
 }
 
 /**
- * Wraps a snapshot so that the keyspace counts the memory that the snapshot retains while it is
- * being read.
+ * Wraps a snapshot to tell the keyspace when the snapshot is being read. During that time, the
+ * keyspace counts the memory that the snapshot retains.
  */
 function withReadTracking(keyspace: Keyspace, view: Iterable<Uint8Array>): Iterable<Uint8Array> {
   return {

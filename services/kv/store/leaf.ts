@@ -25,8 +25,8 @@ export class Leaf implements Expiring {
   /** Index of the region that contains this leaf. */
   readonly regionIndex: number;
   /**
-   * The keyspace generation that may modify this leaf. In later generations, frozen views share the
-   * leaf, so it must be copied first.
+   * The keyspace generation that may modify this leaf. Each snapshot starts a new generation and
+   * shares the existing leaves, so a later generation must copy this leaf before modifying it.
    */
   readonly generation: number;
   /** Priority in the expiry queue, maintained by `ExpiringLeaves`; `noExpiry` if not queued. */
@@ -66,7 +66,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Returns and resets the count of bytes that this leaf has freed but a frozen leaf still holds.
+   * Returns the number of bytes that this leaf has freed but that a snapshot still retains. Resets
+   * that count.
    */
   takeReleasedBytes(): number {
     return this.#recordLog.takeReleasedBytes();
@@ -229,8 +230,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Moves the upper half of the keys to a new leaf and returns it. Keys with equal hashes stay
-   * together, so it returns undefined if all keys have the same hash.
+   * Moves the upper half of the keys to a new leaf, and returns that leaf. Keys with equal hashes
+   * must stay together. Returns undefined if all keys have the same hash.
    */
   split(): Leaf | undefined {
     const splitIndex = this.#splitIndex();
@@ -247,8 +248,9 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Returns the index at which to split: the first one from the middle on where the hash changes,
-   * or else the last such index before the middle. Returns 0 if all hashes are equal.
+   * Returns the index at which to split the leaf. This is the first index, from the middle on, at
+   * which the hash changes. If there is none, returns the last such index before the middle.
+   * Returns 0 if all hashes are equal.
    */
   #splitIndex(): number {
     const keys = this.#keys;
@@ -280,7 +282,10 @@ export class Leaf implements Expiring {
     return this.#recordLog.outOfLineValue(this.#keys.offsetAt(index));
   }
 
-  /** Like `putRecord` for an out-of-line value, but omits the value's bytes, which must follow. */
+  /**
+   * Like `putRecord`, but for a record with an out-of-line value. Omits the value's bytes. The
+   * caller must write them next.
+   */
   putRecordHeader(index: number, target: Uint8Array, targetOffset: number): number {
     return this.#recordLog.writeHeader(this.#keys.offsetAt(index), target, targetOffset);
   }

@@ -43,7 +43,7 @@ export class RecordLog {
   /** The highest version of any record appended to this log. */
   #versionMax = 0;
   /**
-   * Whether a frozen leaf shares this log's buffer. That leaf also shares the out-of-line values
+   * Whether a snapshot shares this log's buffer. That snapshot also shares the out-of-line values
    * whose version is at most `#sharedVersion`.
    */
   #isShared = false;
@@ -66,7 +66,8 @@ export class RecordLog {
   }
 
   /**
-   * Returns and resets the count of bytes that this log has freed but a frozen leaf still holds.
+   * Returns the number of bytes that this log has freed but that a snapshot still retains. Resets
+   * that count.
    */
   takeReleasedBytes(): number {
     const released = this.#releasedBytes;

@@ -17,8 +17,8 @@ export const emptyRegions = () => Array.from<Region | undefined>({ length: regio
 
 export class Region {
   /**
-   * The keyspace generation that may modify this region. In later generations, frozen views share
-   * the region, so it must be copied first.
+   * The keyspace generation that may modify this region. Each snapshot starts a new generation and
+   * shares the existing regions, so a later generation must copy this region before modifying it.
    */
   readonly generation: number;
   readonly #leaves: Leaf[];

@@ -1,6 +1,7 @@
 /**
- * Sharding support for the key-value store, whose shards are the slots of Redis Cluster: finds the
- * slots that a command touches, exports and imports slots in chunks, and encodes redirects.
+ * Sharding support for the key-value store. Its shards are the slots of Redis Cluster. This module
+ * finds the slots that a command touches, exports and imports slots in chunks, and encodes
+ * redirects.
  */
 
 import type { ShardObjection, ShardPiece } from '../../shardable/shardable.js';
@@ -223,8 +224,8 @@ export function exportSlots(
 }
 
 /**
- * Returns the last slot of the longest prefix of `slots` whose data fits in about `bytesMax` bytes.
- * The prefix has at least one slot.
+ * Finds the longest prefix of `slots` whose data fits in about `bytesMax` bytes, and returns the
+ * prefix's last slot. The prefix has at least one slot.
  */
 export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): number {
   const { begin, end } = hashRangeOf(slots);

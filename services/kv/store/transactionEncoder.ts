@@ -31,7 +31,8 @@ export class TransactionEncoder {
   #bytes = emptyBuffer;
   #length = 0;
   /**
-   * Whether `#bytes` may be returned to the pool. False once it is a view of an encoded command.
+   * Whether `#bytes` may be returned to the buffer pool. False once `#bytes` points into an encoded
+   * command.
    */
   #ownsBuffer = false;
 
@@ -53,8 +54,8 @@ export class TransactionEncoder {
   }
 
   /**
-   * Returns the complete command, and a function `setVersions` that updates the versions in the
-   * command to those that `watched` holds by then.
+   * Returns the complete command and a function `setVersions`. Calling `setVersions` copies the
+   * current versions from `watched` into the command.
    */
   encode(watched: readonly WatchedKey[]): { command: Uint8Array; setVersions: () => void } {
     let size = headerBytes + varintSize(watched.length) + this.#length;

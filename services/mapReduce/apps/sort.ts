@@ -5,8 +5,8 @@
 import type { MapReduceApp } from '../job/app.js';
 
 /**
- * The number of ASCII characters. Lines that start with one are spread over the partitions; all
- * other lines go to the last partition.
+ * The number of ASCII characters. Lines that start with an ASCII character are spread over the
+ * partitions. All other lines go to the last partition.
  */
 const asciiCount = 128;
 

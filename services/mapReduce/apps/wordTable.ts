@@ -1,6 +1,7 @@
 /**
- * A hash table that counts words without allocating a string per occurrence, which would dominate
- * the run time. It scans and stores UTF-8, so a lookup touches a few contiguous bytes.
+ * A hash table that counts words. It avoids allocating a string per occurrence, because those
+ * allocations would dominate the run time. The table scans and stores UTF-8, so a lookup touches
+ * only a few contiguous bytes.
  */
 import { splitRun } from './words.js';
 
@@ -55,8 +56,8 @@ export class WordTable {
   }
 
   /**
-   * Calls `onWord` with each word and its count. It may be called more than once for a word, in
-   * which case the counts must be added up.
+   * Calls `onWord` with each word and its count. The same word may be reported more than once. The
+   * caller must then add up its counts.
    */
   forEach(onWord: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');

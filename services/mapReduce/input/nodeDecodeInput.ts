@@ -14,8 +14,8 @@ import {
 } from './nodeInputFormat.js';
 
 /**
- * Yields the input as UTF-8. Rejects, naming the input, if it is corrupt or wrongly encoded, and
- * with `JobRefused` if its format is not supported.
+ * Yields the input as UTF-8. If the input is corrupt or wrongly encoded, rejects with an error that
+ * names the input. If its format is not supported, rejects with `JobRefused`.
  */
 export async function* toPlainUtf8(
   input: Bytes,
@@ -71,7 +71,7 @@ async function* transcode(
 
 /**
  * Reads the input's first bytes, and yields the output of `convert`. `convert` receives those bytes
- * and `all`, the whole input including them.
+ * as `head`. It also receives `wholeInput`, which starts with the same bytes.
  */
 async function* withHead(
   input: Bytes,

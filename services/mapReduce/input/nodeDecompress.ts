@@ -16,7 +16,7 @@ class CorruptInput extends Error {}
 
 /**
  * Yields the decompressed contents of all gzip members or zstd frames. If the input is corrupt,
- * rejects with an error that names it.
+ * rejects with an error that names the input.
  */
 export async function* decompress(
   input: Bytes,

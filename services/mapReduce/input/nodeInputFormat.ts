@@ -1,6 +1,7 @@
 /**
- * Detects the format of an input from its first bytes, the head. An unsupported format is rejected
- * with an error that names it, because much binary data would otherwise pass for text.
+ * Detects the format of an input from its first bytes, called the head. An unsupported format is
+ * rejected with an error that names the format. Without this check, much binary data would be
+ * mistaken for text.
  */
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
@@ -74,8 +75,8 @@ const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy
 const hadoopBlockExtension = /\.(?:snappy|lz4|lzo_deflate)$/u;
 
 /**
- * Returns how many bytes to read for format detection. That is {@link headBytes}, or more if that
- * many bytes at the start of the input contain no line end.
+ * Returns how many bytes to read for format detection. This is normally {@link headBytes}. It is
+ * more if the first `headBytes` bytes contain no line end.
  */
 export function headLength(first: Buffer): number {
   const start = first.subarray(0, headBytes);

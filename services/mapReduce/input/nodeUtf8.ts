@@ -5,8 +5,8 @@ import { isUtf8 } from 'node:buffer';
 const replacementCharacter = '\ufffd';
 
 /**
- * Throws, naming the file and offset, if `bytes` is not valid UTF-8. `text` is their decoded form
- * and `from` is their offset in the file.
+ * Throws if `bytes` is not valid UTF-8. The error names the file and the offset. `text` is the
+ * decoded form of `bytes`, and `from` is the offset of `bytes` in the file.
  */
 export function assertUtf8(text: string, bytes: Uint8Array, name: string, from: number): void {
   if (!text.includes(replacementCharacter) || isUtf8(bytes)) return;

@@ -25,8 +25,8 @@ import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, noKeys, type RedisCommand } from './command.js';
 
 /**
- * The largest valid cursor. Redis accepts 64 bits, although the cursors that this server returns
- * are key hashes, which are smaller.
+ * The largest valid cursor. Redis accepts 64-bit cursors. This server only returns key hashes as
+ * cursors, and those are smaller.
  */
 const cursorMax = 2n ** 64n - 1n;
 const countDefault = 10;

@@ -8,8 +8,8 @@ import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 
 /**
- * RAFTCHART TRANSFER [server [group]]. Replies once the transfer has started; RAFTCHART STATUS
- * shows the result. An empty name selects the most up-to-date follower.
+ * RAFTCHART TRANSFER [server [group]]. Replies once the leadership transfer has started. RAFTCHART
+ * STATUS shows the result. An empty server name selects the most up-to-date follower.
  */
 const transfer: CommandHandler = (request, session) => {
   const to = request.count > 2 ? argumentText(request, 2) || undefined : undefined;
@@ -47,8 +47,8 @@ const members: CommandHandler = (request, session) => {
 };
 
 /**
- * Handles RAFTCHART SHARDS. It replies asynchronously, as does RAFTCHART PLAN
- * `{"type":"leave","groups":["main/3"]}` below.
+ * Handles RAFTCHART SHARDS, and replies asynchronously. The next handler does the same for
+ * RAFTCHART PLAN `{"type":"leave","groups":["main/3"]}`.
  */
 const reportShards: CommandHandler = (_request, session) => {
   const { admin } = session.frontEnd.port;
@@ -87,8 +87,8 @@ function runOnServer(
 }
 
 /**
- * Returns the server of the group named by the argument at `index`, or by default of the first
- * group. If there is none, replies with an error and returns undefined.
+ * Returns this process's server in the group that the argument at `index` names. The default is the
+ * first group. If there is no such server, replies with an error and returns undefined.
  */
 function serverNamedAt(
   request: Request,

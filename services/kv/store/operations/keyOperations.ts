@@ -80,8 +80,8 @@ export const exists: KvOperation = (keyspace, command) => {
 };
 
 /**
- * Implements TTL and related commands. Log time does not advance without writes, so the remaining
- * time is measured from the caller's clock if that is later.
+ * Implements TTL and related commands. The remaining time is measured from log time or from the
+ * caller's clock, whichever is later, because log time does not advance without writes.
  */
 export const expiry: KvOperation = (keyspace, command) => {
   const item = keyspace.get(readArgument(command));

@@ -34,8 +34,8 @@ export const clear: KvOperation = (keyspace) => {
 };
 
 /**
- * Removes the keys in the given slot ranges. If those are all the keys, clears the whole store in
- * one step.
+ * Removes the keys in the given slot ranges. If the ranges contain all of the store's keys, clears
+ * the whole store in one step.
  */
 export const clearSlots: KvOperation = (keyspace, command) => {
   const ranges = readRanges(command) ?? [];
@@ -46,7 +46,8 @@ export const clearSlots: KvOperation = (keyspace, command) => {
 
 /**
  * Starts to track key creations. Missing keys get versions from the upper half of the group's
- * version range. Stored keys never get those, because log indexes stay far lower.
+ * version range. Stored keys never get such versions, because their versions come from log indexes,
+ * which stay far lower.
  */
 export const trackCreations: KvOperation = (keyspace, _command, version) => {
   keyspace.creations ??= new KeyCreations(version + versionsPerGroup / 2);

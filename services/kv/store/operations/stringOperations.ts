@@ -70,7 +70,7 @@ export const append: KvOperation = (keyspace, command, version) => {
 
 /**
  * Returns a stored value with `suffix` appended. A long value with spare capacity is extended in
- * place, which leaves the bytes already returned in replies unchanged.
+ * place. This does not change any bytes that earlier replies refer to.
  */
 function concatenate(item: StoredValue, suffix: ByteSpan, length: number): Value {
   const isOutOfLine = length >= outOfLineBytesMin;

@@ -78,9 +78,9 @@ const limitedRunner =
   };
 
 /**
- * Checks a command's precondition when a cross-group transaction is prepared. If it fails (a
- * watched key has changed, or MSETNX finds a key), returns the command's reply. Otherwise returns
- * undefined.
+ * Checks a command's precondition when a cross-group transaction is prepared. The precondition
+ * fails if a watched key has changed or MSETNX finds an existing key. Returns the command's reply
+ * on failure, and undefined otherwise.
  */
 export function failedPrecondition(keyspace: Keyspace, command: Uint8Array): Reply | undefined {
   const reader = new CommandReader(command);
