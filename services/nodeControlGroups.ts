@@ -25,8 +25,9 @@ export function lowestCgroupLimit(
 }
 
 /**
- * The folders that may hold limits: the cgroup's own and its ancestors'. In a container, the cgroup
- * may be named by its path on the host, while its files are at the root of the cgroup mount.
+ * Returns the folders that may hold limits: the folder of this process's cgroup and those of its
+ * ancestors. In a container, the cgroup may be named by its path on the host, although its files
+ * are at the root of the cgroup mount.
  */
 function cgroupFolders(controller: string, root: string): string[] {
   return readFileOrEmpty(path.join(root, 'proc/self/cgroup'))

@@ -25,9 +25,9 @@ export class Grant extends Lease {
 }
 
 /**
- * Waits for a permit, and meanwhile keeps renewing the caller's place in the queue. Rejects with
- * the signal's reason if it aborts, or with a `RaftError` if the queue is full or the connection
- * has stopped.
+ * Waits for a permit, and meanwhile keeps renewing the caller's place in the queue. If the signal
+ * aborts, rejects with the signal's reason. If the queue is full or the connection has stopped,
+ * rejects with a `RaftError`.
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
   return new Acquisition(logic, options).waitUntilGranted();
@@ -49,7 +49,8 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 interface QueuedClaim {
   readonly sentMs: number;
   /**
-   * The last fencing token issued before the claim was queued. The claim's grant gets a higher one.
+   * The last fencing token issued before the claim was queued. When the claim gets a permit, its
+   * token will be higher.
    */
   readonly lastToken: number;
 }
@@ -104,8 +105,8 @@ class Acquisition {
     const { clock, claim } = this.#client;
     const { leaseMs, validForMs } = this.#leaseTimes;
     const timeoutMs = sentMs + leaseMs / 3 - clock.monotonicMs();
-    // Accept only a token above `lastToken`, because a lagging server may still show an earlier,
-    // expired grant of this claim.
+    // Accept only a token above `lastToken`, because a lagging server may still show an expired
+    // permit that this claim held earlier.
     const token = await this.#client.watch(
       this.#logic,
       timeoutMs,
@@ -137,8 +138,8 @@ class Acquisition {
   }
 
   /**
-   * Runs `attempt`, and releases the claim if it fails. The claim may have been applied despite the
-   * error, and would then block other clients.
+   * Runs `attempt`, and releases the claim if the attempt fails. The claim may have been applied
+   * despite the error, and would then block other clients.
    */
   async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {

@@ -25,8 +25,8 @@ export interface CronRun extends Claim {
 
 export interface CronContext {
   /**
-   * The time up to which no tick is left to claim: each was claimed already, or had passed when the
-   * job was created.
+   * No tick (scheduled time) up to this time is left to claim. Each such tick has already been
+   * claimed, or had passed when the job was created.
    */
   readonly lastMs: number;
   /** The token of the last run; 0 before the first. */

@@ -1,7 +1,7 @@
 /**
- * Forwards each new configuration of the shard controller to one group, whose leader then migrates
- * the shards that it no longer owns. Run it next to each group. Running several is harmless,
- * because a group keeps only the newest plan.
+ * Forwards each new configuration of the shard controller to one group. The group's leader then
+ * migrates the shards that the group no longer owns. Run a forwarder next to each group. Running
+ * several is harmless, because a group keeps only the newest configuration.
  */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardConnection } from '../shards/moveShards.js';
@@ -20,7 +20,7 @@ const retryDelayMs = 200;
 /** How often the controller is read again while its configuration does not change, in ms. */
 const pollIntervalMs = 5_000;
 
-/** Forwards configurations until the signal aborts, and then rejects with its reason. */
+/** Forwards configurations until the signal aborts, and then rejects with the signal's reason. */
 export async function followShards<C>(
   controller: ReplicatedLogic<ReturnType<typeof shards>>,
   options: FollowShardsOptions<C>,

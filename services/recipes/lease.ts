@@ -5,8 +5,8 @@
  * The machine measures a lease in log time, from the timestamp of the owner's last command. The
  * owner measures it on its monotonic clock, starting just before it sent that command, and stops
  * one safety margin early. The owner therefore stops first, provided that the margin exceeds the
- * clock skew between servers (a new leader's clock may be ahead) plus the drift of the owner's
- * clock.
+ * clock skew between servers plus the drift of the owner's clock. The skew matters because a new
+ * leader's clock may be ahead.
  */
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 
@@ -74,8 +74,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the lease ends, with a {@link LeaseLost} if it was not released. Others may hold
-   * the resource from then on.
+   * A signal that aborts when the lease ends. If the lease was lost rather than released, the abort
+   * reason is a {@link LeaseLost}. Once the signal has aborted, others may hold the resource.
    */
   get signal(): AbortSignal {
     return this.#abortController.signal;

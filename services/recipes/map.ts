@@ -7,8 +7,8 @@ import { RaftError } from '../../actors/raftError.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
 /**
- * A value and its version, which is the number of the write that stored it. Later writes have
- * higher numbers.
+ * A value and its version. The version is the sequence number of the write that stored the value,
+ * so later writes have higher versions.
  */
 export interface MapEntry<V = unknown> {
   readonly value: V;
@@ -72,8 +72,8 @@ export interface ReplicatedMap<V> {
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
   /**
-   * Sets the value only if the entry has this version; 0 means that it must be absent. Resolves
-   * with whether the value was set.
+   * Sets the value only if the entry has this version. Version 0 means that the entry must be
+   * absent. Resolves with whether the value was set.
    */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**

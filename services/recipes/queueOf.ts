@@ -27,8 +27,9 @@ export class Taken<V> extends Lease {
   }
 
   /**
-   * Marks the item as done, which removes it. Rejects with a `RaftError` if it was already requeued
-   * (RAFT_APPLY_THREW), or if the outcome is unknown; it may then be redelivered.
+   * Marks the item as done and removes it from the queue. Rejects with a `RaftError` if the item
+   * was already requeued (RAFT_APPLY_THREW), or if the outcome is unknown. After a rejection, the
+   * item may be delivered again.
    */
   async acknowledge(): Promise<void> {
     this.end(new Error('the item was acknowledged'));
@@ -41,8 +42,8 @@ export interface ReplicatedQueue<V> {
   /** Appends an item and resolves with its sequence number. */
   push(value: V): Promise<number>;
   /**
-   * Waits for an item and takes it. The item is requeued on `release` or when its lease expires.
-   * Rejects with the signal's reason if that aborts.
+   * Waits for an item and takes it. The item is requeued on `release` or when its lease expires. If
+   * the signal aborts, rejects with the signal's reason.
    */
   take(options?: TakeOptions): Promise<Taken<V>>;
   /**

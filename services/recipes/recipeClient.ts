@@ -34,10 +34,10 @@ export class RecipeClient {
   }
 
   /**
-   * Sends an idempotent event until it is confirmed, and returns the resulting snapshot and the
-   * monotonic time at which it was sent. Retries if the response took longer than `validForMs`,
-   * because the lease may have expired. With `isUninterruptible`, the signal does not abort a call
-   * in flight, so that the caller learns what it must release.
+   * Sends an idempotent event until it is confirmed. Returns the resulting snapshot and the
+   * monotonic time at which the event was sent. Retries if the response took longer than
+   * `validForMs`, because the lease may have expired. If `isUninterruptible` is set, the signal
+   * does not abort a call in flight. The caller then learns what it has acquired and must release.
    */
   async executeWithRetry<M extends AnyStateMachine>(
     logic: ReplicatedLogic<M>,

@@ -28,8 +28,8 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   /** How late a tick may still be claimed if `missed` is `skip`, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
   /**
-   * Whether a tick is run again if its runner died, threw or lost its lease. With the default,
-   * *atMostOnce*, it is not.
+   * Whether a tick is run again if its runner died, threw or lost its lease. `atLeastOnce` runs the
+   * tick again. The default, `atMostOnce`, does not.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
@@ -48,8 +48,8 @@ export interface Run {
 }
 
 /**
- * The function that a cron job runs for each scheduled time. If it returns a promise, the run lasts
- * until that settles.
+ * The function that a cron job runs for each scheduled time. If the function returns a promise, the
+ * run lasts until the promise settles.
  */
 export type Work = (run: Run) => unknown;
 

@@ -2,8 +2,9 @@
  * The semaphore machine: up to `permits` clients hold it, and the others wait in FIFO order. A lock
  * is a semaphore with one permit.
  *
- * Each grant has a fencing token, higher than all earlier ones. A resource that rejects tokens
- * lower than the highest it has seen is safe from a holder that missed the expiry of its lease.
+ * Each granted permit has a fencing token, higher than all earlier tokens. A resource should reject
+ * tokens lower than the highest it has seen. That protects the resource from a holder that has not
+ * noticed the expiry of its lease.
  */
 import { assign, setup } from 'xstate';
 import {
@@ -27,7 +28,9 @@ export interface Holder extends Waiter {
 }
 
 export interface SemaphoreContext {
-  /** The fencing token of the most recent grant, or 0 if no permit has been granted yet. */
+  /**
+   * The fencing token of the most recently granted permit, or 0 if no permit has been granted yet.
+   */
   readonly lastToken: number;
   readonly holders: readonly Holder[];
   /** The waiting clients, in FIFO order. The queue is empty while a permit is free. */
@@ -51,8 +54,8 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
     }
   /**
-   * Releases the grant with this token, if the claim still holds it. Without a token, releases any
-   * grant of the claim. Also removes the claim from the queue.
+   * Releases the permit with this token, if the claim still holds it. Without a token, releases any
+   * permit that the claim holds. Also removes the claim from the queue.
    */
   | { readonly type: 'release'; readonly claim: string; readonly token?: number };
 

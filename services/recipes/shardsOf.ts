@@ -12,8 +12,8 @@ export interface ShardController {
   /** Assigns the shards from `first` to `last` (default: only `first`) to a group. */
   move(group: string, first: number, last?: number): Promise<ShardConfiguration>;
   /**
-   * Returns the latest configuration, or the one with this number. Resolves with undefined if that
-   * one is no longer retained or does not exist yet.
+   * Returns the latest configuration, or the configuration with the given number. Resolves with
+   * undefined if the requested configuration is no longer retained or does not exist yet.
    */
   query(): Promise<ShardConfiguration>;
   query(configurationNumber: number): Promise<ShardConfiguration | undefined>;

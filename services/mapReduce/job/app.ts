@@ -23,9 +23,9 @@ export type Pairs<V extends Json> =
   | AsyncIterable<readonly [string, V]>;
 
 /**
- * The result of reduce: the text that follows the key and a separator on the output line. For an
- * empty string, the key is written alone. For an iterable, one line per item is written lazily. For
- * undefined, no line is written.
+ * The result of reduce: the text that follows the key and a separator on the output line. An empty
+ * string writes the key alone. An iterable writes one line per item, lazily. Returning undefined
+ * writes no line.
  */
 export type Output = string | number | undefined | Iterable<string | number>;
 
@@ -51,8 +51,8 @@ export type MapAnswer<V extends Json> = Pairs<V> | void | Promise<Pairs<V> | voi
 export interface ContentsApp<V extends Json = any> extends AppBase<V> {
   readonly reads?: 'contents' | undefined;
   /**
-   * Called once per input split: a whole file, or a range of whole lines of a large file. Emits or
-   * returns pairs.
+   * Called once per input split. A split is a whole file, or a range of whole lines of a large
+   * file. The function emits or returns key-value pairs.
    */
   map(name: string, contents: string, emit: Emit<V>): MapAnswer<V>;
 }
@@ -61,8 +61,9 @@ export interface ContentsApp<V extends Json = any> extends AppBase<V> {
 export interface LinesApp<V extends Json = any> extends AppBase<V> {
   readonly reads: 'lines';
   /**
-   * Called once per input split, with its lines, without line terminators. The lines are read
-   * lazily, and only until the call ends. Each iteration starts at the first line.
+   * Called once per input split. `lines` yields the split's lines without their terminators. The
+   * lines are read lazily, and can be read only until the call ends. Each iteration starts at the
+   * first line.
    */
   map(name: string, lines: Iterable<string>, emit: Emit<V>): MapAnswer<V>;
 }

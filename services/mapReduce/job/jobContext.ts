@@ -7,7 +7,10 @@ export type JobStage = 'mapping' | 'reducing' | 'publishing';
 /** One execution of a task by one worker. */
 export interface Attempt {
   readonly task: number;
-  /** The attempt's id, unique and increasing within the job. Its files are named after it. */
+  /**
+   * The attempt's id, unique and increasing within the job. The attempt's file names contain this
+   * id.
+   */
   readonly token: number;
   readonly worker: string;
   /** The deadline, in log time (ms since 1970). */
@@ -15,8 +18,8 @@ export interface Attempt {
   /** Whether the attempt has timed out, in which case its task has been requeued. */
   readonly isLate: boolean;
   /**
-   * The number of input records that this attempt skips: those of its task that were marked as
-   * skipped when it started.
+   * The number of input records that this attempt skips. These are the records of its task that
+   * were already marked as skipped when the attempt started.
    */
   readonly leftOut: number;
 }
@@ -27,8 +30,8 @@ export interface TaskRecord extends ByteRange {
 }
 
 /**
- * An input record, or a task's whole input split, that was skipped because the map function failed
- * on it.
+ * Input that was skipped because the map function failed on it. This is either one input record or
+ * a task's whole input split.
  */
 export interface Skipped extends TaskRecord {
   readonly reason: string;

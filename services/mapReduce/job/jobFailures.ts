@@ -15,8 +15,9 @@ import { finishTask, skippedToken } from './jobTasks.js';
  */
 export const skippedMax = 1_000;
 /**
- * Once a failing record is known, a task gets at least this many attempts. The first crash of a
- * process does not identify the record, and two more failures are needed before it is skipped.
+ * A task gets at least this many attempts once the input record that makes it fail is known. The
+ * first crash of a process does not identify the record. Two more failures are needed before the
+ * record is skipped.
  */
 const attemptsForBadRecord = 3;
 /** Failure reasons come from user code, so they are truncated to this length. */

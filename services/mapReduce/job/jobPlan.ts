@@ -15,9 +15,9 @@ export interface InputFile {
   /** The file's path, if it differs from `name`. */
   readonly path?: string | undefined;
   /**
-   * The files that this entry combines into one task, if any: several small ones, or one that
-   * cannot be split. Byte offsets in the task run through these files in order, and an empty file
-   * counts as one byte.
+   * The files that this entry combines into one task, if any. These are either several small files,
+   * or one file that cannot be split. The task's byte offsets run through these files in order. An
+   * empty file counts as one byte.
    */
   readonly parts?: readonly InputPart[] | undefined;
 }
@@ -25,8 +25,8 @@ export interface InputFile {
 /** An input file that one map task reads in full. */
 export interface InputPart extends InputFile {
   /**
-   * Whether the file must be decoded from its start: it is compressed, is not UTF-8, or has CR line
-   * ends.
+   * Whether the file must be decoded from its start. This is the case if the file is compressed, is
+   * not UTF-8, or has CR line ends.
    */
   readonly isEncoded?: boolean | undefined;
 }
@@ -47,15 +47,15 @@ export interface JobPlan {
   /** How long an attempt may take before its task is reassigned, in ms of log time. */
   readonly taskTimeoutMs: number;
   /**
-   * How long a worker process may spend on one task, in ms. After that it is killed, and its
-   * attempt fails.
+   * How long a worker process may spend on one task, in ms. After that, the process is killed and
+   * its attempt fails.
    */
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
   /**
-   * Whether to skip input on which the map function fails: the failing record if it is known, or
-   * else the whole split.
+   * Whether to skip input on which the map function fails. If the failing record is known, only
+   * that record is skipped. Otherwise the whole split is skipped.
    */
   readonly isSkipping: boolean;
   /** The encoding of input without a byte-order mark. Default: UTF-8. */
@@ -75,7 +75,8 @@ export const planDefaults = {
 } as const;
 
 /**
- * The size limits of a job plan. They are needed because the plan is part of the replicated state.
+ * The size limits of a job plan. Limits are needed because the plan is part of the replicated
+ * state.
  */
 export const planLimits = {
   mapTasksMax: 20_000,

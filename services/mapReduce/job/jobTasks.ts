@@ -16,7 +16,10 @@ export function submitJob(initialContext: JobContext, plan: JobPlan): JobContext
   return { ...initialContext, plan, tasks, submittedMs: now() };
 }
 
-/** Starts the next stage: stores the previous stage's winning tokens and creates the new tasks. */
+/**
+ * Starts the next stage and creates its tasks. Stores the tokens of the attempts that completed the
+ * previous stage's tasks.
+ */
 export function enterStage(
   context: JobContext,
   stage: Exclude<JobStage, 'mapping'> | 'ended',
@@ -61,8 +64,8 @@ function firstUnattendedRetry({ again, attempts }: JobContext): number | undefin
 }
 
 /**
- * The requeued task to assign next, if any. A timed-out task that is still running goes after all
- * new tasks, because its attempt may yet finish first.
+ * The requeued task to assign next, if any. A timed-out task that is still running is assigned only
+ * after all new tasks, because its running attempt may still finish first.
  */
 function nextRetry(context: JobContext): number | undefined {
   return (

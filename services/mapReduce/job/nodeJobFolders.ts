@@ -1,8 +1,8 @@
 /**
  * Creates and removes job folders, and cleans up orphaned ones.
  *
- * Only the submitter creates a job's folder, and it is renamed before removal. So a worker that has
- * not yet noticed the job's end cannot write into it.
+ * Only the submitter creates a job's folder. The folder is renamed before it is removed. So a
+ * worker that has not yet noticed the job's end cannot write into the folder.
  */
 
 import {
@@ -24,8 +24,9 @@ import { JobRefused } from './jobRefused.js';
 const ownerFileName = 'owner';
 
 /**
- * The process that owns a local job's folder, recorded so that others can clean up if it is killed.
- * A pid is only meaningful for one machine, boot and pid namespace, so the record includes them.
+ * The process that owns a local job's folder. The owner is recorded so that other processes can
+ * remove the folder if the owner is killed. A pid is only meaningful for one machine, boot and pid
+ * namespace, so the record includes all three.
  */
 interface JobOwner {
   /** The host name, boot id and pid namespace in which `pid` is meaningful. */
@@ -80,7 +81,10 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Identifies the host, the boot and the pid namespace, which differs between containers. */
+/**
+ * Identifies the host, the boot and the pid namespace. The pid namespace differs between
+ * containers.
+ */
 function machineIdentity(): string {
   const boot = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
   return [hostname(), boot, readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))].join(' ').trim();
@@ -97,8 +101,8 @@ function statusFields(pid: number): readonly string[] {
 }
 
 /**
- * Returns the result of `read`, or an empty string if it throws, as reading `/proc` does on systems
- * other than Linux.
+ * Returns the result of `read`, or an empty string if `read` throws. Reading `/proc` throws on
+ * systems other than Linux.
  */
 function readOrEmpty(read: () => string): string {
   try {
@@ -147,7 +151,10 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
   }
 }
 
-/** Removes a folder, with retries: writes that began before its rename may still create files. */
+/**
+ * Removes a folder. Retries on failure, because writes that began before the folder was renamed may
+ * still create files in it.
+ */
 function removeWithRetries(folder: string): void {
   for (let retriesLeft = 3; ; retriesLeft--) {
     try {

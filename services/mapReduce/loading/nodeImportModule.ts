@@ -1,6 +1,6 @@
 /**
- * Imports a user's module, including forms that Windows tools produce and Node does not accept: an
- * upper-case extension, or UTF-16.
+ * Imports a user's module. Also accepts two things that Windows tools produce and Node rejects: an
+ * upper-case file extension, and UTF-16 source text.
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';

@@ -1,7 +1,7 @@
 /**
  * Locates the syntax error in a module that failed to load. Node prints the location only for an
- * uncaught error, so a child process imports the module again. That runs no user code, because all
- * imported modules are compiled before any is evaluated.
+ * uncaught error, so a child process imports the module again. The second import runs no user code,
+ * because Node compiles all imported modules before it evaluates any of them.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';

@@ -5,8 +5,8 @@ import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
 
 /**
- * Cancels a job, so that it produces no output, and removes its folder if that is accessible.
- * Idempotent. Rejects with {@link JobRefused} if the job does not exist, is publishing, or has
+ * Cancels a job, so that it produces no output. Removes the job's folder if this process can access
+ * it. Idempotent. Rejects with {@link JobRefused} if the job does not exist, is publishing, or has
  * already succeeded or failed.
  */
 export async function cancelJob(connection: ActorConnection, name: string): Promise<void> {

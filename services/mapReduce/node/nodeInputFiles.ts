@@ -70,8 +70,8 @@ export async function resolveInputFiles(
 }
 
 /**
- * Returns how many tasks to combine small files into. There are several per worker, so that faster
- * workers can take more.
+ * Returns how many tasks to combine small files into. There are several tasks per worker, so that
+ * faster workers can take more of them.
  */
 function combinedTaskCount(): number {
   return Math.max(combinedTasksMin, 4 * defaultWorkerCount());

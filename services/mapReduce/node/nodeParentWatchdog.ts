@@ -26,7 +26,10 @@ const watchdogSource = `
 
 const minimalResources = { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
 
-/** Starts the watchdog. The parent passes its own pid, because it may die before this call. */
+/**
+ * Starts the watchdog. The parent supplies `parentPid`, because the parent may already have died
+ * when this function is called.
+ */
 export function endWithParent(parentPid: number): void {
   // The watchdog needs none of this process's flags or loaders.
   const options = {

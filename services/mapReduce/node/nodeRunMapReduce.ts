@@ -50,8 +50,8 @@ export interface MapReduceRun {
   readonly job: string;
   readonly plan: JobPlan;
   /**
-   * Settles when the job has ended and this process has cleaned up. Rejects with {@link JobFailed},
-   * {@link JobCancelled} or `WorkersFailed`, in which case there are no outputs.
+   * Settles when the job has ended and this process has cleaned up. May reject with {@link
+   * JobFailed}, {@link JobCancelled} or `WorkersFailed`. After a rejection there are no outputs.
    */
   readonly ended: Promise<MapReduceResult>;
   /** Requests cancellation. A job that is already publishing runs to completion. */
@@ -78,9 +78,10 @@ export class JobCancelled extends Error {
 
 /**
  * Runs a job and returns its outputs. If the signal aborts, cancels the job and rejects with the
- * signal's reason. Rejects with `JobRefused` or `AppRefused` before the job starts; with {@link
- * JobFailed}, {@link JobCancelled} or `WorkersFailed` if it does not succeed; and with a
- * `RaftError` if the cluster is unreachable. No output is left in these cases.
+ * signal's reason. An invalid request rejects with `JobRefused` or `AppRefused` before the job
+ * starts. An unsuccessful job rejects with {@link JobFailed}, {@link JobCancelled} or
+ * `WorkersFailed`. An unreachable cluster rejects with a `RaftError`. No output is left in any of
+ * these cases.
  */
 export async function runMapReduce(options: MapReduceOptions): Promise<MapReduceResult> {
   const { signal } = options;
@@ -99,9 +100,9 @@ export async function runMapReduce(options: MapReduceOptions): Promise<MapReduce
 }
 
 /**
- * Submits a job and returns a handle to it. Rejects, leaving nothing behind, with `JobRefused` or
- * `AppRefused` for an invalid request, with a `RaftError` if the cluster is unreachable, or with
- * the signal's reason.
+ * Submits a job and returns a handle to it. If the request is invalid, rejects with `JobRefused` or
+ * `AppRefused`. If the cluster is unreachable, rejects with a `RaftError`. If the signal aborts,
+ * rejects with the signal's reason. A failed submission leaves nothing behind.
  */
 export async function startMapReduce(options: MapReduceOptions): Promise<MapReduceRun> {
   const { cluster, onCleared, signal } = options;
@@ -123,7 +124,10 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
   }
 }
 
-/** Rejects piped input, whose temporary file the cluster's workers cannot read. */
+/**
+ * Throws if any input is piped. Piped input is stored in a temporary file, and the cluster's
+ * workers cannot read that file.
+ */
 function assertSharedInput({ files }: JobPlan): void {
   const localFile = files
     .flatMap((file) => file.parts ?? [file])

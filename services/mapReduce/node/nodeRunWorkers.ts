@@ -43,9 +43,9 @@ export class WorkersFailed extends Error {
 
 /**
  * Runs worker processes for a cluster until the signal aborts, and resolves when they have exited.
- * Dead processes are replaced, and workers wait for an unreachable cluster. Rejects with {@link
- * WorkersFailed}, or with {@link JobRefused} for invalid options or a cluster that does not run
- * jobs.
+ * Dead processes are replaced. If the cluster is unreachable, the workers wait for it. Rejects with
+ * {@link WorkersFailed} if processes keep dying during startup. Rejects with {@link JobRefused} if
+ * the options are invalid or the cluster does not run jobs.
  */
 export async function runWorkers(options: RunWorkersOptions): Promise<void> {
   const connection = connectTo(options.cluster);
@@ -107,7 +107,9 @@ class WorkerPool {
     this.#stopController.abort();
   }
 
-  /** Runs one worker until the pool stops, replacing its process whenever that ends. */
+  /**
+   * Runs one worker until the pool stops. Whenever the worker's process ends, starts a new process.
+   */
   async superviseWorker(): Promise<void> {
     const { signal } = this.#stopController;
     while (!signal.aborted) {

@@ -27,7 +27,10 @@ export interface JobRequest
   /** The path of a module, or the name of a built-in app. */
   readonly app: string;
   readonly parameters?: Parameters;
-  /** Files, folders, or `-` for standard input, which only local workers can read. */
+  /**
+   * The input files or folders. The name `-` means standard input. Only local workers can read
+   * standard input.
+   */
   readonly files: readonly string[];
   readonly outFolder: string;
 }
@@ -41,7 +44,7 @@ const copiedOptions = [
 
 /**
  * Builds a validated plan. Rejects with {@link JobRefused} or `AppRefused` if the request is
- * invalid. If the signal aborts, stops reading standard input and rejects with its reason.
+ * invalid. If the signal aborts, stops reading standard input and rejects with the signal's reason.
  */
 export async function createJobPlan(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
   const { app, files, outFolder, parameters = {} } = request;
@@ -76,8 +79,8 @@ function assertTextOptions({ encoding, separator = ' ' }: JobRequest): void {
 }
 
 /**
- * Rejects an output folder that contains any output file, even one that this job would not
- * overwrite: a reader would mistake the outputs of two jobs for those of a single job.
+ * Throws if the output folder contains any output file, even a file that this job would not
+ * overwrite. Otherwise a reader could mistake the outputs of two jobs for those of a single job.
  */
 function assertNoOutputs({ outFolder }: JobPlan): void {
   const name = listFolder(outFolder).find(isOutputName);
@@ -88,7 +91,8 @@ function assertNoOutputs({ outFolder }: JobPlan): void {
 
 export interface SubmitOptions {
   /**
-   * Whether the coordinator, and so the job, lives only as long as this process. Default: false.
+   * Whether the coordinator runs in this process. If so, the job ends when this process does.
+   * Default: false.
    */
   readonly isLocal?: boolean;
   /** Called with a message for each orphaned job folder that was removed. */

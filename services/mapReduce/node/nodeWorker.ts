@@ -28,8 +28,8 @@ interface WorkerLoopOptions {
   /** Returns the function that runs the named job's tasks. */
   readonly perform: (jobName: string) => Perform;
   /**
-   * Called with a job's name when the worker starts on that job, and with undefined when it stops
-   * working on it.
+   * Called with a job's name when the worker starts on that job. Called with undefined when the
+   * worker stops working on the job.
    */
   readonly onJob?: (job: string | undefined) => void;
 }
@@ -52,8 +52,9 @@ export interface RunWorkerOptions {
 const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
 
 /**
- * Runs tasks in this process until the signal aborts; the current task is finished first. Use
- * `runWorkers` to be protected from a map function that hangs or exits the process.
+ * Runs tasks in this process until the signal aborts. The current task is finished before the
+ * worker stops. For protection against a map function that hangs or exits the process, use
+ * `runWorkers` instead.
  */
 export function runWorker(options: RunWorkerOptions): Promise<void> {
   const { worker = randomUUID(), memoryBytes: bytesMax } = options;
@@ -85,8 +86,9 @@ function hasQueuedJobs({ context }: SnapshotFrom<Board>): boolean {
 }
 
 /**
- * Works on the first job with a task that no worker is running, and returns whether there was any
- * work. Timed-out tasks come last, because a task that hangs one worker may hang this one too.
+ * Works on the first job that has a task that no worker is running. Returns whether there was any
+ * work. Timed-out tasks are tried last, because a task that hangs another worker may hang this
+ * worker too.
  */
 async function workOnNextJob(
   jobs: readonly string[],
@@ -108,15 +110,15 @@ async function workOnNextJob(
 }
 
 /**
- * Whether a job on the board has ended. A job gets its plan before it is put on the board, so a
- * missing plan means that the job ended long ago.
+ * Whether a job in the job queue has ended. A job gets its plan before it is queued, so a missing
+ * plan means that the job ended long ago.
  */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
 /**
- * Runs one task of a job. If the job is first on the board, keeps running its tasks, because no
+ * Runs one task of a job. If the job is first in the job queue, keeps running its tasks, because no
  * other job has priority over it.
  */
 async function runTasks(

@@ -20,10 +20,10 @@ const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.ur
  */
 const memoryFlags = ['--expose-gc', '--max-semi-space-size=8', '--single-threaded-gc'];
 /**
- * Environment variables that tune glibc's allocator. By default it returns large blocks to the
- * kernel at once, and allocating them again costs a quarter of a worker's time. With these
- * thresholds it keeps enough memory to hold one split both as bytes and as a string.
- * `GLIBC_TUNABLES` requests 2 MiB pages if available.
+ * Environment variables that tune glibc's allocator. By default, the allocator returns large blocks
+ * to the kernel at once. Allocating them again costs a quarter of a worker's time. With these
+ * thresholds, the allocator keeps enough memory to hold one input split both as bytes and as a
+ * string. `GLIBC_TUNABLES` requests 2 MiB pages if available.
  */
 const memoryVariables = {
   MALLOC_MMAP_THRESHOLD_: `${24 * 1024 * 1024}`,
@@ -35,7 +35,8 @@ const memoryVariables = {
 const prestartedProcesses: WorkerProcess[] = [];
 
 /**
- * Prestarts processes, so that workers need not wait. Returns a function that kills unused ones.
+ * Starts worker processes in advance, so that workers need not wait for them. Returns a function
+ * that kills the processes that are still unused.
  */
 export function prestartWorkers(count: number): () => void {
   while (prestartedProcesses.length < count) prestartedProcesses.push(new WorkerProcess());

@@ -15,8 +15,9 @@ export function collectGarbage(): void {
 }
 
 /**
- * Counts the bytes read from sorted runs, and collects garbage periodically. In a merge of many
- * runs, the data lives long enough to be promoted to the old generation, which V8 rarely collects.
+ * Counts the bytes read from sorted runs, and collects garbage periodically. When many runs are
+ * merged, their data lives long enough to reach V8's old generation. V8 rarely collects that
+ * generation by itself.
  */
 export function collectAfterReading(bytes: number): void {
   readBytes += bytes;
@@ -26,9 +27,9 @@ export function collectAfterReading(bytes: number): void {
 const retainedInstances = new Map<unknown, object>();
 
 /**
- * Retains the latest instance of each class. V8 discards a class's optimized code when its last
- * instance is collected, which would happen after every task. The instance must be small once its
- * task has ended.
+ * Keeps the latest instance of each class alive. V8 discards a class's optimized code when the last
+ * instance is collected. Without this function, that would happen after every task. The instance
+ * must hold little memory once its task has ended.
  */
 export function retainForJit<T extends object>(instance: T): T {
   retainedInstances.set(instance.constructor, instance);

@@ -3,10 +3,10 @@
  * `await` would silently drop pairs.
  *
  * A call that started nothing asynchronous is finished when it returns. For other calls, garbage
- * collection shows whether they are finished: code that may still emit retains the call's `emit`,
- * and pending work retains its async context. The task waits for a call only while both are
- * retained, because an app may legitimately keep `emit` in a variable, or keep a connection open
- * for the next call.
+ * collection shows whether they are finished. Code that may still emit retains the call's `emit`.
+ * Pending work retains the call's async context. The task waits for a call only while both are
+ * retained. Either one alone is harmless: an app may keep `emit` in a variable, or keep a
+ * connection open for the next call.
  */
 
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
@@ -19,8 +19,8 @@ import { collectGarbage } from './nodeGarbageCollection.js';
 /** The longest pause between checks for unfinished map calls, in ms. Pauses grow up to this. */
 const pauseMsMax = 100;
 /**
- * A task fails if one of its map calls could still emit pairs after the task has waited this long,
- * in ms.
+ * How long a task waits for its map calls to finish their asynchronous work, in ms. If a call could
+ * still emit pairs after that, the task fails.
  */
 const settleTimeoutMs = 60_000;
 
@@ -28,7 +28,7 @@ const remedy = 'it must await all work that emits';
 
 /**
  * Gives each map call a context object. That object stays reachable as long as any async resource
- * that the call created.
+ * created by the call is reachable.
  */
 const context = new AsyncLocalStorage<object>();
 

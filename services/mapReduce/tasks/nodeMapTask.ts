@@ -28,9 +28,9 @@ import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
 /**
- * A pair buffer that does not attribute errors to the current record while it spills to disk. A
- * record is to blame for errors in its own pairs, but not for errors in sorting and writing all
- * earlier ones.
+ * A pair buffer that does not attribute errors to the current input record while it spills to disk.
+ * A record is to blame for errors in its own pairs. It is not to blame for errors in sorting and
+ * writing the pairs of earlier records.
  */
 export class MapBuffer extends PairBuffer {
   readonly #record: CurrentRecord;
@@ -77,8 +77,8 @@ export interface TaskEnvironment {
 }
 
 /**
- * Resolves when all intermediate files are durable. Rejects with the app's error, as a {@link
- * RecordFailure} if a record caused it.
+ * Runs a map task, and resolves when all intermediate files are durable. Rejects if the app throws.
+ * If an input record caused the error, the error is wrapped in a {@link RecordFailure}.
  */
 export async function mapTask(assignment: Assignment, environment: TaskEnvironment): Promise<void> {
   const { plan, token } = assignment;
@@ -133,8 +133,8 @@ async function writeMerged(
 }
 
 /**
- * Creates the tracker of the current record. It reports records to the parent only if the task has
- * failed before, because that costs a system call per record.
+ * Creates the tracker of the current input record. Reporting records to the parent process costs a
+ * system call each, so the tracker reports them only if the task has failed before.
  */
 function createCurrentRecord({ token, isCareful }: Assignment, lastGasp?: LastGasp): CurrentRecord {
   if (lastGasp === undefined || !isCareful) return new CurrentRecord();

@@ -6,8 +6,9 @@ import { removeJobFolder } from '../job/nodeJobFolders.js';
 import { syncFolder } from './nodeRunFile.js';
 
 /**
- * Publishes the winning attempts' outputs. Idempotent, so it can finish another worker's attempt.
- * Rejects, moving nothing, if another program's file occupies an output path.
+ * Publishes the outputs of the attempts that completed the reduce tasks. Idempotent, so it can
+ * finish what another worker started. If another program's file occupies an output path, rejects
+ * before moving any file.
  */
 export async function publish({ reduces }: Assignment, folder: JobFolder): Promise<void> {
   reduces.forEach((token, reduce) => {

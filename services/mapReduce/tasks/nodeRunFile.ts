@@ -32,7 +32,10 @@ export class RunFile {
     if (this.#pendingLength >= bufferLength) this.#flush();
   }
 
-  /** Writes pairs and flushes them to save memory: a thousand files may be open at once. */
+  /**
+   * Writes pairs and flushes them at once. Flushing saves memory, because a thousand files may be
+   * open at the same time.
+   */
   writePairs(entries: Iterable<KeyValues>): void {
     for (const entry of entries) this.write(pairLine(entry));
     this.#flush();
@@ -84,7 +87,8 @@ export function writeRun(path: string, entries: Iterable<KeyValues>): void {
 }
 
 /**
- * Opens a file for each path, calls `write`, and commits all files durably. Closes them on errors.
+ * Opens a file for each path, calls `write`, and commits all files durably. If an error occurs,
+ * closes the files.
  */
 export async function writeFiles(
   paths: readonly string[],

@@ -18,8 +18,8 @@ export interface TitledSplit extends Split {
 }
 
 /**
- * Returns the text of the lines that start in the split. Returns undefined if there are none,
- * except for a file's first split.
+ * Returns the text of the lines that start in the split. Returns undefined if no line starts there.
+ * A file's first split always returns a string, even if the file is empty.
  */
 export async function readSplit(split: TitledSplit): Promise<string | undefined> {
   const { name, from, to, title = name } = split;

@@ -34,8 +34,8 @@ const valueOverheadBytes = 48;
 export class PairBuffer {
   readonly #options: PairBufferOptions;
   /**
-   * For each key, its combined value. If the app has no combiner, the address of the key's values
-   * in `#chains` instead.
+   * Maps each key to its combined value. If the app has no combiner, maps each key to the address
+   * of its values in `#chains` instead.
    */
   #values = new Map<string, Json>();
   readonly #chains = new ValueChains();
@@ -117,7 +117,7 @@ export class PairBuffer {
   }
 }
 
-/** Copies a long string, which may be a slice that retains a much larger one. */
+/** Copies a long string, because it may be a slice that keeps a much larger string alive. */
 function detachString(text: string): string {
   return text.length < sliceLengthMin ? text : (JSON.parse(JSON.stringify(text)) as string);
 }

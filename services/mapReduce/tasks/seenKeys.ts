@@ -4,8 +4,8 @@
  */
 
 /**
- * Keys are remembered in two sets, the latest and the one before. This is the default size limit of
- * each set, in characters.
+ * The default size limit of one set of remembered keys, in characters. Two sets are kept: the
+ * current set and the previous set.
  */
 const lengthMaxDefault = 8 * 1024 * 1024;
 /** The estimated overhead per key, in characters. */
@@ -23,8 +23,8 @@ export class SeenKeys {
 
   /**
    * Records that the lines of a key begin. Throws if the key has occurred before. Only the last few
-   * hundred thousand keys are remembered. That is enough to catch a locale-aware sort, which can
-   * separate equal keys, but only by far fewer keys than that.
+   * hundred thousand keys are remembered. That is enough to detect a locale-aware sort. Such a sort
+   * can separate equal keys, but it puts far fewer other keys between them.
    */
   add(key: string): void {
     if (this.#latestKeys.has(key) || this.#earlierKeys.has(key)) throw repeatedKeyError(key);

@@ -37,8 +37,8 @@ export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
   /**
-   * Builds the text of one batch of values. It is empty between batches, so all readers can share
-   * it.
+   * Builds the text of one batch of values. The builder is empty between batches, so all readers
+   * can share it.
    */
   readonly #batchBuilder = new TextBuilder();
   /** The address of the next record, in words. */

@@ -10,9 +10,9 @@ export interface ActivityCall<I = unknown> {
    */
   readonly signal: AbortSignal;
   /**
-   * A fencing token, higher for each run of an instance's activity than for all earlier runs. A
-   * resource that rejects tokens lower than the highest it has seen is safe from deposed leaders.
-   * Outside a cluster the token is 0.
+   * A fencing token. Each run of an instance's activity gets a higher token than all earlier runs.
+   * To be safe from deposed leaders, a resource should reject tokens lower than the highest it has
+   * seen. Outside a cluster the token is 0.
    */
   readonly token: number;
 }

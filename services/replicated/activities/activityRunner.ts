@@ -1,7 +1,7 @@
 /**
- * Runs activities on the leader. It proposes a claim for each pending activity, starts the activity
- * once the claim is applied, and proposes the outcome, retrying until that is applied or leadership
- * is lost.
+ * Runs activities on the leader. The runner proposes a claim for each pending activity, and starts
+ * the activity once the claim is applied. It then proposes the activity's outcome, and retries
+ * until the outcome is applied or leadership is lost.
  */
 import type { EventObject } from 'xstate';
 import type { Office } from '../../../actors/applying/leaderContext.js';

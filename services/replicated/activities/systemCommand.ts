@@ -9,8 +9,8 @@ export type SystemCommand =
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
   | SettleCommand
   /**
-   * Carries the leader's state digest after the command at `index`, so that the other servers can
-   * compare their own.
+   * Carries the digest of the leader's state after the command at `index`. The other servers
+   * compare it with their own digests.
    */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
   /**

@@ -64,7 +64,7 @@ function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate 
 export interface ChangeSource {
   readonly watchers: Watchers;
   readonly store: InstanceStore;
-  /** The tag for responses, which says which version of the machines the log uses. */
+  /** The tag that is added to responses. It says which version of the machines the log uses. */
   readonly releaseTag: ReleaseTag;
   updateOf(address: string): InstanceUpdate;
 }
@@ -90,8 +90,8 @@ export class ChangeFeed {
   read(address: string, after: number | undefined): InstanceChanges {
     const { version } = this.#source.store;
     if (after === undefined) return this.#currentState(address);
-    // The watcher's version may be ahead of this server, if it came from a server that has applied
-    // more entries.
+    // The watcher's version may be ahead of this server's. The watcher may have got it from a
+    // server that has applied more entries.
     if (after >= version) return { version: after, changes: [] };
     const lastChanged = this.#source.store.get(address)?.version;
     if (lastChanged !== undefined && lastChanged <= after) return { version, changes: [] };

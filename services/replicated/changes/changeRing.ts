@@ -18,7 +18,7 @@ export interface Change {
   /** The state as JSON; undefined if the instance was removed. */
   readonly text: string | undefined;
   readonly emitted: readonly EventObject[];
-  /** Set if the machine threw on an event from a timer or an activity: the event and the error. */
+  /** The event and the error, if the machine threw on an event from a timer or an activity. */
   readonly rejected?: { readonly event: EventObject; readonly error: Error } | undefined;
 }
 
