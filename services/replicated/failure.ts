@@ -1,8 +1,8 @@
 /**
- * Failed instances. An instance fails if its machine throws on an event from a timer or an
- * activity, or if an activity fails and no `onError` handles it. XState would end such an actor.
- * Here the instance keeps its previous state until an operator calls `retry` or `forget`, because
- * that state is the only record of its side effects.
+ * Handles failed instances. An instance fails if its machine throws on an event from a timer or an
+ * activity. It also fails if an activity fails and no `onError` handles the error. XState would end
+ * such an actor. Here the instance keeps its previous state until an operator calls `retry` or
+ * `forget`, because that state is the only record of the instance's side effects.
  */
 import type { EventObject } from 'xstate';
 import type { FailedInstance, Failures } from '../../actors/failures.js';

@@ -256,8 +256,9 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Removes a final instance whose retention has expired. If it ended in an error under rules 1 and
-   * the log has since moved to rules 2 (see `rules.ts`), it becomes a failed instance instead.
+   * Removes a final instance whose retention has expired. One exception applies after the log has
+   * moved from version 1 to version 2 of the step semantics (`rules.ts`). An instance that had
+   * ended in an error then becomes a failed instance instead.
    */
   #expire(instance: Instance): void {
     const { error, ...state } = parseState(instance.text);
@@ -323,8 +324,8 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Applies the event from a timer or an activity, which the caller has already removed from the
-   * instance. If the machine throws, the error is reported to watchers.
+   * Applies the event from a timer or an activity. The caller must already have removed that timer
+   * or activity from the instance. If the machine throws, the error is reported to watchers.
    */
   #applyInternalEvent(instance: Instance, event: EventObject, source: EventSource): void {
     const { at: logTimeMs, number, activity } = source;

@@ -225,8 +225,8 @@ function isActivity(value: unknown): value is Activity {
 
 const newline = 10;
 /**
- * Options that make the decoder reject invalid UTF-8 and keep a leading U+FEFF, which it would drop
- * by default.
+ * Options that make the decoder reject invalid UTF-8 and keep a leading U+FEFF. By default, the
+ * decoder drops that character.
  */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 

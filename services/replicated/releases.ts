@@ -26,9 +26,9 @@ export interface OldInstance {
 }
 
 /**
- * Converts an instance of version `from` to this version. Must be deterministic: every server runs
- * it when the instance gets its next event, and for each read until then. Clients run it while the
- * log is at an older version than theirs.
+ * Converts an instance of version `from` to this version. The function must be deterministic. Every
+ * server runs it when the instance gets its next event, and for each read until then. Clients run
+ * it while the log uses an older version of the machines than they do.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 

@@ -115,10 +115,11 @@ export interface Replicated<Ms extends MachinesByName>
     key: string,
   ): ReplicatedLogic<Ms[K]>;
   /**
-   * Switches the log to this version of the machines. Deploy the code to every server first: a
-   * server without it stops with RAFT_VERSION until it is restarted with it. Does nothing if the
-   * log is at this version. Rejects if the log is at a later one, or if instances are in states
-   * that this version lacks (RAFT_VERSION, with their count).
+   * Switches the log to this version of the machines. Deploy the code to every server first. A
+   * server that lacks the code stops with RAFT_VERSION and must be restarted with the new code. The
+   * call does nothing if the log is already at this version. It rejects if the log is at a later
+   * version. If instances are in states that this version lacks, it rejects with RAFT_VERSION and
+   * reports how many there are.
    */
   upgrade(connection: ActorConnection, options?: CallOptions): Promise<void>;
 }

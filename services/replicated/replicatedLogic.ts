@@ -338,8 +338,8 @@ export interface CompactedEvent {
 }
 
 /**
- * Reports a rejected event. It is emitted by the actor that sent the event, or by all actors of the
- * instance if a timer or an activity sent it.
+ * Reports a rejected event. The actor that sent the event emits this report. If the event came from
+ * a timer or an activity, all actors of the instance emit the report.
  */
 export interface RejectedEvent {
   readonly type: '@rejected';
@@ -375,9 +375,9 @@ function suppressUnhandledError(self: AnyActorScope['self']): void {
 }
 
 /**
- * Turns an error snapshot into an active one. The instance may have been retried since the snapshot
- * was taken. If it is still failed, the actor's subscription reports that once its observers are
- * attached.
+ * Turns an error snapshot into an active snapshot, because the instance may have been retried since
+ * the snapshot was taken. If the instance is still failed, the subscription reports the failure
+ * once the actor's observers are attached.
  */
 function withoutError<S extends object>(snapshot: S): S {
   const { status } = snapshot as { readonly status?: string };

@@ -28,7 +28,8 @@ export interface ReleaseAndRules {
 }
 
 /**
- * Encodes the machines' version and the rules in one number. Under rules 1 it is just the version.
+ * Encodes the version of the machines and the version of the step semantics (`rules`) in one
+ * number. If `rules` is 1, the result equals the version of the machines.
  */
 export function encodeRelease({ release, rules }: ReleaseAndRules): number {
   return (rules - 1) * versionsMax + release;
@@ -42,9 +43,9 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
 const featureLevelPollMs = 250;
 
 /**
- * Returns the command that moves the log to the newest rules, or undefined if the log is there
- * already or the cluster's feature level is too low. Rules are numbered by the feature level that
- * introduced them.
+ * Returns the command that moves the log to the newest step semantics (`newestRules`). Returns
+ * undefined if the log already uses them, or if the cluster's feature level is too low. Each
+ * version of the semantics has the number of the feature level that introduced it.
  */
 export function rulesUpgradeCommand(
   { rules }: InstanceStore,

@@ -25,8 +25,9 @@ import {
 } from './watchable.js';
 
 /**
- * A server, cluster or client that runs replicated machines. A custom connection must forward the
- * three methods to one of those, and may use JSON to do so.
+ * A server, cluster or client that runs replicated machines. A custom connection must forward
+ * `execute`, `query` and `watch` to such a server, cluster or client. It may serialize the calls as
+ * JSON.
  */
 export interface ActorConnection {
   /** The connection's clock. Default: the system clock. */

@@ -30,8 +30,9 @@ export interface Watchable {
 }
 
 /**
- * The key of a query property that holds a callback, which the server calls with its instances.
- * Symbols are not serialized, so this works only in reads with consistency *local*.
+ * The key under which a query carries a callback. The server calls the callback with the server's
+ * instances. Symbols are not serialized, so the callback works only in reads with consistency
+ * *local*.
  */
 export const localInstances = Symbol('the instances of this server');
 

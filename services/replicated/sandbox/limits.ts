@@ -29,8 +29,8 @@ export const limits = {
   firedPerCommandMax: 4,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
-   * that is further behind receives the current state instead. Exceeding them does not reject a
-   * step.
+   * that needs older changes receives the current state instead. A step is not rejected for
+   * exceeding these two limits.
    */
   changesMax: 10_000,
   changesLengthMax: 16 * 1024 * 1024,

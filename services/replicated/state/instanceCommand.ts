@@ -54,8 +54,8 @@ export interface InstanceChange {
 
 /**
  * The response to a watch: the changes after the requested version, in order. If the server has
- * dropped them, or no version was given, it holds the current state instead (`compacted`). Passing
- * `version` as the next `after` neither skips nor repeats a change.
+ * dropped those changes, or no version was given, the response holds the current state instead
+ * (`compacted`). Passing `version` as the next `after` neither skips nor repeats a change.
  */
 export type InstanceChanges = ReleaseTag &
   (
