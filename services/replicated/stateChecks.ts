@@ -66,8 +66,8 @@ export function assertSameDigest(
 }
 
 /**
- * A ring buffer of state digests by log index. It keeps past digests because the leader's digest
- * arrives several entries after the one that it describes.
+ * A ring buffer of state digests by log index. Past digests are needed because the leader's digest
+ * for a log entry arrives several entries later.
  */
 export class RecentDigests {
   readonly #indexes: Float64Array;

@@ -58,7 +58,10 @@ async function checkPages(connection: ActorConnection, query: UpgradeQuery, opti
   return (await connection.query(query as never, options)) as unknown as UpgradeCheckResult;
 }
 
-/** Counts of incompatible instances, keyed by machine and state: `order in "packing"`. */
+/**
+ * Counts of incompatible instances. Each key names a machine and a state, for example `order in
+ * "packing"`.
+ */
 export type IncompatibleCounts = Readonly<Record<string, number>>;
 
 /** Counts the instances whose states `release` cannot resolve, even after migration. */

@@ -41,8 +41,8 @@ export interface Shardable<C, R, Q = never, A = never>
   /** The shards that a command or query accesses, or `'all'`. */
   shardsOf(request: C | Q): readonly number[] | 'all';
   /**
-   * Exports a chunk of about `bytesMax` bytes of the shards' data, starting at the cursor `from`
-   * that the previous chunk returned. The destination group installs it with `take`.
+   * Exports a chunk of about `bytesMax` bytes of the shards' data. The chunk starts at `from`, the
+   * cursor returned with the previous chunk. The destination group installs the chunk with `take`.
    */
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece;
   /**
@@ -53,8 +53,9 @@ export interface Shardable<C, R, Q = never, A = never>
   fit?(shards: Shards, bytesMax: number): number;
   /**
    * Checks a command's precondition in a cross-group transaction. Returning a result aborts the
-   * transaction, and the caller receives that result. It is called in the prepare phase, and its
-   * answer must stay valid until the shards change. If absent, every command is allowed.
+   * transaction, and the caller receives that result. The method is called in the prepare phase,
+   * and its answer must stay valid until the shards change. If the method is absent, every command
+   * is allowed.
    */
   refuses?(command: C): R | undefined;
   /**

@@ -22,9 +22,10 @@ export interface ShardPlannerOptions {
 }
 
 /**
- * Runs the shard controller's statechart deterministically in the planner group's log. The planner
- * is the first group. When it leaves or is lost, the first remaining group takes over, which is
- * possible because the newest configuration is the statechart's entire state.
+ * Runs the shard controller's statechart deterministically in the log of the planner, which is the
+ * group that holds the shard plan. Initially the first group is the planner. When the planner
+ * leaves or is lost, the first remaining group takes over. A takeover is possible because the
+ * newest configuration is the statechart's entire state.
  */
 export class ShardPlanner {
   readonly #options: ShardPlannerOptions;

@@ -1,7 +1,7 @@
 /**
- * The statechart of one shard move, run by the source group's leader. It holds no authoritative
- * state: that is in the logs of both groups (`shardTable.ts`). So a new leader can take over at any
- * point, and several can run the same move at once.
+ * The statechart of one shard move, run by the source group's leader. The authoritative state is in
+ * the logs of both groups (`shardTable.ts`), not in this statechart. So a new leader can take over
+ * at any point, and several leaders can run the same move at once.
  */
 import { assign, setup } from 'xstate';
 import type { ShardVerdict } from './shardOrder.js';

@@ -24,8 +24,8 @@ const pollMs = 20;
 
 /**
  * Moves shards from a group to the group named `to`. Only the migrating shards are unavailable
- * meanwhile. Rejects, with nothing moved, if the source does not own all the shards, if they are
- * already migrating, or if the destination rejects them.
+ * meanwhile. The call rejects if the source does not own all the shards, if they are already
+ * migrating, or if the destination refuses them. No shard has moved in those cases.
  */
 export async function moveShards<C>(
   from: ShardConnection<C>,

@@ -1,16 +1,16 @@
 /**
- * Flow control for rebalancing: adapts the window (the amount in flight to one destination), so
- * that shards are unavailable only briefly. A move costs a fixed commit latency plus a time that
- * grows with its data. One move carries a log entry's worth of data or, if shard sizes are unknown,
- * an adaptive number of shards. When the window exceeds the largest move, several moves run in
- * parallel.
+ * Flow control for rebalancing. It adapts the window, which is the amount of data in flight to one
+ * destination, so that shards are unavailable only briefly. A move costs a fixed commit latency
+ * plus a time that grows with its data. One move carries about as much data as fits in a log entry.
+ * If shard sizes are unknown, a move carries an adaptive number of shards instead. When the window
+ * exceeds the largest move, several moves run in parallel.
  */
 import type { Shards } from '../shardable/shardRanges.js';
 
 /**
- * The target for how long a migrating shard is unavailable, in ms. It is a quarter of the
- * documented limit, because a full garbage collection in either group's leader may take up the
- * rest.
+ * The target for how long a migrating shard is unavailable, in ms. The target is a quarter of the
+ * documented limit. A full garbage collection in either group's leader may take up the other three
+ * quarters.
  */
 const targetMs = 12;
 /**

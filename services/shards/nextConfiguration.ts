@@ -137,8 +137,8 @@ function applyLeave(
     throw new Error(`${planner} cannot leave: no group would be left`);
   }
   const departing = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
-  // Cap the list of leaving groups if a standalone controller holds the plan, because it never
-  // learns that a group has given away all its shards.
+  // Cap the list of leaving groups if a standalone controller holds the plan. Such a controller
+  // never learns that a group has given away all its shards.
   const leavingMax = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
   const leaving = Object.fromEntries(
     [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
@@ -234,8 +234,9 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Co
 }
 
 /**
- * Applies a `learn` event: adds the groups of the missed configuration that the new planner did not
- * know. Later queries reveal which shards they own.
+ * Applies a `learn` event, which carries a configuration that the new planner missed. Adds the
+ * groups from that configuration that are unknown to the new planner. Later queries reveal which
+ * shards those groups own.
  */
 function applyLearn(
   latest: ShardConfiguration,

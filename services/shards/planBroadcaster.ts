@@ -1,7 +1,8 @@
 /**
- * Broadcasts the plan. It runs on the leader of the planner group, or of the group that has just
- * handed that role over. Each group receives a plan once. While groups are leaving or a lost group
- * is being recovered, the broadcaster also polls all groups for their shards.
+ * Broadcasts the shard plan. The broadcaster runs on the leader of the planner, which is the group
+ * that holds the plan. It also runs on the leader of a group that has just handed the planner role
+ * over. Each group receives a plan once. While groups are leaving or a lost group is being
+ * recovered, the broadcaster also polls all groups for their shards.
  */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../actors/time/clock.js';
@@ -53,8 +54,9 @@ export class PlanBroadcaster<C> {
   }
 
   /**
-   * Whether every group has received the plan or failed to respond. Moves wait for this, so that if
-   * this group is lost later, the others know all groups that may own shards.
+   * Whether every group has received the plan or failed to respond. Shard moves wait for the
+   * broadcast to complete. If this group is lost later, the other groups then know every group that
+   * may own shards.
    */
   get isBroadcastComplete(): boolean {
     return (
@@ -103,7 +105,7 @@ export class PlanBroadcaster<C> {
   }
 
   /**
-   * Returns the groups to send the plan to. Lost groups are included, so that one that comes back
+   * Returns the groups to send the plan to. Lost groups are included, so that a returning group
    * learns that it was declared lost.
    */
   #recipients(): readonly string[] {
@@ -136,8 +138,9 @@ export class PlanBroadcaster<C> {
   }
 
   /**
-   * Once all groups have reported their shards, proposes the event that ends the recovery or drain,
-   * if one is due. Then schedules the next poll.
+   * Does nothing until all groups have reported their shards. Then proposes the event that ends a
+   * recovery or marks leaving groups as empty, if such an event is due. Finally schedules the next
+   * poll.
    */
   #evaluateReports(): void {
     const { office, codec, group, status } = this.#options;

@@ -33,9 +33,9 @@ export class PlanExchange<C> {
   }
 
   /**
-   * Sends the plan to a group, and calls `onStatus` with the group's status once it has adopted the
-   * plan. The status is undefined if the group did not respond or has a different plan. In the
-   * latter case, that plan is proposed to this group's log.
+   * Sends the plan to a group. Once the group has adopted the plan, calls `onStatus` with the
+   * group's status. The status is undefined if the group did not respond or has a different plan. A
+   * different plan is also proposed to the sender's own log.
    */
   sendPlan(group: string, onStatus: (status?: ShardStatus) => void): void {
     const { neighbours, codec, plan } = this.#options;

@@ -12,8 +12,9 @@ export interface PlanShardsOptions<C> {
 
 /**
  * Applies an event to the plan in the planner group, and resolves with the new configuration.
- * Shards then migrate in the background. Rejects, with the plan unchanged, if the event would
- * change nothing, names an unknown group, or was sent to a group that is not the planner.
+ * Shards then migrate in the background. The call rejects if the event would change nothing, names
+ * an unknown group, or was sent to a group other than the planner. The plan stays unchanged in
+ * those cases.
  */
 export async function planShards<C>(
   planner: Pick<ShardConnection<C>, 'execute'>,

@@ -79,7 +79,7 @@ export class ShardArrivals {
   }
 
   /**
-   * Accepts or rejects a move, at most once. `take` tries to install the chunks, and returns
+   * Accepts or rejects a move, at most once. `tryInstall` tries to install the chunks, and returns
    * whether the shards were accepted.
    */
   decide(

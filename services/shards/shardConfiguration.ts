@@ -29,8 +29,8 @@ export interface ShardConfiguration {
   readonly seeking?: number;
   /**
    * The result of the last recovery from lost groups: the new owners of their shards, as of
-   * configuration `number`. A shard in flight to a lost group returns to its source. A shard that
-   * no surviving group has restarts empty.
+   * configuration `number`. A shard in flight to a lost group returns to its source. If no
+   * surviving group has a shard, that shard restarts empty.
    */
   readonly anew?: { readonly number: number; readonly ranges: readonly ShardRange[] };
   /**
@@ -50,9 +50,9 @@ export const unplanned: ShardConfiguration = { number: 0, groups: {}, ranges: []
 
 /**
  * Whether `candidate` supersedes `current`. Normally the higher configuration number wins. After
- * the planner has changed, the new planner's configuration wins only if that planner knows
- * everything that the old one broadcast. If two groups take over concurrently, the one whose name
- * sorts last wins.
+ * the planner has changed, the new planner's configuration wins only if the new planner knows
+ * everything that the old planner broadcast. If two groups take over concurrently, the group whose
+ * name sorts last wins.
  */
 export function supersedes(candidate: ShardConfiguration, current: ShardConfiguration): boolean {
   if (candidate.number === 0 || current.number === 0) return candidate.number > current.number;

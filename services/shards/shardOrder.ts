@@ -47,14 +47,18 @@ export type ShardOrder =
       Shards & { readonly order: 'decide'; readonly pieces: number; readonly bytes: Uint8Array })
   | { readonly order: 'end'; readonly move: number; readonly isTaken: boolean }
   /**
-   * Changes the plan. Only the planner group accepts this command. That is the first group, until
-   * it leaves or is lost.
+   * Changes the plan. Only the planner group accepts this command. The cluster's first group is the
+   * planner until that group leaves or is lost.
    */
   | { readonly order: 'plan'; readonly event: ShardsEvent }
-  /** Distributes a configuration, which the group adopts if it supersedes its own. */
+  /**
+   * Distributes a configuration. The receiving group adopts it if it supersedes the group's current
+   * configuration.
+   */
   | { readonly order: 'follow'; readonly configuration: ShardConfiguration }
   /**
-   * Publishes the address (`host:port`) of a server's Redis front end, or withdraws it if empty.
+   * Publishes the address (`host:port`) of a server's Redis front end. An empty `front` withdraws
+   * the address.
    */
   | {
       readonly order: 'announce';
@@ -71,7 +75,10 @@ export type MoveCommand = ShardOrderOf<'begin' | 'stage' | 'decide' | 'end'>;
 export type ShardVerdict =
   | { readonly verdict: 'begun'; readonly move: number }
   | { readonly verdict: 'staged' | 'ended' }
-  /** The destination's decision. The first one is final, and repeated requests return it again. */
+  /**
+   * The destination's decision. The first decision is final, and repeated requests get the same
+   * answer.
+   */
   | { readonly verdict: 'taken' | 'refused' }
   /** The destination lacks some chunks, so it has neither accepted nor rejected the move. */
   | { readonly verdict: 'incomplete' }

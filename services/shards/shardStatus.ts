@@ -20,7 +20,7 @@ export interface ShardStatus {
   readonly open: readonly OpenMove[];
   /** The newest plan that the group knows. */
   readonly plan: ShardConfiguration;
-  /** The addresses (`host:port`) of the Redis front ends that its servers have announced. */
+  /** The addresses (`host:port`) of the Redis front ends, as announced by the group's servers. */
   readonly fronts: Readonly<Record<ServerId, string>>;
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;

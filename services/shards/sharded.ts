@@ -75,8 +75,8 @@ export interface ShardLeaderOptions<C> {
 }
 
 /**
- * Contacts the groups in turn until one confirms the plan. A new leader does this because its group
- * may have been declared lost while it was down.
+ * Contacts the groups in turn until one of them confirms the plan. A new leader makes this check
+ * because its own group may have been declared lost during an outage.
  */
 function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;

@@ -79,9 +79,9 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   /**
    * Runs the commands atomically across groups, and returns their results in order. Each command
-   * must access shards of a single group, and none may access `'all'`. Rejects with a {@link
-   * TransactionRefused}, or with a {@link RaftError} whose `outcome` says whether the transaction
-   * may have committed.
+   * must access shards of a single group, and no command may access `'all'`. If a precondition
+   * fails, the call rejects with a {@link TransactionRefused}. It can also reject with a {@link
+   * RaftError}, whose `outcome` says whether the transaction may have committed.
    */
   async transaction(commands: readonly C[]): Promise<readonly R[]> {
     if (commands.length === 0) return [];

@@ -1,7 +1,7 @@
 /**
- * The shard controller's statechart, which holds the plan. As groups join and leave, it rebalances
- * by reassigning the fewest shards. Each change creates the next numbered configuration, and recent
- * ones stay available.
+ * The shard controller's statechart, which holds the shard plan. As groups join and leave, the
+ * controller rebalances by reassigning as few shards as possible. Each change creates the next
+ * numbered configuration. Recent configurations stay available.
  */
 import { assign, not, setup } from 'xstate';
 import { nextConfiguration, type ShardsEvent } from './nextConfiguration.js';

@@ -43,8 +43,8 @@ export interface CoordinatorOptions<C, R> {
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
   /**
-   * True if this coordinator has taken over from the original one. It then stores the results, so
-   * that the original coordinator can fetch them.
+   * True if this coordinator has taken over from the original coordinator. After a takeover, this
+   * coordinator stores the results so that the original coordinator can fetch them.
    */
   readonly isRecovery: boolean;
   /** How long an undecided transaction may stay blocked before it aborts, in ms. Default: 2,000. */

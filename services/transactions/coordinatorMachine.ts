@@ -9,14 +9,18 @@ import { assign, setup } from 'xstate';
 
 export interface CoordinatorContext {
   /**
-   * The participants between the first and the last that are not prepared yet, in locking order.
+   * The participants that still have to be prepared, in locking order. The list never includes the
+   * first or the last participant.
    */
   readonly toPrepare: readonly string[];
   /** True once a participant has voted no, or the wait for a lock has timed out. */
   readonly mustAbort: boolean;
   /** The last participant's decision; undefined until it is known. */
   readonly isCommitted: boolean | undefined;
-  /** The participants between the first and the last that have not committed or aborted yet. */
+  /**
+   * The participants that have not committed or aborted yet. The list never includes the first or
+   * the last participant.
+   */
   readonly toResolve: readonly string[];
 }
 

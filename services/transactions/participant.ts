@@ -1,10 +1,10 @@
 /**
  * The replicated state of a two-phase-commit participant: transaction records, votes, outcomes and
- * locks. Only protocol commands from the log and the loss of a group change it.
+ * locks. This state changes only through protocol commands from the log, or when a group is lost.
  *
- * Locked shards are busy to other requests, so no client sees part of a transaction. An outcome is
- * kept until the first participant's low watermark passes it, which makes late and duplicate
- * commands harmless.
+ * Other requests for locked shards are answered with `busy`, so no client sees part of a
+ * transaction. An outcome is kept until the first participant reports that the transaction and all
+ * earlier ones have finished. Keeping outcomes makes late and duplicate commands harmless.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { SequenceMap } from '../../actors/pending/sequenceMap.js';
@@ -246,8 +246,9 @@ export class Participant<C, R> {
   }
 
   /**
-   * Returns this group's records of the transactions that group `from` began, after dropping those
-   * below `floor`. Returns undefined if the command is from an earlier incarnation of that group.
+   * Returns this group's records of the transactions that group `from` began. Records with ids
+   * below `floor` are dropped first. Returns undefined if the command is from an earlier
+   * incarnation of group `from`.
    */
   #originOf({ from, life = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
     const existing = this.#origins.get(from);
@@ -267,8 +268,7 @@ export class Participant<C, R> {
 
   #forgetBelow(origin: OriginState<C, R> | undefined, floor: number): void {
     if (origin === undefined) return;
-    // Build a new Map instead of deleting from the old one, in which deleted entries would stay in
-    // memory.
+    // Build a new Map, because entries deleted from the old Map would stay in memory.
     const remaining = new Map<number, ParticipantRecord<C, R>>();
     for (const [transaction, record] of origin.known) {
       if (transaction >= floor) remaining.set(transaction, record);

@@ -56,7 +56,7 @@ export type ReadOutcome<T> =
 /**
  * The maximum number of attempts to read and validate. The waits after the second and later
  * attempts are 1, 2, 4 and 8 ms. Waiting for a few transactions to finish is better than falling
- * back to a locking read, which blocks all other locking reads of its shards.
+ * back to a locking read. A locking read blocks all other locking reads of the same shards.
  */
 const attemptsMax = 6;
 const backoffMs = (attempt: number) => 2 ** (attempt - 2);

@@ -28,9 +28,9 @@ export interface RecoveryCoordinatorOptions<C, R> {
 }
 
 /**
- * Bounds on how long a transaction stays open before recovery takes it over, in ms. Within them,
- * the delay is a multiple of the recent average transaction duration. It adapts because a second
- * coordinator adds load to a busy machine.
+ * Bounds on how long a transaction stays open before recovery takes it over, in ms. Within these
+ * bounds, the delay is a multiple of the recent average transaction duration. The delay adapts
+ * because a second coordinator adds load to a busy machine.
  */
 const takeoverMinMs = 200;
 const takeoverMaxMs = 2_000;

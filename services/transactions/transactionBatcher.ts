@@ -1,10 +1,10 @@
 /**
  * Transaction batching, similar to group commit in a log. A batch of transactions over the same
- * groups costs as many round trips and entries as a single one. So while some are in flight, later
- * ones queue and then run as one transaction.
+ * groups costs as many round trips and entries as a single transaction. So while some transactions
+ * are in flight, later transactions wait in a queue and then run together as one.
  *
- * A batch never waits for a lock. If it is rejected or conflicts, it aborts and each member is
- * retried individually.
+ * A batch never waits for a lock. If a batch is rejected or meets a conflict, it aborts and each of
+ * its transactions is retried individually.
  */
 import type { Cancel } from '../../actors/time/clock.js';
 import { pushAll } from '../../machines/arrays.js';
@@ -55,8 +55,8 @@ interface BatchQueue<C, R> {
 export class TransactionBatcher<C, R> {
   readonly #unbatchedMax: number;
   /**
-   * The queues of waiting transactions. There is one for each combination of participants and of
-   * whether the callers need results.
+   * The queues of waiting transactions. Transactions share a queue if they have the same
+   * participants and agree on whether their callers need results.
    */
   readonly #queues = new Map<string, BatchQueue<C, R>>();
 

@@ -39,9 +39,9 @@ interface TransactionIdentity {
 }
 
 /**
- * A command of the two-phase-commit protocol. `begin` prepares the first participant, `hold`
- * prepares each later one except the last, and `decide` requests the commit decision from the last.
- * `isDone` is true to commit and false to abort.
+ * A command of the two-phase-commit protocol. `begin` prepares the first participant. `hold`
+ * prepares each later participant except the last. `decide` requests the commit decision from the
+ * last participant. `isDone` is true to commit and false to abort.
  */
 export type TransactionCommand<C, R> =
   /** One-phase commit for a transaction with a single participant. Takes no locks. */
@@ -96,7 +96,9 @@ export type ParticipantResult<R> =
    */
   | { readonly verdict: 'busy'; readonly objection: ShardObjection }
   | { readonly verdict: 'refused'; readonly why: AbortReason<R> }
-  /** The commit decision. The first one is final, and repeated requests return it again. */
+  /**
+   * The commit decision. The first decision is final, and repeated requests get the same answer.
+   */
   | {
       readonly verdict: 'decided';
       readonly isDone: boolean;

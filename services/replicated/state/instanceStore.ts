@@ -74,8 +74,9 @@ export class InstanceTable {
   }
 
   /**
-   * Returns the instances of whole pages, from `firstPage` on, until there are at least `countMin`.
-   * Also returns the next page (undefined after the last). An instance never moves to another page.
+   * Collects the instances of whole pages, starting at `firstPage`, until at least `countMin`
+   * instances are collected. Also returns the index of the next page, or undefined after the last
+   * page. An instance never moves to another page.
    */
   pagesFrom(
     firstPage: number,

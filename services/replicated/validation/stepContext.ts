@@ -32,9 +32,9 @@ export function now(): number {
 }
 
 /**
- * Returns a number in [0, 1). During a step of a replicated machine it derives from the entry, the
- * instance and the number of earlier calls, so it is predictable from the log. Elsewhere it uses
- * the platform's randomness.
+ * Returns a number in [0, 1). During a step of a replicated machine, the number derives from the
+ * log entry, the instance and the count of earlier calls. It can therefore be predicted from the
+ * log. Outside a step, the number comes from the platform's randomness.
  */
 export function random(): number {
   if (currentContext === undefined) return platformRandom.integer(twoTo32, 'random') / twoTo32;
