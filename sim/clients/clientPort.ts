@@ -21,8 +21,8 @@ export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
   /**
-   * The number of the server that the client shares its network location with. If that server
-   * exists, partitions that affect it also affect the client. Default: `client % servers`.
+   * The number of the server whose network location the client shares. If that server exists, the
+   * client is subject to the same partitions as the server. Default: `client % servers`.
    */
   readonly beside?: number | undefined;
   readonly clock: VirtualClock;

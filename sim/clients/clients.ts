@@ -1,7 +1,8 @@
 /**
  * Issues the client requests of a run and records their outcomes in the history. Clients without a
- * session send each request once, directly to a server that considers itself leader. The others use
- * the production `SessionClient`. The load is open-loop: no client waits for a response.
+ * session send each request once, directly to a server that considers itself leader. Clients with a
+ * session use the production `SessionClient`. No client waits for a response before sending its
+ * next request.
  */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';

@@ -161,7 +161,8 @@ export class SectorDisk implements Disk {
   /** The token of the process that holds the folder lock. */
   #lockToken: object | undefined;
   /**
-   * Counts crashes and kills. An operation that was issued before the latest one never completes.
+   * Counts crashes and kills. An operation never completes if it was issued before the latest crash
+   * or kill.
    */
   #incarnation = 0;
 
@@ -176,7 +177,7 @@ export class SectorDisk implements Disk {
   }
 
   /**
-   * Simulates a power loss. `keepSector` decides which sectors of unsynced writes survive; for a
+   * Simulates a power loss. `keepSector` decides which sectors of unsynced writes survive. For a
    * pending create, replace or remove, sector 0 stands for the whole operation. Open files become
    * invalid, and pending callbacks are never called.
    */
@@ -189,7 +190,10 @@ export class SectorDisk implements Disk {
       file.crash((sector, write) => keepSector(name, sector, write));
   }
 
-  /** Simulates process death: completed writes stay, even unsynced; pending ones are lost. */
+  /**
+   * Simulates process death. Completed writes survive, even if they are unsynced. Pending writes
+   * are lost.
+   */
   kill(): void {
     this.#endIncarnation();
     this.#pendingChanges.clear();

@@ -1,4 +1,7 @@
-/** A data folder that faults can copy, wipe, swap and restore, and the errors that must result. */
+/**
+ * Models a data folder that faults can copy, wipe, swap and restore. Also defines the errors that a
+ * server must report for a wiped, swapped or corrupt folder.
+ */
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Overwrite } from './corruption.js';
@@ -10,8 +13,8 @@ export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
   /**
-   * The last log index of the damaged snapshot. Set only if nothing else is damaged, in which case
-   * a new snapshot repairs the folder.
+   * The last log index of the damaged snapshot. Set only if the snapshot is the only damaged file.
+   * A new snapshot then repairs the folder.
    */
   readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */

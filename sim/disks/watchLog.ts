@@ -1,7 +1,7 @@
 /**
- * Watches the log files of a server. Reports the partly written log tails that a restart truncates,
- * and runs recovery on a copy of the disk whenever a segment is created, first written to, or
- * deleted. Random crashes rarely hit these moments.
+ * Watches the log files of a server, and reports when a restart truncates a partly written log
+ * tail. Whenever a segment is created, first written to, or deleted, the watcher also runs recovery
+ * on a copy of the disk. Random crashes rarely hit these moments.
  */
 import type { Disk, DiskFile } from '../../actors/store/disk.js';
 import type { Recovered } from '../../actors/store/logStore.js';

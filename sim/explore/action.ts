@@ -25,8 +25,8 @@ const actionTargets = {
   /** A message is delivered, and a copy stays in flight so that it can be delivered again. */
   DuplicateMessage: 'of a message',
   /**
-   * A message is dropped. That is equivalent to never delivering it, except that it no longer
-   * counts against the bound on messages in flight.
+   * A message is dropped. Dropping is equivalent to never delivering the message, except that a
+   * dropped message no longer counts against the bound on messages in flight.
    */
   DropMessage: 'of a message',
 } as const;

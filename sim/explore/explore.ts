@@ -44,7 +44,10 @@ import {
   StateSpace,
 } from './stateSpace.js';
 
-/** Thrown if a line of the prefix matches no enabled action. Its message lists the enabled ones. */
+/**
+ * Thrown if a line of the `prefix` option matches no enabled action. The error message lists the
+ * enabled actions.
+ */
 export class PrefixError extends Error {
   constructor(message: string) {
     super(message);
@@ -53,10 +56,10 @@ export class PrefixError extends Error {
 }
 
 /**
- * Takes the actions that these trace lines name and returns the resulting state, or throws a {@link
- * PrefixError}. An abbreviated line selects the first enabled action that starts with it.
- * `DropMessages` drops all messages in flight. A `#` starts a comment, and a leading number is
- * ignored.
+ * Performs the actions named in `lines`, which are in the format of a trace, and returns the
+ * resulting state. Throws a {@link PrefixError} if an action cannot be performed. An abbreviated
+ * line selects the first enabled action whose text starts with that line. `DropMessages` drops all
+ * messages in flight. A `#` starts a comment, and a leading number is ignored.
  */
 function applyPrefix(space: StateSpace, initial: ClusterState, lines: readonly string[]) {
   let state = initial;
@@ -79,7 +82,8 @@ function takeTracedAction(space: StateSpace, state: ClusterState, line: string, 
     ? lines.indexOf(line)
     : lines.findIndex((candidate) => candidate.startsWith(line));
   if (index < 0) {
-    // Leave out the duplicate and drop actions, because every `Receive` has one of each.
+    // Leave out `DuplicateMessage` and `DropMessage`, because they repeat the messages listed under
+    // `Receive`.
     const listedActions = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other));
     throw new PrefixError(
       `${location}: no such action is enabled; enabled: ${listedActions.join('; ')}`,

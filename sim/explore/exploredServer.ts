@@ -47,8 +47,9 @@ export interface ServerStepResult {
 }
 
 /**
- * When a write becomes durable. With `instant`, that happens in the step that issues it, as in
- * raft.tla. With `slow`, it takes a separate action, and a crash loses the pending writes.
+ * Determines when a write becomes durable. With `instant`, a write is durable in the step that
+ * issues it, as in raft.tla. With `slow`, a separate action makes the write durable, and a crash
+ * loses the pending writes.
  */
 export type DiskSpeed = 'instant' | 'slow';
 

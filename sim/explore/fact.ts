@@ -105,8 +105,9 @@ export function describeMessage(message: Message): string {
 }
 
 /**
- * Returns the facts about a server's membership configuration, if it is not the initial one. They
- * are needed because the terms in the log do not reveal membership changes.
+ * Returns the facts about a server's membership configuration, or no facts for the initial
+ * configuration. These facts are needed because the terms in the log do not reveal membership
+ * changes.
  */
 function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   const { index, members, outgoing, wanted, retired } = configuration;

@@ -1,7 +1,7 @@
 /**
  * The safety properties of Figure 3 of the Raft paper, as state invariants. Leader Append-Only is a
- * property of steps, so it is not checked directly; violating it leads to violating one of the
- * other four.
+ * property of steps, so it is not checked directly. A violation of Leader Append-Only leads to a
+ * violation of one of the other four properties.
  */
 import type { ServerContext } from '../../machines/context.js';
 import type { HistoryVariables } from './history.js';

@@ -7,8 +7,8 @@ import type { StateInvariant } from './figureThree.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
 /**
- * The id that stands for no state. It is the parent of the initial state, and `add` returns it for
- * a state that was already visited.
+ * The id that stands for no state. It is used as the parent id of the initial state.
+ * `StateTable.add` also returns this id for a state that was already visited.
  */
 export const noState = -1;
 
@@ -258,7 +258,7 @@ export class BreadthFirstSearch {
     return undefined;
   }
 
-  /** Takes every enabled action of `state`, and adds the new successors to `next`. */
+  /** Takes every enabled action of `state`, and adds the new successors to `nextFrontier`. */
   #expandState(state: ClusterState, stateId: number, nextFrontier: Frontier): void {
     const { stateSpace } = this.#options;
     for (const action of stateSpace.actionsOf(state)) {

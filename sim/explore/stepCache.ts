@@ -110,8 +110,8 @@ export class StepCache {
   }
 
   /**
-   * Returns the step that server state `before` takes on receiving the message `envelopeId` or, if
-   * no message is given, on the action `name`.
+   * Returns the step that a server takes from state `before`. If `envelopeId` is given, the server
+   * receives that message. Otherwise the server performs the action `name`.
    */
   step(before: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
     const eventCode =

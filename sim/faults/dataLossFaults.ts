@@ -79,8 +79,8 @@ export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
 const damageWasDetected = 'the server detected it, and stopped or refused to start';
 
 /**
- * Returns the rules of a fault that corrupts the disk of a running server, and restarts the server
- * when the fault ends.
+ * Defines a fault that corrupts the disk of a running server. The server is restarted when the
+ * fault ends.
  */
 function overwriteRules<F extends Fault>(
   catalogueId: string,
@@ -102,7 +102,7 @@ function overwriteRules<F extends Fault>(
 }
 
 /**
- * Returns the rules of a fault that kills a server, and restarts it on altered files when the fault
+ * Defines a fault that kills a server and alters its files. The server is restarted when the fault
  * ends.
  */
 function alterFilesRules<F extends Fault>(

@@ -80,7 +80,10 @@ export type Fault =
   | { readonly kind: 'pause'; readonly server: Target }
   /** Crashes the machine repeatedly, each time `everyMs` after it has started. */
   | { readonly kind: 'crashLoop'; readonly server: Target; readonly everyMs: number }
-  /** Crashes the machines in turn, each for `everyMs`; all at once if that is 0. */
+  /**
+   * Crashes the machines one after another, each for `everyMs`. If `everyMs` is 0, all machines
+   * crash at once.
+   */
   | { readonly kind: 'crashAll'; readonly everyMs: number }
   /** Delays all inputs and timers of a process by `extraMs`. */
   | { readonly kind: 'sluggish'; readonly server: Target; readonly extraMs: number }
@@ -142,9 +145,9 @@ export type Fault =
    */
   | { readonly kind: 'swap'; readonly server: Target; readonly with?: number }
   /**
-   * Copies the folder when the window starts, and restarts the server on that copy when it ends.
-   * The server cannot detect the rollback. If a quorum depended on the lost state, acknowledged
-   * entries are lost and invariants are violated.
+   * Copies a server's folder when the fault starts, and restarts the server on that copy when the
+   * fault ends. The server cannot detect the rollback. If a quorum depended on the lost state,
+   * acknowledged entries are lost and invariants are violated.
    */
   | { readonly kind: 'restoreCopy'; readonly server: Target }
   /**
@@ -159,8 +162,9 @@ export type Fault =
   /** Kills the process and truncates one of its files; otherwise like `bitRot`. */
   | { readonly kind: 'truncateFile'; readonly server: Target }
   /**
-   * Flips a bit in, truncates or deletes the snapshot file of a server that keeps running. The
-   * server replaces the file when a follower needs it. A restart before that is like `bitRot`.
+   * Damages the snapshot file of a server that keeps running. The fault flips a bit in the file,
+   * truncates the file, or deletes it. The server replaces the file when a follower needs the
+   * snapshot. If the server restarts before then, the effect is like that of `bitRot`.
    */
   | { readonly kind: 'damageSnapshot'; readonly server: Target }
   /**
@@ -172,8 +176,8 @@ export type Fault =
 export type FaultKind = Fault['kind'];
 
 /**
- * A fault that starts at `at` and lasts for `dur`, both in virtual ms. With `when`, it starts the
- * first time after `at` that any server fires that trigger.
+ * A fault that starts at `at` and lasts for `dur`, both in virtual ms. If `when` is set, the fault
+ * waits from `at` until any server fires that trigger.
  */
 export interface FaultWindow {
   readonly at: number;

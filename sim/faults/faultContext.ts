@@ -29,8 +29,8 @@ export interface FaultContext<F extends Fault = Fault> {
    */
   readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
   /**
-   * Records that the fault had an effect. The fault must call it when it affects a server's
-   * behaviour.
+   * Records that the fault had an effect. A fault must call this function when the fault affects a
+   * server's behaviour.
    */
   readonly mattered: () => void;
 }

@@ -53,8 +53,8 @@ export class FaultScheduler<C, R> {
   }
 
   /**
-   * Prevents further scheduled faults from starting. Returns the latest time, up to `ms`, at which
-   * a started fault ends.
+   * Prevents further scheduled faults from starting. Returns the latest end time among the started
+   * faults that end by `limitMs`.
    */
   stop(limitMs: number): number {
     this.#isStopped = true;
@@ -141,8 +141,8 @@ export class FaultScheduler<C, R> {
   }
 
   /**
-   * Makes a fault wait for its trigger. The `voter` trigger fires when the vote is sent, so it is
-   * the network that reports it.
+   * Makes a fault wait for its trigger. The network reports the `voter` trigger, because that
+   * trigger fires when a vote is sent.
    */
   #awaitTrigger(trigger: Deed, window: FaultWindow): void {
     const { network, hosts } = this.#options;

@@ -117,8 +117,9 @@ export const survivableKinds: readonly FaultKind[] = (
 ).filter((kind) => faultRules[kind].expected !== 'outside');
 
 /**
- * Whether a fault may be injected. It may not if, together with earlier faults, it would destroy
- * the durable state of a majority of any voter set that may be needed.
+ * Whether a fault may be injected. Together with earlier faults, the fault must leave the durable
+ * state of a majority intact. This requirement applies to every voter set that the cluster may
+ * need.
  */
 export function isSurvivable(
   { fault, host, hosts }: Pick<FaultContext, 'fault' | 'host' | 'hosts'>,

@@ -1,6 +1,6 @@
 /**
- * Implements operator requests (leadership transfers and membership changes), and those process,
- * clock and disk faults that leave synced data intact.
+ * Implements the process, clock and disk faults that leave synced data intact. Also implements
+ * operator requests, which are leadership transfers and membership changes.
  */
 
 import type { DiskOperation } from '../disks/diskRules.js';

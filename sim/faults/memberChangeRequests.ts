@@ -13,8 +13,9 @@ import type { OnFaultEffect } from './overlappingFaults.js';
 const retryIntervalMs = 10;
 
 /**
- * Keeps requesting that the servers numbered in `to` become the members, until the returned
- * function is called or a leader accepts the change. Calls `onAccepted` in the latter case.
+ * Keeps requesting that the servers numbered in `to` become the members. Once a leader accepts the
+ * change, the requests stop and `onAccepted` is called. Calling the returned function also stops
+ * the requests.
  */
 export function requestMembers(
   servers: readonly SimulatedServer[],
@@ -25,8 +26,8 @@ export function requestMembers(
   const wantedIds = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isDone = false;
   /**
-   * Whether to leave removed servers out of the request. The first request includes them, to test
-   * that the leader rejects it.
+   * Whether to leave removed servers out of the request. The first request includes removed
+   * servers, to test that the leader rejects such a request.
    */
   let skipsRemoved = false;
   const requestChange = () => {
