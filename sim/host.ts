@@ -1,7 +1,8 @@
 /**
- * A simulated machine: a disk that outlives its processes, a local clock, and one process at a time
- * that runs the production `ServerActor`. Faults of one machine are injected here: power loss,
- * process death, pauses, full or failing disks, clock errors and replaced data folders.
+ * A simulated machine with a disk and a local clock. It runs the production `ServerActor` in one
+ * process at a time, and its disk outlives each process. This file injects the faults of one
+ * machine: power loss, process death, pauses, full or failing disks, clock errors and replaced data
+ * folders.
  */
 
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
@@ -244,8 +245,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   /**
-   * Keeps the server down. The returned function restarts it, unless another fault still keeps it
-   * down.
+   * Keeps the server down until the returned function is called. The server then restarts, unless
+   * another fault still keeps it down.
    */
   #holdDownUntilHealed(): Heal {
     this.#downFaultCount++;
@@ -258,8 +259,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   #start(): void {
-    // If its snapshot file is damaged, the server may start from an older snapshot, so warn the
-    // invariants that it may have lost state.
+    // A server with a damaged snapshot file may start from an older snapshot. Warn the invariants
+    // that the server may have lost state.
     if (this.folder.hasOnlySnapshotDamage) this.#environment.observer.folderReplaced(this, false);
     const number = ++this.#incarnation;
     const isAlive = () => this.#incarnation === number;

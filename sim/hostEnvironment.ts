@@ -24,7 +24,8 @@ export interface HostEnvironment<C, R> {
   /** Called after each step of a server. */
   readonly onStep: (server: number, step: ServerStep) => void;
   /**
-   * Reports an event that can trigger a fault, if the event cannot be detected from a server step.
+   * Reports an event that can trigger a fault. Used only for events that cannot be detected from a
+   * server step.
    */
   readonly onTrigger: (server: number, trigger: Deed) => void;
   /** Reports the operations that were pending in a process that died. */

@@ -40,12 +40,14 @@ export interface Watch {
   executed?(server: ServerId, index: number, term: number): string | undefined;
   /**
    * Reports the digest of a server's state machine after the entry at `index`. Called for every
-   * sixteenth entry, and for the last one when the run ends.
+   * sixteenth entry, and for the last applied entry when the run ends.
    */
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
   /** A client's command completed or was abandoned, or the client switched servers. */
   client?(event: ObservedClientEvent): string | undefined;
-  /** A server has committed a snapshot to disk, either its own or one that it received. */
+  /**
+   * A server has committed a snapshot to disk. The server either took the snapshot or received it.
+   */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
    * Checks liveness. `tookMs` is how long the cluster took to commit a new entry after the last
@@ -67,9 +69,9 @@ export interface Watch {
   /** A server has started from the state on its disk. */
   started?(server: ServerId, step: ServerStep): string | undefined;
   /**
-   * A server's data folder was damaged or replaced, so the server may restart without some of the
-   * state that it had persisted. The server may still be running. If its store id has changed
-   * (`isAnotherStore`), its peers reject it.
+   * A server's data folder was damaged or replaced, so the server may restart without some of its
+   * persisted state. The server may still be running. `isAnotherStore` is true if its store id has
+   * changed, in which case its peers reject the server.
    */
   folderReplaced?(server: ServerId, isAnotherStore?: boolean): void;
   /**

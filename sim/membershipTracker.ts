@@ -1,6 +1,6 @@
 /**
- * Tracks the possible quorums, to decide which faults the cluster can survive and when it must make
- * progress.
+ * Tracks the possible quorums, to decide which faults the cluster can survive and when the cluster
+ * must make progress.
  */
 import { activeConfigurations } from '../actors/membership/peers.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';

@@ -80,8 +80,8 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
 
 /**
  * Proposes entries until `isDone` returns true or `maxMs` has passed. Servers with many uncommitted
- * entries are skipped: a slow disk would otherwise fall ever further behind and fail the liveness
- * check.
+ * entries are skipped. Otherwise a server with a slow disk would fall ever further behind and fail
+ * the liveness check.
  */
 function probeUntil<C, R>(run: QuietRun<C, R>, maxMs: number, isDone: () => boolean): void {
   const startMs = run.nowMs;
@@ -135,8 +135,8 @@ function hasConnectedQuorum(
   const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
     activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
   /**
-   * Whether servers from `candidates` can be added to the fully connected set `clique` until it is
-   * a quorum.
+   * Whether the fully connected set `clique` can grow into a fully connected quorum by adding
+   * servers from `candidates`.
    */
   const extendsToQuorum = (
     clique: readonly QuorumCandidate[],

@@ -27,9 +27,9 @@ export const purposes = {
 let seedSalt = 0;
 
 /**
- * Calls `run`, and meanwhile mixes `salt` into the seed of every draw. The salt is from 1 to 2^32 -
- * 1, or 0 for none. This lets a fork diverge from its original run, although its components keep
- * the original seed.
+ * Calls `run`, and meanwhile mixes `salt` into the seed of every draw. The salt is an unsigned
+ * 32-bit integer, where 0 means no salt. A salt lets a fork diverge from its original run, although
+ * the fork's components keep the original seed.
  */
 export function withSeedSalt<T>(salt: number, run: () => T): T {
   const previousSalt = seedSalt;

@@ -53,7 +53,7 @@ export function findSyntaxError(text: string): JsonSyntaxError {
   }
 }
 
-/** Returns the parser state after the token `found`; undefined if that token is not allowed. */
+/** Returns the parser state after `token`, or undefined if that token is not allowed. */
 function stateAfterToken(
   token: string,
   state: ParserState,

@@ -22,7 +22,7 @@ export interface GroupClientOptions {
   /** The groups' codec. Default: JSON. */
   readonly codec?: Codec | undefined;
   /**
-   * The number of the server that the client is co-located with in each group. That server's
+   * The client counts as located at the server with this number in each group. That server's
    * network faults also affect the client; see {@link ClientPort}.
    */
   readonly beside?: number | undefined;

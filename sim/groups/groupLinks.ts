@@ -48,8 +48,8 @@ export class GroupLinks {
   }
 
   /**
-   * Returns the function with which a server's next process executes commands in other groups. The
-   * function handles responses only while that process runs, and stops retrying when it ends.
+   * Returns the function that a server's next process uses to execute commands in other groups.
+   * Once that process has ended, responses are ignored and retries stop.
    */
   connect(group: string, id: ServerId): (to: string, command: unknown) => SyncPromise<unknown> {
     const serverKey = `${group} ${id}`;

@@ -14,7 +14,10 @@ export interface CutOff {
   readonly group: string;
 }
 
-/** A client request, which follows redirects. If `group` is set, it goes to that group only. */
+/**
+ * A client request. By default it follows redirects. If `group` is set, the request goes to that
+ * group only.
+ */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
 }

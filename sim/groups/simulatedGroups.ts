@@ -114,7 +114,7 @@ export class SimulatedGroups<C = any, R = any> {
     return this.#links.cutOff(group);
   }
 
-  /** Runs one event. Returns false if there was none or an invariant is violated. */
+  /** Runs one event. Returns false if no event was pending, or if an invariant is violated. */
   step(): boolean {
     return this.violation === undefined && this.#clock.step() && this.violation === undefined;
   }

@@ -38,8 +38,8 @@ export interface StuckOperation<S> {
 }
 
 /**
- * Maximum length of a displayed value. Of longer values, only the part around the first difference
- * is shown.
+ * Maximum length of a displayed value. A longer value is cut to the part around the first
+ * difference between the actual and the expected result.
  */
 const valueLengthMax = 60;
 /** The number of characters shown before the first difference. */
@@ -79,7 +79,7 @@ function commonPrefixLength(first: string, other: string): number {
   return i;
 }
 
-/** Returns a short excerpt that starts just before the offset `difference`. */
+/** Returns a short excerpt of `value` that starts just before `differenceOffset`. */
 function excerpt(value: string, differenceOffset: number): string {
   const offset = value.length <= valueLengthMax ? 0 : Math.max(0, differenceOffset - contextLength);
   return `${offset > 0 ? '...' : ''}${truncate(value.slice(offset))}`;
@@ -179,8 +179,8 @@ class Partition<S, I, O> {
   }
 
   /**
-   * Whether an operation with an unknown outcome could be observed by an operation that may come
-   * after it.
+   * Whether the operation at `index`, whose outcome is unknown, could be observed by any of
+   * `others` that may take effect later.
    */
   #isObservable(index: number, others: readonly number[]): boolean {
     const { input, called } = this.#history[index]!;
@@ -228,7 +228,7 @@ class Partition<S, I, O> {
 
 /**
  * Merges the linearizations of the partitions. Each operation is placed at the earliest time that
- * its partition allows, which is never after its return.
+ * its partition allows. That time is never later than the operation's return.
  */
 function mergeOrders(history: readonly Operation[], orders: readonly PartitionOrder[]): number[] {
   const points = orders.flatMap(({ order }) => {

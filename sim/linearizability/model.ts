@@ -26,15 +26,16 @@ export interface Model<S, I, O> {
   /** Returns the expected result of an operation in a state, for explanations. */
   answer?(state: S, input: I): O | undefined;
   /**
-   * Whether the operation `input` could still return `output`; used to prune the search. `between`
-   * holds the operations that may take effect before it returns, including the operation itself.
-   * Must return false only if no sequence of them leads from `state` to a state with that result.
+   * Whether the operation `input` could still return `output`. Used to prune the search. `between`
+   * holds `input` itself and every other operation that may take effect before `input` returns. May
+   * return false only if no sequence of these operations leads from `state` to a state with that
+   * result.
    */
   mayAnswer?(state: S, input: I, output: O, between: readonly I[]): boolean;
   /**
-   * Whether `observer` could see the effect of `input`, an operation with an unknown outcome. Must
-   * return false only if `observer` would behave the same had the operation never taken effect. The
-   * search ignores an operation with an unknown outcome if nothing observes it.
+   * Whether `observer` could see the effect of `input`, an operation with an unknown outcome. May
+   * return false only if `observer` behaves the same with and without that effect. The search
+   * ignores such an operation if nothing observes it.
    */
   isShownBy?(input: I, observer: Operation<I, O>): boolean;
 }

@@ -58,8 +58,8 @@ function requiredState(input: RegisterInput, output: RegisterOutput): RegisterVa
 }
 
 /**
- * Whether another operation can observe a write, either by seeing its value or by being a
- * compare-and-set that failed.
+ * Whether an operation could have observed a write of `value`. That is so if the operation read or
+ * expected the value, or if it is a failed compare-and-set.
  */
 function isObservedBy(
   value: RegisterValue,

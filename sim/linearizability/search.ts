@@ -160,16 +160,16 @@ class StateIds<S, I, O> {
  */
 const denseCheckCount = 8;
 /**
- * How many results ahead the look-ahead checks at most. After the first `denseCheckCount` results
- * it checks only the 16th, 32nd and 64th, which is enough to find a wrong order whose effect
- * persists.
+ * How many results ahead the look-ahead checks at most. After the first `denseCheckCount` results,
+ * it checks only the 16th, 32nd and 64th. These samples suffice to detect a wrong order if its
+ * effect persists.
  */
 const lookAheadMax = 64;
 
 /**
- * Prunes the search by checking whether the next operations to return can still produce their
- * results. Without it, a wrong order shows only at some later result, and the search tries every
- * order of the operations in between before it backtracks far enough.
+ * Prunes the search by checking whether the operations that return next can still produce their
+ * results. Without pruning, a wrong order shows only at some later result. The search would try
+ * every order of the operations before that result until it had backtracked far enough.
  */
 class LookAhead<S, I, O> {
   readonly #model: Model<S, I, O>;
@@ -257,8 +257,8 @@ export interface DeadEnd<S> {
 export type SearchResult<S> =
   | { readonly type: 'order'; readonly order: readonly number[] }
   /**
-   * No linearization exists. `order` is the order of operations that got furthest before a dead end
-   * (the first one found, if there are several).
+   * No linearization exists. `order` is the order of operations that got furthest before a dead
+   * end. If several orders got equally far, it is the first that the search found.
    */
   | {
       readonly type: 'none';
@@ -332,8 +332,9 @@ export class LinearizationSearch<S, I, O> {
   }
 
   /**
-   * Linearizes the next operation that leads to an unvisited configuration; false if there is none.
-   * `from` is a timeline position, or `timeline.end` plus the index of an unknown operation.
+   * Linearizes the next operation that leads to an unvisited configuration. Returns false if there
+   * is no such operation. `from` is a timeline position, or `timeline.end` plus the index of an
+   * operation with an unknown outcome.
    */
   #linearizeNext(from: number): boolean {
     let position = from;
@@ -431,8 +432,9 @@ export class LinearizationSearch<S, I, O> {
   }
 
   /**
-   * Returns the operations to report for a dead end: the remaining one with the earliest return,
-   * then every other candidate whose result is impossible in the current state.
+   * Returns the operations to report for a dead end. The first is the remaining operation with the
+   * earliest return. The others are the operations that may come next but whose results are
+   * impossible in the current state.
    */
   #stuckOperations(): number[] {
     const firstToReturn = this.#timeline.operationAt(this.#timeline.firstReturn());

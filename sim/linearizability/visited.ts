@@ -2,9 +2,10 @@
  * The memo table of the search. A configuration is a set of linearized operations and the resulting
  * state.
  *
- * A configuration with fewer unknown operations can do everything that one with more can. So a
- * configuration counts as visited if an earlier one has the same completed operations, the same
- * state, and a subset of its unknown operations.
+ * An operation with an unknown outcome may still take effect later, so linearizing fewer of them
+ * never rules out an order. A configuration therefore counts as visited if an earlier configuration
+ * has the same completed operations, the same state, and a subset of its operations with an unknown
+ * outcome.
  */
 import { draw } from '../random.js';
 

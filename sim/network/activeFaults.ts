@@ -5,8 +5,8 @@ export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
   /**
-   * The number of the directed link from sender to receiver. Together with the message's sequence
-   * number on that link, it is the key for the message's random draws.
+   * The number of the directed link from sender to receiver. The message's random draws are keyed
+   * by this number and by the message's sequence number on the link.
    */
   readonly link: number;
   readonly number: number;
@@ -18,8 +18,8 @@ export interface OutgoingMessage {
   extraMs: number;
   readonly copies: Duplicate[];
   /**
-   * Callbacks that run when the message is delivered, to tell each fault that delayed it that it
-   * had an effect.
+   * Callbacks that run when the message is delivered. Each callback reports that a fault had an
+   * effect by delaying the message.
    */
   readonly tellOnArrival: (() => void)[];
 }
@@ -93,7 +93,10 @@ export class ActiveFaults {
     return false;
   }
 
-  /** Whether a fault holds back a message that arrives on this link. It calls `resume` later. */
+  /**
+   * Whether a fault holds back a message that arrives on this link. If so, the fault calls `resume`
+   * later.
+   */
   holds(from: number, to: number, resume: () => void): boolean {
     for (const { holds, mattered } of this.#faults) {
       if (holds?.(from, to, resume) !== true) continue;

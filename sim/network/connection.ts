@@ -128,7 +128,10 @@ export class SimulatedConnection implements ForwardStream {
     this.#pendingRequests.settleAll(transportResponses.streamEnded);
   }
 
-  /** Breaks the connection, and notifies the side that opened it, if that side is still running. */
+  /**
+   * Breaks the connection. Notifies the side that opened the connection, if that side is still
+   * running.
+   */
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;

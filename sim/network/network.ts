@@ -84,8 +84,8 @@ export class Handshakes {
   }
 
   /**
-   * Whether server `to` admits server `from` with this store id. If `from` has been removed from
-   * the cluster, it is sent a notice of its removal.
+   * Whether server `to` admits server `from` with this store id. If server `from` has been removed
+   * from the cluster, this method sends it a removal notice.
    */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
@@ -97,7 +97,7 @@ export class Handshakes {
   }
 
   /**
-   * Performs one handshake between server `from` and server `to`, which is about to be added to the
+   * Performs one handshake between servers `from` and `to`. Server `to` is about to be added to the
    * cluster.
    */
   meet(from: number, to: number, done: (error?: Error, newcomer?: Newcomer) => void): void {
@@ -258,9 +258,9 @@ export class Network {
   }
 
   /**
-   * Connects a client to server `to`. The client counts as located at server `beside`, so that
-   * server's network faults also affect it. If no server has that number, no network faults affect
-   * it. `onEnded` is called when the connection breaks.
+   * Connects a client to server `to`. The client counts as located at server `beside`, and shares
+   * that server's network faults. If no server has that number, the client is free of network
+   * faults. `onEnded` is called when the connection breaks.
    */
   connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
     const serverCount = this.#ids.length;
@@ -286,7 +286,7 @@ export class Network {
     return new Endpoint((run) => this.#dispatch(server, run));
   }
 
-  /** Opens a connection from `dialer`, which is located at server `beside`, to `server`. */
+  /** Opens a connection from `dialer` to `server`. The dialer is located at server `beside`. */
   #openConnection(
     from: ConnectionEnd,
     [dialer, beside, server]: readonly [dialer: number, beside: number, server: number],

@@ -1,8 +1,8 @@
 /**
- * The peer checks of the transport handshake. A server is identified by its store id. If a peer's
- * store id differs from the one first seen, or from the one in the log, the peer has lost its
- * durable state and is rejected. After a membership change, peers that the log does not list are
- * rejected too.
+ * The peer checks of the transport handshake. A server is identified by its store id. A peer must
+ * keep the store id that the log records, or else the id that it first presented. A peer with
+ * another id has lost its durable state and is rejected. After a membership change, peers that the
+ * log does not list are rejected too.
  */
 import type { Reach, TransportOptions } from '../../actors/transport/transport.js';
 import type { ServerId } from '../../machines/entry.js';

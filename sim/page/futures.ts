@@ -1,7 +1,7 @@
 /**
- * Finds when a failure became inevitable, by forking the run at many points in time and continuing
- * each fork ("future") with different random draws. If nearly all forks from a point fail, the
- * cause lies before that point. If none fails, the cause lies after it.
+ * Finds when a failure became inevitable. The run is forked at many points in time, and each fork
+ * ("future") continues with different random draws. If nearly all forks from a point fail, the
+ * cause lies before that point. If no fork fails, the cause lies after that point.
  */
 import { Simulation, type SimulationOptions } from '../simulation.js';
 

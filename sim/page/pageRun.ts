@@ -327,7 +327,7 @@ function lanesOfFault(servers: readonly ServerId[], { fault, server }: FaultEven
 /** A client operation, from its call to its return. */
 export interface OperationBar {
   readonly client: number;
-  /** The display row. Each client has one, or more if its operations overlap. */
+  /** The display row. Each client has one row, or several if its operations overlap. */
   readonly row: number;
   readonly title: string;
   readonly output?: string;

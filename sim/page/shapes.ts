@@ -87,8 +87,8 @@ const shiftMaxPx = 90;
 const clearancePx = 4;
 
 /**
- * Returns the nearest x to the right at which no line crosses the label. If that is too far away,
- * returns the label's preferred x.
+ * Returns the nearest x to the right at which no line crosses the label. If that x is more than
+ * `shiftMaxPx` away, returns the label's preferred x instead.
  */
 export function freeLabelX(
   lines: readonly LineSegment[],
@@ -226,8 +226,9 @@ export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): M
 }
 
 /**
- * Reduces the number of arrows to the limit. First drops those that carry entries, since the drawn
- * logs show the same information. Then samples the rest evenly, to keep their relative density.
+ * Reduces the number of arrows to `arrowsMax`. First drops the arrows of messages that carry
+ * entries, since the drawn logs show the same information. Then samples the remaining arrows
+ * evenly, to keep their relative density.
  */
 function downsample(significantArrows: readonly Arrow[]): readonly Arrow[] {
   if (significantArrows.length <= arrowsMax) return significantArrows;
@@ -440,7 +441,7 @@ export function barShapes(
   return { height: rowCount * barHeight, shapes: [...names, ...shapes] };
 }
 
-/** Draws one operation. Its label is drawn only if it ends before `labelLimitX`. */
+/** Draws one operation. The label is omitted if its text would extend beyond `labelLimitX`. */
 function barShape(
   { outcome, from, to, title, output, moment, isStuck }: OperationBar,
   scale: Scale,

@@ -70,7 +70,7 @@ function header(run: PageRun): string[] {
     `<p id="where">Violated at ${violation.at} ms by ${escapeXml(violation.server)}: ` +
       `${escapeXml(violation.detail)} </p>`,
   ];
-  // Do not show the explanation twice: a linearizability violation already has it as its detail.
+  // Do not show the explanation twice: it may already be the detail of a linearizability violation.
   const showsExplanation = explanation !== undefined && violation?.detail !== explanation;
   return [
     '<header>',

@@ -22,7 +22,7 @@ const smallLogSettings = {
   segmentBytes: 2_048,
 } as const;
 /**
- * The maximum size of a server's Raft state. Like the labs' test, it allows eight times the nominal
+ * The maximum size of a server's Raft state. As in the labs' test, this is eight times the nominal
  * limit of 1,000 bytes.
  */
 const raftStateBytesMax = 8_000;
@@ -43,9 +43,9 @@ interface RoundOptions {
 }
 
 /**
- * Creates a variant of the labs' generic test: three rounds in which clients work for five seconds,
- * optionally with partitions during a round and a restart of all servers after it. Clients pause
- * briefly between calls, since the cost of a simulation grows with its events.
+ * Creates a variant of the labs' generic test. Clients work for three rounds of five seconds each.
+ * The options can add partitions during each round, and a restart of all servers after each round.
+ * Clients pause briefly between calls, since the cost of a simulation grows with its events.
  */
 function roundsScenario(row: string, name: string, options: RoundOptions): Scenario {
   const { servers = 5, unreliable = false, snapshots = false } = options;

@@ -30,8 +30,8 @@ export class CallHistory {
   }
 
   /**
-   * Asserts that the history is linearizable. An `undecided` verdict also fails. Set `isContended`
-   * if clients share keys: it turns on the checker's look-ahead pruning, which pays off only then.
+   * Asserts that the history is linearizable. An `undecided` verdict also fails. `isContended`
+   * turns on the checker's look-ahead pruning, which pays off only if clients share keys.
    */
   check(isContended = false): void {
     const model = isContended ? kv : { ...kv, mayAnswer: () => true };

@@ -51,7 +51,8 @@ export class Lab extends LabCluster {
 
   /**
    * Submits a command, waits until `servers` servers have applied it, and returns its index. An
-   * attempt times out after two seconds. With `retry`, it keeps trying for ten seconds.
+   * attempt times out after two seconds. With `retry`, further attempts are made for up to ten
+   * seconds.
    */
   agreeOn(command: unknown, servers: number, retry = false): number {
     return this.perform(this.agreementTask(command, servers, retry));

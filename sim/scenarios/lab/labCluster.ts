@@ -29,8 +29,8 @@ import { LabTime } from './labTime.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 
 /**
- * Records what the servers have applied, by lab index, which counts only commands. It is also an
- * invariant: all servers apply the same entries, in order and without gaps.
+ * Records what the servers have applied, by lab index (a log position that counts only commands).
+ * Also checks the invariant that all servers apply the same entries, in order and without gaps.
  */
 export class AppliedCommands implements Watch {
   readonly law: Law = {
