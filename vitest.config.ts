@@ -90,8 +90,8 @@ function commonOptions(mode: string) {
       ? { ...everyTest, ...buildSetup, server: { deps: { external: [compiledModules(root)] } } }
       : everyTest,
     /**
-     * Returns the patterns of the test files to include. In `--mode all`, narrows them to the
-     * `*.all.*` files, of whose cases `npm test` runs only a sample.
+     * Returns the patterns of the test files to include. In `--mode all`, the patterns match only
+     * the `*.all.*` files. `npm test` runs only a sample of the cases in those files.
      */
     files: (...patterns: readonly string[]) =>
       triesAll

@@ -65,8 +65,8 @@ export interface Schedule<C = unknown> {
   readonly deviations: readonly Deviation[];
   /**
    * The timeout of the liveness checks that follow `forMs`, in virtual ms. The default, 0, disables
-   * them. The checks first wait for the faults that end within this time to heal, and run only if a
-   * connected quorum is up.
+   * the checks. Faults that end within this time are first allowed to heal. The checks then run
+   * only if a connected quorum is up.
    */
   readonly quietMs?: number;
   /** Extra fsync latency of each server's disk, by server number, in ms. */

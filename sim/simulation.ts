@@ -215,8 +215,8 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /**
-   * Returns an independent copy of the run in its current state, made by replaying it from the
-   * start. If `future` is not 0, it salts the seed, so the copy continues with different random
+   * Returns an independent copy of the run in its current state, by replaying the run from the
+   * start. A nonzero `future` salts the seed, so that the copy continues with different random
    * draws.
    */
   fork({ future = 0, ...options }: ForkOptions = {}): Simulation<C, R> {
@@ -233,8 +233,8 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /**
-   * Runs the fault-free period at the end of a run: starts no new faults, and checks that a new
-   * entry is committed within `quietMs` and that all client operations settle.
+   * Runs the fault-free period at the end of a run, in which no new faults start. Checks that a new
+   * entry is committed within `quietMs`, and that all client operations settle.
    */
   leaveAlone(quietMs: number): void {
     runQuietPeriod(this.#quietRun(), quietMs);

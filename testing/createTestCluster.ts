@@ -66,7 +66,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   /**
    * Advances virtual time until `condition` returns a truthy value, and returns that value. A
    * condition that throws counts as false. Rejects if `withinMs` passes first (default 10,000
-   * virtual ms), if an invariant is violated, or if a real timer or socket is pending.
+   * virtual ms). Also rejects if an invariant is violated, or if a real timer or socket is pending.
    */
   eventually<T>(condition: () => T, withinMs?: number): Promise<NonNullable<T>>;
   /** Advances virtual time until `promise` settles, as in `settled(cluster.execute(1))`. */
@@ -352,8 +352,8 @@ function describeServer({ actor, isPaused }: SimulatedServer): string {
 /** Timeout for a server's response, in virtual ms. */
 const responseTimeoutMs = 250;
 /**
- * Limits how long a watch request is held open, in virtual ms, because the server that holds it may
- * have crashed.
+ * Limits how long a server holds a watch request open, in virtual ms. The limit is needed because
+ * that server may have crashed.
  */
 const watchOptions = { holdMs: 100 };
 

@@ -109,8 +109,8 @@ const repeatsMax = 10_000;
 /**
  * Tries to make a starved timer fire. A timer is starved if a move keeps re-arming earlier timers,
  * and so always leads back to a known state. This function repeats the move, each time as late as
- * possible, until another timer is the next one due. Returns undefined if that reaches no new
- * state.
+ * possible, until another timer is the next one due. Returns undefined if the repetitions reach no
+ * new state.
  */
 function repeatUntilNewState(
   path: readonly PathStep[],

@@ -176,10 +176,10 @@ export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot):
 type StateNode = AnyStateMachine['root'];
 
 /**
- * Returns every transition of a machine with its name, in chart order. The name consists of the
- * state, the event and the transition's position among those for that event, as in `open: pay line
- * 1`; diagrams use the same names. If two states share a key, the state's id is used, as in
- * `order.open: pay line 1`.
+ * Returns every transition of a machine with its name, in chart order. A name such as `open: pay
+ * line 1` consists of the state, the event, and the transition's position among that event's
+ * transitions. Diagrams use the same names. If two states share a key, the state's id is used, as
+ * in `order.open: pay line 1`.
  */
 export function transitionNames(
   machine: AnyStateMachine,

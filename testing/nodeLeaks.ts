@@ -5,8 +5,8 @@
 import type { AsyncHook } from 'node:async_hooks';
 
 /**
- * Tracks the timers and sockets that are opened from the creation of the detector until `stop`.
- * Ignores those opened by a timer that is older than the detector.
+ * Tracks the timers and sockets that are opened between the detector's creation and `stop`. Ignores
+ * a resource if it was opened by a timer that is older than the detector.
  */
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
@@ -79,7 +79,8 @@ class NodeLeakDetector implements LeakDetector {
       init: (id, type, _trigger, resource) => {
         if (!Object.hasOwn(resourceNames, type)) return;
         const opener = executionAsyncResource();
-        // Ignore a leaked timer from an earlier test that keeps re-arming itself.
+        // Ignore resources that an earlier test's leaked timer opens, such as when that timer
+        // re-arms itself.
         if (isTimer(opener) && !this.#testResources.has(opener)) return;
         this.#testResources.add(resource);
         this.#resourcesById.set(id, { type, resource, origin: new Error('opened') });

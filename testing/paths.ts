@@ -28,7 +28,7 @@ export interface PathOptions<
   abstract?(snapshot: SnapshotFrom<M>): string;
   /**
    * Selects which paths are generated. With `events` (the default), every event is sent in every
-   * state. With `lines`, only enough paths are kept to take each transition once, which suits
+   * state. With `lines`, only enough paths are kept to take each transition once. Use `lines` for
    * machines with many states.
    */
   readonly cover?: 'events' | 'lines';
@@ -78,7 +78,7 @@ export function selectPaths<M extends AnyStateMachine>(
     : { ...explored, paths: pathsCoveringTransitions(explored.paths) };
 }
 
-/** Keeps each path that takes a transition which no earlier path takes. */
+/** Keeps a path only if it takes a transition that no earlier path takes. */
 function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly ModelPath[] {
   const takenTransitions = new Set<string>();
   return candidates.filter(({ initial, steps }) => {

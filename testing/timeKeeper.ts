@@ -9,8 +9,8 @@ import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
 
 /**
- * The maximum number of event-loop ticks to wait for a real resource, such as a closing socket, to
- * finish before it is reported as pending.
+ * The maximum number of event-loop ticks to wait for a real resource, such as a closing socket. A
+ * resource that has not finished by then is reported as pending.
  */
 const ticksMax = 20;
 
@@ -32,8 +32,8 @@ export class TimeKeeper {
   }
 
   /**
-   * Runs the simulation for `ms`, or until `isDone` returns true. Resolves with true if `isDone`
-   * ended it. Rejects if an invariant is violated or a real timer or socket is pending.
+   * Runs the simulation for `ms`, or until `isDone` returns true. Resolves with true in the latter
+   * case. Rejects if an invariant is violated, or if a real timer or socket is pending.
    */
   async advance(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) {

@@ -6,8 +6,8 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 
 /**
- * Returns a pattern that matches the compiled modules in `dist`. As vitest's
- * `server.deps.external`, it makes Node load them instead of Vite.
+ * Returns a pattern that matches the compiled modules in `dist`. Pass the pattern as vitest's
+ * `server.deps.external`, so that these modules are loaded by Node and not by Vite.
  */
 export function compiledModules(project: string): RegExp {
   const folder = path.join(project, 'dist', path.sep).replaceAll('\\', '/');

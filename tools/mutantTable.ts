@@ -34,8 +34,8 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
 }
 
 /**
- * Returns the Markdown section that lists the statechart parts which can be removed without failing
- * a test, with the reason for each.
+ * Returns the Markdown section on redundant statechart parts, which can be removed without failing
+ * a test. The section explains why each part is redundant.
  */
 export function removalSection(): string {
   const rows = Object.entries(redundantParts).flatMap(([role, parts]) =>

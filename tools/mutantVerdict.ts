@@ -58,8 +58,8 @@ const shrinkTimeMs = 120_000;
 const testTimeoutMs = 600_000;
 
 /**
- * Applies a mutant's text changes to the built files, and returns the results by URL. Throws unless
- * the text that each change replaces occurs exactly once.
+ * Applies a mutant's text changes to the built files, and returns the results by URL. Each change
+ * must match its file exactly once, or this function throws.
  */
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};

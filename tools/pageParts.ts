@@ -1,9 +1,11 @@
 /**
  * Generates `sim/page/pageParts.js`, which holds the run page's browser code (`sim/page/browser`)
- * as strings. The page must be generated where no file can be read, and from minified bundles, so
- * neither reading the files at run time nor `Function.toString` would work.
+ * as strings. The code cannot be read at run time, because pages are also generated without file
+ * access. `Function.toString` would not work either, because the library may be minified in a
+ * bundle.
  *
- * Run as a script, it writes the module into its own `dist`. That is the last step of a build.
+ * When this file runs as a script, it writes the module into the `dist` folder that contains the
+ * script. That is the last step of a build.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

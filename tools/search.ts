@@ -35,8 +35,8 @@ interface SearchOptions {
 const counterexamplesFolder = join('properties', 'counterexamples');
 
 /**
- * A search with at least this many runs fails if one of the events that every search should reach
- * never occurred. Shorter searches may miss some events by chance.
+ * From this number of runs on, a search fails if any required event never occurred. Shorter
+ * searches may miss some events by chance.
  */
 const coverageRunsMin = 3_000;
 

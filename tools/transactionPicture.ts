@@ -1,7 +1,7 @@
 /**
- * Draws the manual's picture of a simulated transaction over three groups. The coordinator dies,
- * and then so does the leader that would have recovered the transaction. `npm run diagrams` runs
- * this, and a test fails if the committed picture is out of date.
+ * Draws the manual's picture of a simulated transaction over three groups. First the coordinator
+ * dies, and then the leader that would have recovered the transaction dies too. `npm run diagrams`
+ * runs this script, and a test fails if the committed picture is out of date.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -430,8 +430,8 @@ function runChurnTest(lab: Lab): void {
 }
 
 /**
- * Repeatedly submits a random command to all servers, and polls the index at which it was accepted.
- * Adds the command to `committed` if it is applied there.
+ * Repeatedly submits a random command to all servers, and polls the index at which the command was
+ * accepted. If the command is applied at that index, adds it to `committed`.
  */
 function* submitLoop(
   lab: Lab,

@@ -31,8 +31,8 @@ export class ProcessScheduler {
   /** The time at which the most recently delayed task runs. Later tasks must not run before it. */
   #delayedUntilMs = 0;
   /**
-   * Counts how often the host's process has died, so that a new process does not run a dead one's
-   * tasks.
+   * The number of times that the host's process has died. It keeps a new process from running the
+   * tasks of a dead process.
    */
   #incarnation = 0;
 

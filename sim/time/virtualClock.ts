@@ -6,8 +6,8 @@ export interface ScheduledEvent {
   /** Sequence number. Events with the same due time run in FIFO order. */
   readonly number: number;
   /**
-   * The number of the trace event that caused this event: the clock's `origin` when it was
-   * scheduled.
+   * The number of the trace event that caused this event. It is copied from the clock's `origin`
+   * when this event is scheduled.
    */
   readonly origin: number;
   run: (() => void) | undefined;

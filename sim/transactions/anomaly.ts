@@ -5,7 +5,7 @@
 export type AnomalyName =
   /** A transaction's read contradicts its own earlier reads or appends. */
   | 'internal inconsistency'
-  /** A transaction read a value from an aborted one (G1a). */
+  /** A transaction read a value that an aborted transaction wrote (G1a). */
   | 'aborted read'
   /** A transaction read only some of another's appends to one key (G1b). */
   | 'intermediate read'
@@ -24,13 +24,13 @@ export type AnomalyName =
   /** Two transactions saw independent writes in opposite orders. */
   | 'long fork'
   /**
-   * Any other cycle with anti-dependencies, in which a transaction missed a write of the next one
-   * (G2).
+   * Any other cycle with anti-dependencies (G2). In an anti-dependency, a transaction missed a
+   * write of the next transaction in the cycle.
    */
   | 'anti-dependency cycle'
   /**
-   * The history is serializable, but a transaction missed the write of one that had already
-   * completed.
+   * The history is serializable, but a transaction missed a write of another transaction that had
+   * already completed.
    */
   | 'stale read'
   /** The history is serializable, but only in an order that contradicts real time. */

@@ -109,8 +109,9 @@ function hasKind({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean
 }
 
 /**
- * Returns the shortest cycle whose first edge has a kind in `first` and whose other edges have
- * kinds in `rest`, if any. Iterative deepening over all start nodes finds short cycles quickly.
+ * Returns the shortest cycle with the given edge kinds, if there is one. `first` is the bit mask of
+ * the kinds allowed for the first edge, and `rest` is the mask for the other edges. Iterative
+ * deepening over all start nodes finds short cycles quickly.
  */
 export function shortestCycle(
   graph: Graph,

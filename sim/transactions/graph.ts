@@ -2,9 +2,10 @@
  * The dependency graph of a history: write, read, anti- and real-time dependencies. Edges are in
  * flat arrays, because a history may have hundreds of thousands of transactions.
  *
- * Two kinds of auxiliary nodes keep the graph small. A chain of completion nodes orders every
- * transaction after all that ended before it began. One node per key links the readers of its last
- * observed version to the writers whose appends were never observed.
+ * Two kinds of auxiliary nodes keep the graph small. A chain of completion nodes orders each
+ * transaction after all transactions that ended before its start. Each key also has one node, which
+ * links the readers of the key's last observed version to the writers whose appends were never
+ * observed.
  */
 
 import { isDone } from '../linearizability/operation.js';
@@ -25,8 +26,8 @@ export const edgeKind: Readonly<Record<DependencyKind, number>> = {
   time: 8,
 };
 /**
- * A flag in an edge's kind. It marks an edge that leaves an auxiliary node, which is a node that is
- * not a transaction.
+ * A flag in an edge's kind that marks the edge as leaving an auxiliary node. An auxiliary node does
+ * not stand for a transaction.
  */
 const auxiliaryEdge = 16;
 
@@ -80,7 +81,10 @@ export function graphOf(
   };
 }
 
-/** Adds one key's dependencies. `end` is the auxiliary node after its last observed version. */
+/**
+ * Adds the dependencies on one key. `end` is the auxiliary node that follows the key's last
+ * observed version.
+ */
 function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end: number): void {
   const { writers, readers, unseen } = versions;
   for (const [index, writer] of writers.entries()) {
@@ -186,8 +190,8 @@ export function versionsOf(
 ): ReadonlyMap<string, KeyVersions> | BadRead {
   const keys = new Map<string, KeyAccesses>();
   /**
-   * The last value that a transaction appended to a key, for each transaction that appended to that
-   * key more than once.
+   * The last value that each transaction appended to each key. Recorded only if the transaction
+   * appended to that key more than once.
    */
   const lastValueByWriter = new Map<string, ListValue>();
   for (const [transaction, operation] of history.entries()) {

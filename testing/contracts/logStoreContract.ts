@@ -316,7 +316,7 @@ function entryWrites(from: number, to: number, { term = 1, number = from } = {})
 }
 
 /**
- * Checks that the recovered state has a snapshot up to index `covered`, and a contiguous log up to
+ * Checks that the recovered state has a snapshot up to `snapshotIndex`, and a contiguous log up to
  * index `last`. Returns the log's base.
  */
 function checkSnapshotAndLog(recovered: Recovered, snapshotIndex: number, last: number): LogBase {

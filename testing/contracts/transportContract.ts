@@ -245,8 +245,8 @@ async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
 
 /**
  * Tests of the optional methods that membership changes need: `reach` and `meet` (the handshake
- * with a joining server). A transport without these methods passes the tests, but its members can
- * never change after it is opened.
+ * with a joining server). A transport without these methods passes the tests, but the cluster's
+ * members cannot change once that transport is open.
  */
 const reachTests: ContractTests<TransportPair> = {
   async 'connects to a server as soon as the log lists it'(pair) {
