@@ -56,7 +56,7 @@ function withDefinitions(schema: Schema): object {
   };
   const document = mapChildren(schema) as object;
   const $defs: Record<string, unknown> = {};
-  // Iterating over `used` also visits the names that `mapChildren` adds to it meanwhile.
+  // The loop also visits the names that `mapChildren` adds to `usedDefinitions` meanwhile.
   for (const name of usedDefinitions) $defs[name] = mapChildren(definitions[name]);
   return usedDefinitions.size === 0 ? document : { ...document, $defs };
 }
