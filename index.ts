@@ -97,8 +97,8 @@ export {
   type ActivityWork,
   activity,
 } from './services/replicated/activities/activity.js';
-export type { ActorConnection } from './services/replicated/changes/follow.js';
-export type { Migrate, OldInstance } from './services/replicated/releases.js';
+export type { ActorConnection } from './services/replicated/changes/followChanges.js';
+export type { Migrate, OldInstance } from './services/replicated/machineVersions.js';
 export {
   type Replicated,
   type ReplicateOptions,
@@ -119,6 +119,7 @@ export {
   type ShardPiece,
 } from './services/shardable/shardable.js';
 export type { ShardRange, Shards } from './services/shardable/shardRanges.js';
+export type { ShardOrder, ShardVerdict } from './services/shards/controlCommands.js';
 export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
 export { moveShards, type ShardConnection, shardsAt } from './services/shards/moveShards.js';
 export type { ShardsEvent } from './services/shards/nextConfiguration.js';
@@ -136,6 +137,5 @@ export {
   type ShardedClientOptions,
   TransactionRefused,
 } from './services/shards/shardedClient.js';
-export type { ShardOrder, ShardVerdict } from './services/shards/shardOrder.js';
 export type { OpenMove, ShardStatus } from './services/shards/shardStatus.js';
 export type { TransactionCodec } from './services/transactions/transactionCodec.js';

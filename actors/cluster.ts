@@ -9,8 +9,8 @@ import { AsyncClient, type CallOptions, type WatchOptions } from './client/async
 import type { RequestPort } from './client/sessionClient.js';
 import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
 import type { Inspect } from './observing/inspectFeed.js';
+import { Subject } from './observing/rxjsImports.js';
 import { type Stream, toStream } from './observing/stream.js';
-import { Subject } from './observing/subject.js';
 import { RaftError } from './raftError.js';
 import {
   bootstrapServer,

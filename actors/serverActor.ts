@@ -49,9 +49,9 @@ import {
   removedReason,
 } from './membership/members.js';
 import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
-import { RoleWatch } from './observing/roleWatch.js';
+import { RoleWatch } from './observing/roleTracker.js';
+import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
-import { type Observable, Subject } from './observing/subject.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';

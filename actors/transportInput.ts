@@ -6,7 +6,7 @@ import type { Subscription } from 'rxjs';
 import type { ServerContext, ServerEvent } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Message } from '../machines/messages.js';
-import type { Observable } from './observing/subject.js';
+import type { Observable } from './observing/rxjsImports.js';
 import type { ServerTime } from './serverTime.js';
 import type { Transport } from './transport/transport.js';
 

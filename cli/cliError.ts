@@ -1,5 +1,5 @@
 /** User-facing errors of the CLI: a one-line message and an exit code. */
-import { oneLine } from '../actors/oneLine.js';
+import { oneLine } from '../actors/sanitizeText.js';
 
 /**
  * The maximum length of an error message; longer ones are truncated. The CLI's own messages stay

@@ -10,9 +10,9 @@
  *   top-level state, or mark active states and transition counts.
  * - `formats/` writes Mermaid, DOT, PlantUML, SCXML and JSON. `descriptions.ts` has the text that
  *   the formats share.
- * - `drawing/` writes SVG. `card.ts` sizes each state's table, and `edges.ts` merges transitions
- *   into arrows. `layeredLayout.ts` places them with ELK's layered (Sugiyama) algorithm, or
- *   `rowLayout.ts` in one row for an overview. `svg.ts` renders the result.
+ * - `drawing/` writes SVG. `stateBoxLayout.ts` sizes each state's table, and `edges.ts` merges
+ * transitions into arrows. `layeredLayout.ts` places them with ELK's layered (Sugiyama) algorithm,
+ * or `rowLayout.ts` in one row for an overview. `svg.ts` renders the result.
  *
  * Invariants:
  * - Output is deterministic: the same chart gives the same bytes.

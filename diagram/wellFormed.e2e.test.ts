@@ -10,7 +10,7 @@ import { brokenFilm } from '../sim/page/pageFilms.fixture.js';
 import { toHtml } from '../sim/page/toHtml.js';
 import { toSvg as runToSvg } from '../sim/page/toSvg.js';
 import { chartOf } from './chart.js';
-import { besideSource } from './drawing/besideSource.js';
+import { besideSource } from './drawing/chartWithSource.js';
 import { toOverviewSvg, toSvg } from './drawing/toSvg.js';
 import { toScxml } from './formats/toScxml.js';
 

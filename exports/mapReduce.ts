@@ -17,8 +17,8 @@ export {
   type Perform,
   RecordFailure,
 } from '../services/mapReduce/job/assignment.js';
-export { type BoardContext, type BoardEvent, board } from '../services/mapReduce/job/board.js';
 export { type Job, job } from '../services/mapReduce/job/job.js';
+export { type BoardContext, type BoardEvent, board } from '../services/mapReduce/job/jobBoard.js';
 export type {
   Attempt,
   JobContext,

@@ -23,7 +23,7 @@ export { raftLaws } from '../properties/laws/raft/raftLaws.js';
 export { readsAreConfirmed } from '../properties/laws/raft/readsAreConfirmed.js';
 export { readsAreFresh } from '../properties/laws/raft/readsAreFresh.js';
 export { stateMachineSafety } from '../properties/laws/raft/stateMachineSafety.js';
-export { successorIsReady } from '../properties/laws/raft/successorIsReady.js';
+export { successorIsReady } from '../properties/laws/raft/transferTargetReady.js';
 export * from '../properties/search/assertLaws.js';
 export * from '../properties/search/campaign.js';
 export {

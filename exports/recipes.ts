@@ -75,4 +75,4 @@ export { type ShardController, shardsOf } from '../services/recipes/shardsOf.js'
 export { ownerOf, type ShardRange } from '../services/shardable/shardRanges.js';
 export type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 export type { ShardConfiguration } from '../services/shards/shardConfiguration.js';
-export { type ShardsContext, shards } from '../services/shards/shards.js';
+export { type ShardsContext, shards } from '../services/shards/shardController.js';

@@ -26,11 +26,11 @@ export {
   type PropertyTestOptions,
   propertyTest,
 } from '../testing/propertyTest.js';
-export type { Sut } from '../testing/sut.js';
+export type { Sut } from '../testing/systemUnderTest.js';
 export {
   InvariantFailed,
   NotAllTaken,
   type TestPathsOptions,
   testPaths,
 } from '../testing/testPaths.js';
-export { RealTimePending } from '../testing/timeKeeper.js';
+export { RealTimePending } from '../testing/virtualTimeDriver.js';

@@ -8,7 +8,7 @@ import { SectorDisk } from '../sim/disks/disk.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
-import { required, requiredOfLongCampaigns } from './laws/required.js';
+import { required, requiredOfLongCampaigns } from './laws/requiredSituations.js';
 import { commandsEvery, faultAt, faultFree } from './mutants/baseSchedule.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 import { mutantSchedules } from './mutants/mutantSchedules.js';

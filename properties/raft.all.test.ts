@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
-import { required } from './laws/required.js';
+import { required } from './laws/requiredSituations.js';
 import { assertLaws, assertTried, type Case, play } from './search/assertLaws.js';
 import { faultKinds, schedules } from './search/schedules.js';
 import { sampleOf, triesAll } from './support/sampling.js';

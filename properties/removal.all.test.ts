@@ -35,7 +35,7 @@ import { timers } from '../machines/timers.test.js';
 import { transfers } from '../machines/transfer.test.js';
 import { takingOver } from '../machines/transferTarget.test.js';
 import { votes } from '../machines/votes.test.js';
-import { redundantParts } from './mutants/redundantParts.js';
+import { redundantParts } from './mutants/equivalentMutants.js';
 import type { Cases } from './support/cases.js';
 import {
   type ChartMutant,

@@ -13,7 +13,7 @@ import * as following from '../machines/rules/following.js';
 import * as leading from '../machines/rules/leading.js';
 import * as reading from '../machines/rules/reads.js';
 import { type KvCommand, kvMachine } from '../sim/scenarios/lab/kvMachine.js';
-import { playScenario } from '../sim/scenarios/lab/playScenario.js';
+import { playScenario } from '../sim/scenarios/lab/runScenario.js';
 import type { Scenario } from '../sim/scenarios/scenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';

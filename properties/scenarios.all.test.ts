@@ -3,7 +3,7 @@
  * with `ROWS=R17,K11`.
  */
 import { describe, expect, it } from 'vitest';
-import { playScenario } from '../sim/scenarios/lab/playScenario.js';
+import { playScenario } from '../sim/scenarios/lab/runScenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 import { clientLaws } from './laws/clients/clientLaws.js';
 import { raftLaws } from './laws/raft/raftLaws.js';

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../services/kv/store/keyspace.js';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
+import type { MoveCommand } from '../services/shards/controlCommands.js';
 import { GroupShards, type PackedGroupShards } from '../services/shards/groupShards.js';
+import { ShardArrivals } from '../services/shards/incomingMoves.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { Rebalancer } from '../services/shards/rebalancer.js';
-import { ShardArrivals } from '../services/shards/shardArrivals.js';
-import type { MoveCommand } from '../services/shards/shardOrder.js';
 import { ShardTable } from '../services/shards/shardTable.js';
 import { type Mutant, withMutant } from './mutants/mutant.js';
 import { playShardScenario } from './shardScenarios/shardScenario.js';

@@ -254,7 +254,7 @@ describe('time, randomness and I/O', () => {
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
-    'services/replicated/sandbox/platformTraps.ts',
+    'services/replicated/sandbox/nondeterminismGuards.ts',
   ]);
 
   it('do not exist in machines and sim', () => {
@@ -328,7 +328,7 @@ describe('spreading an array into a call overflows the stack if it is large, so'
       'actors/store/wal/walSnapshots.ts: splice',
       'actors/transport/tcp/nodeTcpForwardStream.ts: request',
       'actors/transport/tcp/nodeTls.ts: validateOwner',
-      'services/nodeControlGroups.ts: join',
+      'services/nodeCgroupLimits.ts: join',
       'services/replicated/validation/validateMachine.ts: report',
       'services/shards/shardedClient.ts: sendCommand',
       'sim/clients/clients.ts: readAnswered',
@@ -388,7 +388,7 @@ describe('tests must pass on a busy machine, so they', () => {
       'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // checks a minimum backoff
       'examples/fastify.e2e.test.ts', // retries after a cache entry expires
       // checks that machines cannot read the clock
-      'services/replicated/sandbox/platformTraps.test.ts',
+      'services/replicated/sandbox/nondeterminismGuards.test.ts',
     );
     expect(matchingLines(except(isExempt), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });

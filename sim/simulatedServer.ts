@@ -5,7 +5,7 @@ import type { ServerActor } from '../actors/serverActor.js';
 import { maxOf } from '../machines/arrays.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
-import type { DiskImage } from './disks/diskRules.js';
+import type { DiskImage } from './disks/diskPolicies.js';
 import type { Deed, Target } from './faults/fault.js';
 import type { Operation } from './run.js';
 

@@ -17,7 +17,7 @@
  * - `clients/`: issues the requests of the schedule and records the history.
  * - `observer.ts`: checks the invariants (`law.ts`) at every step, and computes the digest.
  * - `quietPeriod.ts`: the liveness checks after the last fault.
- * - `tracer.ts`, `spaceTime.ts`, `page/`: the causal trace, as data, as text and as HTML.
+ * - `tracer.ts`, `spaceTimeDiagram.ts`, `page/`: the causal trace, as data, as text and as HTML.
  * - `format/`: the JSON formats of schedules, results, traces and histories.
  * - `scenarios/`: scripted tests. `groups/` runs several clusters on one clock.
  * - `linearizability/`, `transactions/`, `explore/`: history checkers and a model checker.

@@ -27,7 +27,7 @@ import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
-import { TimeKeeper } from './timeKeeper.js';
+import { TimeKeeper } from './virtualTimeDriver.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */

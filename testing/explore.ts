@@ -8,8 +8,8 @@
  * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { eventsText, historyText } from './formatState.js';
 import { canReceive, clockBeforeNextTimer, type MachineModel, type ModelState } from './model.js';
-import { eventsText, historyText } from './stateText.js';
 
 /** An event and the state that it leads to. */
 export interface PathStep extends ModelState {

@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject, SnapshotFrom } from 'xstate';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
 import { packSnapshot, resolveSnapshot } from '../services/replicated/packing/packedState.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 
 /** The log time of every step. The model must see the same time. */
 export const logTimeMs = 1_600_000_000_000;

@@ -1,8 +1,8 @@
 /** Model-based tests of the MapReduce machines as servers host them, over every transition. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { board } from '../services/mapReduce/job/board.js';
 import { examplePlan } from '../services/mapReduce/job/examplePlan.fixture.js';
 import { job } from '../services/mapReduce/job/job.js';
+import { board } from '../services/mapReduce/job/jobBoard.js';
 import type { JobEvent } from '../services/mapReduce/job/jobContext.js';
 import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';

@@ -41,7 +41,7 @@ import {
   startSnapshotting,
 } from '../machines/progress.js';
 import { logBase, members, threeServers } from '../properties/support/script.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 
 describe('a membership change', () => {

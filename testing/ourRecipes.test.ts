@@ -11,7 +11,7 @@ import { type SemaphoreEvent, semaphore } from '../services/recipes/semaphore.js
 import { isOwnedBy } from '../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
-import { shards } from '../services/shards/shards.js';
+import { shards } from '../services/shards/shardController.js';
 import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 

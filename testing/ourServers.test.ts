@@ -25,7 +25,7 @@ import {
   snapshotAt,
   threeServers,
 } from '../properties/support/script.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 
 const jointMembers = { to: members(['S1', 'S2']), outgoing: members(threeServers) };

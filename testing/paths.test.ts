@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, type SnapshotFrom, setup } from 'xstate';
 import { paths } from './paths.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 
 const gate = setup({
   types: {

@@ -11,9 +11,9 @@ import type {
   SnapshotFrom,
 } from 'xstate';
 import { type ExploredPaths, exploreModel, type ModelPath } from './explore.js';
+import { eventsText, stateText } from './formatState.js';
 import { MachineModel } from './model.js';
-import { eventsText, stateText } from './stateText.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 
 export interface PathOptions<
   M extends AnyStateMachine,

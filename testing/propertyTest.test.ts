@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
 import { type PropertyFailed, propertyTest } from './propertyTest.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 
 const tally = setup({
   types: { context: {} as { n: number }, events: {} as { type: 'up' | 'down' | 'end' } },

@@ -6,10 +6,10 @@ import * as fc from 'fast-check';
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCounter } from './coverage.js';
 import type { PathStep } from './explore.js';
+import { eventsText, stateText } from './formatState.js';
 import { canReceive, MachineModel, type ModelState } from './model.js';
 import { PathFailed, replayPath } from './paths.js';
-import { eventsText, stateText } from './stateText.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 
 export interface PropertyTestOptions<M extends AnyStateMachine> {
   /** Generates an event, regardless of the current state. */

@@ -3,7 +3,7 @@ import { assign, createActor, setup } from 'xstate';
 import { activity } from '../services/replicated/activities/activity.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { createTestCluster } from './createTestCluster.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';
 
 describe('replicated machines in a test cluster', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, setup } from 'xstate';
 import { coverageText } from './coverage.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 import { type TestPathsOptions, testPaths } from './testPaths.js';
 
 const order = setup({

@@ -12,7 +12,7 @@
  * - model.ts steps the machine without side effects, on a model clock.
  * - explore.ts searches the states breadth first, so that paths are short.
  * - coverage.ts counts transitions, which the public API calls "lines".
- * - sut.ts is the interface that the user implements.
+ * - systemUnderTest.ts is the interface that the user implements.
  *
  * Invariants:
  * - Every path can be replayed: its snapshots come from stepping the machine along that path.
@@ -31,10 +31,10 @@
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCounter, coverageText } from './coverage.js';
 import type { ModelPath } from './explore.js';
+import { eventsText } from './formatState.js';
 import { MachineModel } from './model.js';
 import { type PathOptions, replayPath, selectPaths } from './paths.js';
-import { eventsText } from './stateText.js';
-import type { Sut } from './sut.js';
+import type { Sut } from './systemUnderTest.js';
 
 export interface TestPathsOptions<
   M extends AnyStateMachine,

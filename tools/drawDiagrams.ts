@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { ownCharts } from '../cli/diagram/ownCharts.js';
+import { ownCharts } from '../cli/diagram/builtInCharts.js';
 import { computeLayout } from '../diagram/drawing/layeredLayout.js';
 import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
 import { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';

@@ -13,7 +13,7 @@ import type { ServerId } from '../machines/entry.js';
 import { allLaws } from '../properties/laws/allLaws.js';
 import { allMutants } from '../properties/mutants/allMutants.js';
 import { type Found, search } from '../properties/search/assertLaws.js';
-import { filmCase } from '../properties/search/filmCase.js';
+import { filmCase } from '../properties/search/recordCase.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import { triggerDescriptions } from '../sim/faults/trigger.js';
 import type { Law } from '../sim/law.js';

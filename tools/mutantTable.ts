@@ -1,8 +1,8 @@
 /** Formats the results of mutation testing as a Markdown table and as `docs/mutants.md`. */
-import { countText } from '../cli/terminal/countText.js';
+import { countText } from '../cli/terminal/formatCount.js';
 import { allMutants, mutantTopics } from '../properties/mutants/allMutants.js';
+import { redundantParts } from '../properties/mutants/equivalentMutants.js';
 import type { Mutant } from '../properties/mutants/mutant.js';
-import { redundantParts } from '../properties/mutants/redundantParts.js';
 import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVerdict.js';
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { filmCase } from '../properties/search/filmCase.js';
+import { filmCase } from '../properties/search/recordCase.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
 import { toSvg } from '../sim/page/toSvg.js';
 

@@ -21,7 +21,7 @@ import { assertCampaignCovered } from '../properties/search/coverage.js';
 import { countedBy, play } from '../properties/search/play.js';
 import { schedules } from '../properties/search/schedules.js';
 import { TransitionCounter } from '../properties/search/transitionCounter.js';
-import { NotCovered } from '../properties/search/unreachable.js';
+import { NotCovered } from '../properties/search/unreachableTransitions.js';
 import { scheduleText } from '../sim/format/scheduleFormat.js';
 import { searchScenarios } from './searchScenarios.js';
 

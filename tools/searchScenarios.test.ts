@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { ScenarioFailed } from '../sim/scenarios/lab/scenarioFailed.js';
+import { ScenarioFailed } from '../sim/scenarios/lab/scenarioAssertions.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 import { searchScenarios } from './searchScenarios.js';
 

@@ -4,7 +4,7 @@ import { clientLaws } from '../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
 import { playShardScenario } from '../properties/shardScenarios/shardScenario.js';
 import { shardScenarios } from '../properties/shardScenarios/shardScenarios.js';
-import { playScenario } from '../sim/scenarios/lab/playScenario.js';
+import { playScenario } from '../sim/scenarios/lab/runScenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';
 
 const laws = [...raftLaws, ...clientLaws];

@@ -8,7 +8,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { chartOf } from '../diagram/chart.js';
-import { besideSource } from '../diagram/drawing/besideSource.js';
+import { besideSource } from '../diagram/drawing/chartWithSource.js';
 import { layeredLayout } from '../diagram/drawing/layeredLayout.js';
 import { svgOf } from '../diagram/drawing/svg.js';
 import { partOf } from '../diagram/partOf.js';

@@ -1,7 +1,7 @@
 /** Tests the session table's binary format, with arbitrary chunking and malformed input. */
 import { describe, expect, it } from 'vitest';
-import { ByteFeed } from '../wire/byteFeed.js';
 import { ByteWriter } from '../wire/bytes.js';
+import { ByteFeed } from '../wire/incrementalParser.js';
 import { type SessionSnapshot, sessionLimits } from './sessions.js';
 import { decodeSessions, encodeSessions } from './sessionsFormat.js';
 

@@ -14,8 +14,8 @@
  * | bytes                                                       | variable      |
  */
 
-import type { ByteParser } from '../wire/byteFeed.js';
 import { ByteReader, ByteWriter } from '../wire/bytes.js';
+import type { ByteParser } from '../wire/incrementalParser.js';
 import {
   type CachedResult,
   resultOverheadBytes,

@@ -1,7 +1,7 @@
 /** Property tests of the session table over random histories. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteFeed } from '../wire/byteFeed.js';
+import { ByteFeed } from '../wire/incrementalParser.js';
 import { resultOverheadBytes, type SessionSnapshot, SessionTable } from './sessions.js';
 import { decodeSessions, encodeSessions } from './sessionsFormat.js';
 

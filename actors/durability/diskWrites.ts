@@ -9,7 +9,7 @@ import type { Entry, ServerId } from '../../machines/entry.js';
 import { RaftError } from '../raftError.js';
 import type { ServerTime } from '../serverTime.js';
 import type { LogStore } from '../store/logStore.js';
-import { replaceServerRemedy } from '../store/remedy.js';
+import { replaceServerRemedy } from '../store/recoveryAdvice.js';
 import { DiskMonitor } from './diskMonitor.js';
 import { DurabilityGate } from './durabilityGate.js';
 

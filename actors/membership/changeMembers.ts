@@ -7,7 +7,7 @@ import { maxOf } from '../../machines/arrays.js';
 import type { RequestPort } from '../client/sessionClient.js';
 import { encodeChange, type MembersChange, type MembersReport } from '../membersFormat.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
-import type { Observable } from '../observing/subject.js';
+import type { Observable } from '../observing/rxjsImports.js';
 import { RaftError } from '../raftError.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';

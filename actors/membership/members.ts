@@ -16,7 +16,7 @@
  * - `learnerHandshake.ts` checks joining servers; `peers.ts` computes the transport's peer set.
  * - `resultingQuorum.ts` checks moved servers, and that a quorum remains at the new addresses.
  * - `changeMembers.ts` is the caller's side, and `../membersFormat.ts` the request format.
- * - `survey.ts` and `recovery.ts` work offline, to recover from the loss of a majority.
+ * - `inspectDataFolder.ts` and `recovery.ts` work offline, to recover from the loss of a majority.
  *
  * Invariants:
  * - At most one change is in progress. Its target is in the log, so any leader can finish it.

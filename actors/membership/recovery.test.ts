@@ -7,8 +7,8 @@ import { bootstrapServer, createServer, type Server } from '../server.js';
 import { walStore } from '../store/wal/walStore.js';
 import { systemClock } from '../time/clock.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
+import { surveyFolder } from './inspectDataFolder.js';
 import { isSoleMember, recoverAsSoleMember, validateRecovery } from './recovery.js';
-import { surveyFolder } from './survey.js';
 
 const servers = { s1: 'one:1', s2: 'two:1', s3: 'three:1' };
 const ids = Object.keys(servers);

@@ -8,7 +8,7 @@ import { singleServerConfiguration } from '../../machines/change.js';
 import { encodeConfiguration, serversOf } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
 import type { LogStore } from '../store/logStore.js';
-import type { FolderSurvey } from './survey.js';
+import type { FolderSurvey } from './inspectDataFolder.js';
 
 /** Returns why the cluster cannot be recovered from this data folder, or undefined if it can. */
 export function validateRecovery({ identity, configuration }: FolderSurvey): string | undefined {

@@ -12,7 +12,7 @@ import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
-import { checkFeatureLevels } from '../transport/requestLevels.js';
+import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type {
   ForwardAnswer,
   Forwarded,

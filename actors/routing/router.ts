@@ -11,7 +11,7 @@
 import type { ServerId } from '../../machines/entry.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
-import { checkFeatureLevels } from '../transport/requestLevels.js';
+import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
 import {
   type Backpressure,

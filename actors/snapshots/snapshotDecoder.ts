@@ -1,9 +1,9 @@
 /** Streaming decoder for the format in `snapshotFormat.ts`. Verifies each frame before using it. */
 import { decodeConfiguration } from '../../machines/configuration.js';
 import { decodeSessions } from '../applying/sessionsFormat.js';
-import { ByteFeed, type ByteParser } from '../wire/byteFeed.js';
 import { ByteReader, ByteWriter, loadU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
+import { ByteFeed, type ByteParser } from '../wire/incrementalParser.js';
 import { frameCrc, type SnapshotHead, sectionCodes, snapshotFormat } from './snapshotFormat.js';
 
 const { magic, version, prologueBytes, frameHeaderBytes } = snapshotFormat;

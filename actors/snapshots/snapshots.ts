@@ -46,7 +46,7 @@ import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
 import { asError, RaftError } from '../raftError.js';
 import type { LogStore } from '../store/logStore.js';
-import { folderRemedy } from '../store/remedy.js';
+import { folderRemedy } from '../store/recoveryAdvice.js';
 import type { Clock } from '../time/clock.js';
 import type { TurnLimits } from '../turnLimits.js';
 import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';

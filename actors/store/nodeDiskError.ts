@@ -1,5 +1,5 @@
 /** Turns file system errors into messages that give the operation, folder, reason and remedy. */
-import { replaceServerRemedy } from './remedy.js';
+import { replaceServerRemedy } from './recoveryAdvice.js';
 
 const chooseFolderRemedy = 'choose another folder with --data';
 const freeSpaceRemedy = 'make room on that disk and start the server again';

@@ -9,7 +9,7 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
-import { oneLine, quoted } from '../oneLine.js';
+import { oneLine, quoted } from '../sanitizeText.js';
 import { wireVersion } from '../wire/wire.js';
 import type { ConnectionKind, HandshakeReply, Hello } from './handshakeFormat.js';
 import { KnownServers, type PeerInfo } from './knownServers.js';
@@ -28,7 +28,8 @@ export const wireVersions = { lowest: wireVersion, highest: wireVersion } as con
 
 /**
  * The feature level that introduced entries and requests of kind `newerCommand`. This level also
- * introduced version 2 of the behavior of replicated machines (see `services/replicated/rules.ts`).
+ * introduced version 2 of the behavior of replicated machines (see
+ * `services/replicated/semanticsVersions.ts`).
  */
 export const newerCommandLevel = 2;
 

@@ -9,7 +9,7 @@
  * (§6).
  */
 import type { ServerId } from '../../machines/entry.js';
-import { quoted } from '../oneLine.js';
+import { quoted } from '../sanitizeText.js';
 import type { Reach, TransportOptions } from './transport.js';
 
 /** What a peer states about itself in a handshake. */

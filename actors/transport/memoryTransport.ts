@@ -8,7 +8,7 @@
 
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
-import { Subject } from '../observing/subject.js';
+import { Subject } from '../observing/rxjsImports.js';
 import type { Clock } from '../time/clock.js';
 import { Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';

@@ -1,6 +1,6 @@
 /** The authenticated identity of a peer: the names that its TLS certificate proves, if any. */
 import type { ServerId } from '../../machines/entry.js';
-import { quoted } from '../oneLine.js';
+import { quoted } from '../sanitizeText.js';
 
 /**
  * What the connection itself proves about a peer. The identity is never based on data that the peer

@@ -15,7 +15,7 @@
  *   (`nodeTcpListener.ts`). Links reconnect with exponential backoff and jitter.
  * - `tcp/nodeTcpConnection.ts`: framing and write coalescing. Long messages are fragmented, so that
  *   votes and heartbeats can overtake them.
- * - `forwardFormat.ts`, `tcp/nodeTcpForwardStream.ts`, `tcp/nodeTcpForwardSource.ts`: the encoding,
+ * - `forwardFormat.ts`, `tcp/nodeTcpForwardStream.ts`, `tcp/nodeForwardReceiver.ts`: the encoding,
  *   the sending end and the receiving end of request streams, with backpressure.
  * - `tcp/nodeTcpClient.ts`: the native client, which discovers members and fails over.
  * - `../wire/`: the encoding of frames and Raft messages; see docs/wire.md.

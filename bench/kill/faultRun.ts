@@ -8,7 +8,7 @@ import type { Print } from '../table.js';
 import { addAppenders, tagKeys, type Workers } from './appending/workers.js';
 import type { KillOptions } from './killOptions.js';
 import { killRows, plotKills, serializeRows } from './plotKills.js';
-import { takeReadings } from './readings.js';
+import { takeReadings } from './readFinalValues.js';
 import { type RoundGaps, verifyGaps } from './rounds.js';
 import { summaryLines } from './summary.js';
 import { runTrial } from './trial.js';

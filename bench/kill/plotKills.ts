@@ -7,7 +7,7 @@
 import { maxOf } from '../../machines/arrays.js';
 import { median, percentile } from '../percentile.js';
 import type { PlotTheme } from '../plotTheme.js';
-import { countsPerBin, type Gap, gapMs } from './gaps.js';
+import { countsPerBin, type Gap, gapMs } from './availabilityGaps.js';
 import type { RoundGaps } from './rounds.js';
 
 /** The width of a histogram bin, and how much time a row shows before and after its kill, in ms. */

@@ -5,7 +5,7 @@
 import { defaultSettings } from '../../machines/settings.js';
 import { draw } from '../../sim/random.js';
 import { median } from '../percentile.js';
-import { type Gap, gapMs, gapsWithin, longestGap } from './gaps.js';
+import { type Gap, gapMs, gapsWithin, longestGap } from './availabilityGaps.js';
 import { randomStreams } from './randomStreams.js';
 
 /**

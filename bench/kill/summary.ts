@@ -2,7 +2,7 @@
 
 import { maxOf } from '../../machines/arrays.js';
 import { tableLines } from '../table.js';
-import { type Gap, gapMs } from './gaps.js';
+import { type Gap, gapMs } from './availabilityGaps.js';
 import type { AppendHistory } from './history.js';
 import type { Round } from './rounds.js';
 import { longestMsMax, medianGapMs, medianMsMax, type RoundGaps, reportedMsMin } from './rounds.js';

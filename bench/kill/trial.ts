@@ -4,7 +4,7 @@ import { sleep, waitFor } from '../../cli/polling.js';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
 import type { Print } from '../table.js';
 import { Workers } from './appending/workers.js';
-import { countsPerBin } from './gaps.js';
+import { countsPerBin } from './availabilityGaps.js';
 import { AppendHistory } from './history.js';
 import {
   gapsOfRounds,

@@ -11,7 +11,7 @@ import { waitFor } from '../../cli/polling.js';
 import type { Instances } from '../../services/replicated/instances.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { liveBytes, readSnapshot } from './loopPauses.js';
+import { liveBytes, readSnapshot } from './eventLoopPauses.js';
 
 const defaultInstances = 100_000;
 const serverCount = 3;

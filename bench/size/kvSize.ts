@@ -6,7 +6,7 @@ import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
 import { keyName, valueBytes } from '../cluster/workload.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { LoopPauses, liveBytes, readSnapshot } from './loopPauses.js';
+import { LoopPauses, liveBytes, readSnapshot } from './eventLoopPauses.js';
 
 const defaultKeyCount = 1_000_000;
 /** Commands applied per event-loop tick. */

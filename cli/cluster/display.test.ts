@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Status } from '../../actors/observing/status.js';
-import type { TerminalOutput } from '../terminal/linesInPlace.js';
+import type { TerminalOutput } from '../terminal/redrawLines.js';
 import type { ServerRow } from './clusterTable.js';
 import { createDisplay } from './display.js';
 

@@ -3,7 +3,7 @@
  * table; otherwise it prints a line whenever the leader changes.
  */
 
-import type { TerminalOutput } from '../terminal/linesInPlace.js';
+import type { TerminalOutput } from '../terminal/redrawLines.js';
 import { ThrottledLines } from '../terminal/throttledLines.js';
 import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 

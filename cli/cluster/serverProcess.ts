@@ -5,7 +5,7 @@
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
-import { nodeOptions } from '../../services/kv/nodeOptions.js';
+import { nodeOptions } from '../../services/kv/nodeProcessFlags.js';
 import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';

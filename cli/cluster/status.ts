@@ -5,7 +5,7 @@ import process from 'node:process';
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { repeatUntilAborted } from '../polling.js';
-import { LinesInPlace } from '../terminal/linesInPlace.js';
+import { LinesInPlace } from '../terminal/redrawLines.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { type Column, textTable } from '../terminal/textTable.js';
 import {

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
 import { CliError } from '../cliError.js';
+import { ownCharts } from './builtInCharts.js';
 import { type DiagramOptions, diagram } from './diagram.js';
 import { diagramFormats } from './diagramNames.js';
-import { ownCharts } from './ownCharts.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-diagram-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -8,8 +8,8 @@ import { importModule } from '../../services/mapReduce/loading/nodeImportModule.
 import { describeLoadError } from '../../services/mapReduce/loading/nodeLoadError.js';
 import { CliError } from '../cliError.js';
 import { verdictCodes } from '../simulator/campaignReport.js';
+import { ownCharts } from './builtInCharts.js';
 import { type OwnChartName, ownChartNames } from './diagramNames.js';
-import { ownCharts } from './ownCharts.js';
 
 /** A chart to draw, and its metadata. */
 export interface DiagramSource {

@@ -3,15 +3,15 @@
  * a terminal, one line is printed per stage.
  */
 
-import { oneLine } from '../../actors/oneLine.js';
+import { oneLine } from '../../actors/sanitizeText.js';
 import { formatLocation, type JobPlan } from '../../services/mapReduce/job/jobPlan.js';
 import type {
   JobProgress,
   LeftOut,
   StageProgress,
 } from '../../services/mapReduce/job/jobProgress.js';
-import { countText } from '../terminal/countText.js';
-import type { TerminalOutput } from '../terminal/linesInPlace.js';
+import { countText } from '../terminal/formatCount.js';
+import type { TerminalOutput } from '../terminal/redrawLines.js';
 import { ThrottledLines } from '../terminal/throttledLines.js';
 
 const barLength = 24;

@@ -7,9 +7,9 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import { addErrorLocation } from '../../services/mapReduce/loading/nodeErrorLocation.js';
 import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/loading/nodeLoadApp.js';
-import { pipeSource } from '../../services/mapReduce/tasks/nodePipe.js';
+import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeHadoopStreaming.js';
 import { readPairs } from '../../services/mapReduce/tasks/nodeSortedRunReader.js';
-import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeStreams.js';
+import { pipeSource } from '../../services/mapReduce/tasks/nodeStdinReader.js';
 import { throwAsCliError } from '../cliError.js';
 import type { StreamOptions } from './mapReduceOptions.js';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Campaign, campaign } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
-import { unreachable } from '../../properties/search/unreachable.js';
+import { unreachable } from '../../properties/search/unreachableTransitions.js';
 import { campaignLines, transitionLines } from './campaignReport.js';
 
 /** Returns a campaign of one run with one server, with `overrides` applied. */

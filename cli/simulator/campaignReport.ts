@@ -1,9 +1,9 @@
 /** Formats the results of `simulate` and `replay`, as text and as JSON. */
 import type { Campaign, Case, Failure } from '../../properties/search/campaign.js';
-import { unreachable } from '../../properties/search/unreachable.js';
+import { unreachable } from '../../properties/search/unreachableTransitions.js';
 import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
-import { countText } from '../terminal/countText.js';
+import { countText } from '../terminal/formatCount.js';
 import { textTable } from '../terminal/textTable.js';
 import type { CampaignScope } from './campaignScope.js';
 

@@ -4,7 +4,7 @@
  * reject results of different campaigns. The options also decide whether full coverage is required.
  */
 
-import { manyRuns } from '../../properties/laws/required.js';
+import { manyRuns } from '../../properties/laws/requiredSituations.js';
 import type { Campaign } from '../../properties/search/campaign.js';
 import { Digest } from '../../sim/digest.js';
 import type { FaultKind } from '../../sim/faults/fault.js';

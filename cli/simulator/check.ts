@@ -1,6 +1,6 @@
 /** `raftchart check`: checks a recorded history for linearizability or strict serializability. */
 import process from 'node:process';
-import { oneLine } from '../../actors/oneLine.js';
+import { oneLine } from '../../actors/sanitizeText.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
 import type { HistoryModel } from '../../sim/format/historySchema.js';
 import { isJsonList } from '../../sim/format/parseJson.js';
@@ -15,7 +15,7 @@ import type { DependencyKind, TransactionVerdict } from '../../sim/transactions/
 import { checkTransactions } from '../../sim/transactions/checkTransactions.js';
 import { listText, type Transaction } from '../../sim/transactions/transaction.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
-import { countText } from '../terminal/countText.js';
+import { countText } from '../terminal/formatCount.js';
 import { verdictCodes } from './campaignReport.js';
 
 const transactionLengthMax = 100;

@@ -4,7 +4,7 @@ import { type Exploration, PrefixError, explore as search } from '../../sim/expl
 import type { Bounds } from '../../sim/explore/stateSpace.js';
 import { CliError } from '../cliError.js';
 import { inputText } from '../inputFile.js';
-import { LinesInPlace } from '../terminal/linesInPlace.js';
+import { LinesInPlace } from '../terminal/redrawLines.js';
 
 const endReasons: Readonly<Record<Exploration['end'], string>> = {
   exhausted: 'the search is complete within its bounds',

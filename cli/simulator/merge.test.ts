@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { manyRuns, required } from '../../properties/laws/required.js';
+import { manyRuns, required } from '../../properties/laws/requiredSituations.js';
 import { CliError } from '../cliError.js';
 import type { CampaignResult } from './campaignReport.js';
 import { type CampaignScope, scopeOf } from './campaignScope.js';

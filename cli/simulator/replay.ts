@@ -2,18 +2,18 @@
 
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { filmCase } from '../../properties/search/filmCase.js';
 import { playForTrace } from '../../properties/search/play.js';
+import { filmCase } from '../../properties/search/recordCase.js';
 import { type Case, parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { traceText } from '../../sim/format/traceFormat.js';
 import { toHtml } from '../../sim/page/toHtml.js';
 import { toSvg } from '../../sim/page/toSvg.js';
 import type { Run } from '../../sim/run.js';
-import { spaceTime } from '../../sim/spaceTime.js';
+import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
-import { runFutures } from './runFutures.js';
+import { runFutures } from './runForks.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */

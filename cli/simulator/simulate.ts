@@ -1,28 +1,28 @@
 /** `raftchart simulate`: runs clusters under faults, and minimizes any schedule that fails. */
 import path from 'node:path';
 import process from 'node:process';
-import { oneLine } from '../../actors/oneLine.js';
+import { oneLine } from '../../actors/sanitizeText.js';
 import {
   type Campaign,
   campaign,
   clearest,
   type Failure,
 } from '../../properties/search/campaign.js';
-import { filmCase } from '../../properties/search/filmCase.js';
-import { writeReport } from '../../properties/search/nodeReport.js';
+import { writeReport } from '../../properties/search/nodeFailureReport.js';
 import { countedBy, play } from '../../properties/search/play.js';
+import { filmCase } from '../../properties/search/recordCase.js';
 import { always, schedules } from '../../properties/search/schedules.js';
 import { TransitionCounter } from '../../properties/search/transitionCounter.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
 import { failureReport, reportName } from '../../sim/page/failureReport.js';
 import type { Film } from '../../sim/page/film.js';
-import type { Futures } from '../../sim/page/futures.js';
+import type { Futures } from '../../sim/page/forkAnalysis.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { spaceTime } from '../../sim/spaceTime.js';
+import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
 import { clockSeed } from '../optionValues.js';
-import { LinesInPlace } from '../terminal/linesInPlace.js';
+import { LinesInPlace } from '../terminal/redrawLines.js';
 import {
   campaignLines,
   campaignResult,
@@ -32,7 +32,7 @@ import {
   verdictCodes,
 } from './campaignReport.js';
 import { type CampaignShard, checkCoverage, scopeOf } from './campaignScope.js';
-import { runFutures } from './runFutures.js';
+import { runFutures } from './runForks.js';
 
 export interface SimulateOptions {
   readonly seed?: number;

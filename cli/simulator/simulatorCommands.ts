@@ -1,7 +1,7 @@
 /** Defines the commands `simulate`, `merge`, `replay`, `explore` and `check`, with their help. */
 import { type Command, Option } from 'commander';
 import { historySchemas } from '../../sim/format/historySchema.js';
-import { failureFutures } from '../../sim/page/failureFutures.js';
+import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import type { Actions } from '../actions.js';
 import {
   amountValue,

@@ -3,7 +3,7 @@
  * Without a terminal, one line is printed per stage.
  */
 import process from 'node:process';
-import { LinesInPlace } from './linesInPlace.js';
+import { LinesInPlace } from './redrawLines.js';
 
 /**
  * Returns a function that prints progress. Without a terminal, the function skips any line that

@@ -1,5 +1,5 @@
 /** Redraws terminal lines in place when they change, and limits how often that happens. */
-import { LinesInPlace, type TerminalOutput } from './linesInPlace.js';
+import { LinesInPlace, type TerminalOutput } from './redrawLines.js';
 
 const redrawIntervalMs = 250;
 

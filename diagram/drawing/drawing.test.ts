@@ -11,8 +11,8 @@ import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import type { Box, Drawing, PlacedState, Point } from './drawing.js';
 import { layeredLayout } from './layeredLayout.js';
-import { widthOf } from './lines.js';
 import { rowLayout } from './rowLayout.js';
+import { widthOf } from './textLayout.js';
 
 const charts = [
   server,

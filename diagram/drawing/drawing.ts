@@ -4,7 +4,7 @@
  * downwards.
  */
 import type { ChartState } from '../chart.js';
-import type { TextLine } from './lines.js';
+import type { TextLine } from './textLayout.js';
 
 export interface Point {
   readonly x: number;

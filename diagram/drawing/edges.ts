@@ -3,7 +3,7 @@
  * share a guard, the label shows only the number of events. The states' tables list every event.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
-import type { TextLine } from './lines.js';
+import type { TextLine } from './textLayout.js';
 
 export interface Edge {
   /** The ids of the source and target states. */

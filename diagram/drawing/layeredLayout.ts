@@ -7,7 +7,6 @@
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame } from '../descriptions.js';
-import { cardOf } from './card.js';
 import {
   type Box,
   type Card,
@@ -18,8 +17,9 @@ import {
   textFontSize,
 } from './drawing.js';
 import { type Edge, edgesOf, eventsNamedMax, isNeverTaken, labelOf, mainEdges } from './edges.js';
-import { type TextLine, widthOfAll, wrap } from './lines.js';
 import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packedLayout.js';
+import { cardOf } from './stateBoxLayout.js';
+import { type TextLine, widthOfAll, wrap } from './textLayout.js';
 
 const dotSize = 10;
 const dotIdPrefix = 'start of ';

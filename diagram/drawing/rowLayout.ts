@@ -7,7 +7,6 @@
 
 import { maxOf, minOf } from '../../machines/arrays.js';
 import { type Chart, statesOf } from '../chart.js';
-import { cardOf, plainCardOf } from './card.js';
 import {
   type Box,
   type Drawing,
@@ -17,7 +16,8 @@ import {
   textFontSize,
 } from './drawing.js';
 import { type Edge, isNeverTaken, labelOf, mainEdges, outerEdgesOf } from './edges.js';
-import { charactersIn, type TextLine, widthOfAll, wrap } from './lines.js';
+import { cardOf, plainCardOf } from './stateBoxLayout.js';
+import { charactersIn, type TextLine, widthOfAll, wrap } from './textLayout.js';
 
 const margin = 14;
 const gapMin = 90;

@@ -3,7 +3,7 @@
  * The sheet avoids CSS variables, which some SVG renderers do not support.
  */
 import { textFontSize } from './drawing.js';
-import type { Tone } from './lines.js';
+import type { Tone } from './textLayout.js';
 
 /** `auto` follows the viewer's colour scheme, or is light if the renderer cannot detect it. */
 export type Theme = 'light' | 'dark' | 'auto';

@@ -28,7 +28,11 @@ import { hasLostAcknowledgedEntries } from './lostState.js';
 import { persistEntries, savedIndexPatch } from './persistence.js';
 import { confirmPendingReads } from './reads.js';
 import { heartbeatEffect, resendChunk } from './sending.js';
-import { deferUnneededFollowers, flushDeferredFollowers, sendUnlessDeferred } from './thrift.js';
+import {
+  deferUnneededFollowers,
+  flushDeferredFollowers,
+  sendUnlessDeferred,
+} from './thriftyReplication.js';
 import { sendTimeoutNowIfCaughtUp, timeoutNowEffect } from './transfer.js';
 
 /**

@@ -8,7 +8,7 @@ import { type Leadership, patchLeadership } from '../leadership.js';
 import { patchContext } from '../patchContext.js';
 import { quorumValue } from '../quorum.js';
 import { heartbeatEffect } from './sending.js';
-import { flushDeferredFollowers } from './thrift.js';
+import { flushDeferredFollowers } from './thriftyReplication.js';
 
 /**
  * Records the read index and starts a heartbeat round to confirm leadership. The commit index may

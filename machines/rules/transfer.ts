@@ -5,7 +5,7 @@ import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
 import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
-import { flushDeferredFollowers } from './thrift.js';
+import { flushDeferredFollowers } from './thriftyReplication.js';
 
 /**
  * Whether there is a server to hand leadership to: the requested voter or, if none was requested,

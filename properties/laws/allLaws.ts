@@ -13,8 +13,8 @@ import { diskLaws } from './disks/diskLaws.js';
 import { memberLaws } from './members/memberLaws.js';
 import { progress } from './progress.js';
 import { raftLaws } from './raft/raftLaws.js';
-import { successorIsReady } from './raft/successorIsReady.js';
-import { electionSightings, leadershipSightings, logSightings } from './sightings.js';
+import { successorIsReady } from './raft/transferTargetReady.js';
+import { electionSightings, leadershipSightings, logSightings } from './situationCounters.js';
 
 /**
  * Returns the invariants that hold for any state machine. If `model` is given, the list also

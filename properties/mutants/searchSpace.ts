@@ -7,9 +7,9 @@ import type { Run } from '../../sim/run.js';
 import type { Case } from '../search/campaign.js';
 import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
-import { playShards, type ShardsCase } from '../shards/playShards.js';
+import { playShards, type ShardsCase } from '../shards/runShardSchedule.js';
 import { shardSchedules } from '../shards/shardSchedules.js';
-import { playTransactions, type TransactionsCase } from '../transactions/playTransactions.js';
+import { playTransactions, type TransactionsCase } from '../transactions/runTransactionSchedule.js';
 import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {

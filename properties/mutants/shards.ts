@@ -5,7 +5,7 @@ import { shardMoveSpace } from './searchSpace.js';
 
 const moveFile = 'services/shards/moveMachine.ts';
 const tableFile = 'services/shards/shardTable.ts';
-const arrivalsFile = 'services/shards/shardArrivals.ts';
+const arrivalsFile = 'services/shards/incomingMoves.ts';
 const moverFile = 'services/shards/shardMover.ts';
 const shardedFile = 'services/shards/sharded.ts';
 

@@ -2,7 +2,7 @@
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../../sim/schedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
-import { moveCommand } from '../shards/playShards.js';
+import { moveCommand } from '../shards/runShardSchedule.js';
 import type { TransactionRequest } from '../transactions/transactionClients.js';
 import type { Mutant } from './mutant.js';
 import { transactionSpace } from './searchSpace.js';

@@ -8,14 +8,14 @@
  *
  * Parts:
  * - schedules.ts generates schedules by swarm testing: each run enables its own subset of fault
- *   kinds and settings. faultSketches.ts, faultChains.ts, faultTemplates.ts and memberChanges.ts
+ *   kinds and settings. faultGenerators.ts, faultChains.ts, faultTemplates.ts and memberChanges.ts
  *   contribute the faults.
  * - play.ts runs one case, which is a schedule and a seed.
  * - campaign.ts runs many cases and merges their results; minimize.ts shrinks a failure.
  * - ../laws holds the invariants. Each also counts the situations that exercise it ("sometimes"
  *   assertions), and `assertTried` fails if a required one never occurred.
- * - transitionCounter.ts, coverage.ts and unreachable.ts measure transition coverage of the
- *   statecharts; targetedSchedules.ts reaches the rare transitions.
+ * - transitionCounter.ts, coverage.ts and unreachableTransitions.ts measure transition coverage of
+ * the statecharts; targetedSchedules.ts reaches the rare transitions.
  * - ../mutants injects known bugs, to verify that the search finds them.
  *
  * Invariants:
@@ -33,16 +33,16 @@ import type { server } from '../../machines/server.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { failureFutures } from '../../sim/page/failureFutures.js';
+import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import { failureReport, reportName } from '../../sim/page/failureReport.js';
 import { type Film, film } from '../../sim/page/film.js';
-import { type Futures, futuresOf } from '../../sim/page/futures.js';
-import { spaceTime } from '../../sim/spaceTime.js';
+import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
+import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
 import { type Campaign, type Case, campaign, clearest, type Failure } from './campaign.js';
-import { filmCase } from './filmCase.js';
-import { writeReport } from './nodeReport.js';
+import { writeReport } from './nodeFailureReport.js';
 import { countedBy, type PlayOptions, play, playOn, runningSum } from './play.js';
+import { filmCase } from './recordCase.js';
 import { type ScheduleOptions, schedules } from './schedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 

@@ -8,7 +8,7 @@ import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { missedIn } from '../laws/required.js';
+import { missedIn } from '../laws/requiredSituations.js';
 import { minimize } from './minimize.js';
 import { mergeCoverage, type Transitions } from './transitionCounter.js';
 

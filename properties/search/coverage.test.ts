@@ -17,7 +17,7 @@ import { countedBy, play } from './play.js';
 import { schedules } from './schedules.js';
 import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
-import { assertCovered, unreachable } from './unreachable.js';
+import { assertCovered, unreachable } from './unreachableTransitions.js';
 
 const targetedResults = new Map<string, TargetedResult>();
 /** No invariants: other tests check them on such runs. */

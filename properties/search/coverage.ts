@@ -7,7 +7,7 @@ import { allLaws } from '../laws/allLaws.js';
 import { countedBy, play } from './play.js';
 import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
-import { assertCovered, unreachableLines } from './unreachable.js';
+import { assertCovered, unreachableLines } from './unreachableTransitions.js';
 
 /**
  * Transitions that occur in at most one run in 200. Random runs may miss them, so each is also

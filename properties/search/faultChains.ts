@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import type { Target } from '../../sim/faults/fault.js';
 import type { LoadItem } from '../../sim/schedule.js';
-import type { FaultSketch } from './faultSketches.js';
+import type { FaultSketch } from './faultGenerators.js';
 
 export interface FaultChain<C> {
   readonly links: readonly FaultSketch[];

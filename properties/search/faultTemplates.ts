@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import type { Deed, Fault, FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
-import { quietMsOf } from '../laws/quietTime.js';
+import { quietMsOf } from '../laws/quietPeriod.js';
 import { targetedSchedules } from './targetedSchedules.js';
 
 /** Settings with which a leader's lease expires before its next heartbeat. */

@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { arbitraryTarget, arbitraryTime } from './faultSketches.js';
+import { arbitraryTarget, arbitraryTime } from './faultGenerators.js';
 
 /**
  * The cluster sizes to choose from, including spare servers. Most are large enough for several

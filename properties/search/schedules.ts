@@ -10,7 +10,7 @@ import type { Settings } from '../../machines/settings.js';
 import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
-import { lastingMs, quietMsOf } from '../laws/quietTime.js';
+import { lastingMs, quietMsOf } from '../laws/quietPeriod.js';
 import { arbitraryChain, type FaultChain } from './faultChains.js';
 import {
   arbitrarySketch,
@@ -20,7 +20,7 @@ import {
   faultWindow,
   isSketched,
   type SketchedKind,
-} from './faultSketches.js';
+} from './faultGenerators.js';
 import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './faultTemplates.js';
 import { withMemberChanges } from './memberChanges.js';
 import { fastTimeouts } from './scheduleBuilders.js';

@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { lastingMs, quietMsOf } from '../laws/quietTime.js';
+import { lastingMs, quietMsOf } from '../laws/quietPeriod.js';
 import { faultFrom, isolated, snapshotsOnly } from './scheduleBuilders.js';
 
 interface DamageSketch {

@@ -7,7 +7,7 @@ import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
 import { play, search } from './assertLaws.js';
 import { subchartCoverage } from './subchartCoverage.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
-import { assertCovered, NotCovered, unreachable } from './unreachable.js';
+import { assertCovered, NotCovered, unreachable } from './unreachableTransitions.js';
 
 const door = setup({
   types: { events: {} as { type: 'push' } | { type: 'lock' } },

@@ -3,7 +3,7 @@
  * that a failed group does not block other groups.
  */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
-import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import { evenKeys, slotOf } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
 import { ExpectedValues, writeKeys } from './lab/workload.js';

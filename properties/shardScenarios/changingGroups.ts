@@ -1,6 +1,6 @@
 /** Scenarios S1 to S11, in which groups join, leave and fail, with and without client requests. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
-import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import { evenKeys, ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab, ShardLabSettings } from './lab/shardLab.js';
 import { settledWithinMs, startWorkload, writeKeys } from './lab/workload.js';

@@ -3,7 +3,7 @@
 import { maxOf, minOf } from '../../machines/arrays.js';
 import { countShardsByGroup, ownerOf } from '../../services/shardable/shardRanges.js';
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
-import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import type { LabController } from './lab/labController.js';
 import { groupAddresses, groupName } from './lab/labController.js';

@@ -3,7 +3,7 @@
  * shard plan.
  */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
-import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { groupAddresses, groupName } from './lab/labController.js';
 import type { ShardLab } from './lab/shardLab.js';

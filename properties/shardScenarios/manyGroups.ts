@@ -1,6 +1,6 @@
 /** Scenarios 5A1 to 5A14, which test a store with sixty keys spread over one or many groups. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
-import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { slotOf } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';

@@ -3,7 +3,7 @@
  * MIT labs, written as a function that receives the test harness.
  */
 import type { Law } from '../../sim/law.js';
-import { failureOf } from '../../sim/scenarios/lab/playScenario.js';
+import { failureOf } from '../../sim/scenarios/lab/runScenario.js';
 import { ShardLab, type ShardLabSettings } from './lab/shardLab.js';
 
 export interface ShardScenario extends ShardLabSettings {

@@ -16,7 +16,7 @@ import {
   shardDirections,
   shardedSums,
   shardView,
-} from './playShards.js';
+} from './runShardSchedule.js';
 import { shardSchedules } from './shardSchedules.js';
 
 /** The situations that the random runs must cover. */

@@ -11,10 +11,10 @@ import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedul
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
-import { planBecomesTrue } from '../laws/shards/planBecomesTrue.js';
+import { planBecomesTrue } from '../laws/shards/planConvergence.js';
 import { triesAll } from '../support/sampling.js';
 import { sumShardCount } from './expiringSums.js';
-import { playShards, shardDirections, shardedSums, shardLaws } from './playShards.js';
+import { playShards, shardDirections, shardedSums, shardLaws } from './runShardSchedule.js';
 
 const names = ['west', 'east', 'north'];
 const laws = [...shardLaws, planBecomesTrue];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
 import { type Add, sumShardCount } from './expiringSums.js';
-import { moveCommand, planCommand, playShards } from './playShards.js';
+import { moveCommand, planCommand, playShards } from './runShardSchedule.js';
 
 const joinedMs = 600;
 /** By this time each group has received its shards. */

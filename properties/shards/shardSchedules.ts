@@ -8,9 +8,9 @@ import {
   type FaultSketch,
   faultWindow,
   type SketchedKind,
-} from '../search/faultSketches.js';
+} from '../search/faultGenerators.js';
 import { sumShardCount } from './expiringSums.js';
-import { moveCommand, planCommand } from './playShards.js';
+import { moveCommand, planCommand } from './runShardSchedule.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;

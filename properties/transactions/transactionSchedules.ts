@@ -3,10 +3,10 @@ import * as fc from 'fast-check';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { CutOff, GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
-import { arbitrarySketch, type SketchedKind } from '../search/faultSketches.js';
-import { moveCommand } from '../shards/playShards.js';
+import { arbitrarySketch, type SketchedKind } from '../search/faultGenerators.js';
+import { moveCommand } from '../shards/runShardSchedule.js';
 import { pickGroup, windowOf } from '../shards/shardSchedules.js';
-import { allReads } from './playTransactions.js';
+import { allReads } from './runTransactionSchedule.js';
 import { listShardCount } from './shardedLists.js';
 import type { TransactionRequest } from './transactionClients.js';
 

@@ -3,9 +3,9 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import { moveCommand } from '../shards/playShards.js';
+import { moveCommand } from '../shards/runShardSchedule.js';
 import { triesAll } from '../support/sampling.js';
-import { allReads, playTransactions, transactionsRun } from './playTransactions.js';
+import { allReads, playTransactions, transactionsRun } from './runTransactionSchedule.js';
 import { transactionSchedules } from './transactionSchedules.js';
 
 /** The situations that the random runs must cover. */

@@ -11,8 +11,8 @@
  * - `hosting/`: runs the groups of a process, and connects to the others.
  *
  * In `hosting/`, `nodeGroupServer.ts` assembles one group's Raft server with its own log and TCP
- * port, `remoteGroup.ts` is the client for a group hosted elsewhere, and `processPort.ts` combines
- * both for the front end. `groupReconciler.ts` joins new groups to the plan and publishes
+ * port, `remoteGroup.ts` is the client for a group hosted elsewhere, and `processCommandPort.ts`
+ * combines both for the front end. `groupReconciler.ts` joins new groups to the plan and publishes
  * addresses, `leaderBalancer.ts` spreads leaders over processes, and `shardsAdmin.ts` serves
  * RAFTCHART SHARDS and PLAN.
  *
@@ -28,12 +28,12 @@ import { addressesOf, type ShardConfiguration, supersedes } from '../shards/shar
 import { checkRedisAuth } from './checkRedisAuth.js';
 import { firstGroup } from './hosting/groupName.js';
 import { GroupReconciler } from './hosting/groupReconciler.js';
-import { RemoteMemory } from './hosting/groupsMemory.js';
+import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
 import { GroupConnections } from './hosting/nodeGroupConnections.js';
 import { type HostOptions, KvGroupServer } from './hosting/nodeGroupServer.js';
-import { processPort } from './hosting/processPort.js';
+import { processPort } from './hosting/processCommandPort.js';
 import { ShardsAdmin } from './hosting/shardsAdmin.js';
-import { dataBytesMax } from './nodeDataBytesMax.js';
+import { dataBytesMax } from './nodeMemoryLimit.js';
 import { capClients, openFilesMax } from './nodeOpenFiles.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { defaultRedisLimits } from './redis/limits.js';

@@ -3,7 +3,7 @@
  * Each job is watched once, however many listeners it has.
  */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
-import type { ActorConnection } from '../replicated/changes/follow.js';
+import type { ActorConnection } from '../replicated/changes/followChanges.js';
 import { jobAt } from './mapReduceMachines.js';
 import { watchState } from './watchState.js';
 

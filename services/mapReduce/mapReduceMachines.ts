@@ -31,11 +31,11 @@
  * for data locality. `planLimits` bounds the number of tasks and the length of the file names,
  * because the plan is replicated.
  */
-import type { ActorConnection } from '../replicated/changes/follow.js';
+import type { ActorConnection } from '../replicated/changes/followChanges.js';
 import { replicate } from '../replicated/replicate.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
-import { type Board, board } from './job/board.js';
 import { type Job, job } from './job/job.js';
+import { type Board, board } from './job/jobBoard.js';
 
 /** The replicated state machine of a MapReduce coordinator, for its servers and its clients. */
 export const mapReduceMachines = replicate({ job, board });

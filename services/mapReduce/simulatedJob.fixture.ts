@@ -5,9 +5,9 @@ import { createActor, type SnapshotFrom } from 'xstate';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type Program, SimulatedClients } from '../recipes/simulatedClients.fixture.js';
 import type { Assignment } from './job/assignment.js';
-import { board } from './job/board.js';
 import { examplePlan } from './job/examplePlan.fixture.js';
 import { type Job, job } from './job/job.js';
+import { board } from './job/jobBoard.js';
 import type { JobContext, JobEvent } from './job/jobContext.js';
 import { formatLocation } from './job/jobPlan.js';
 import {

@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { replicate } from '../replicated/replicate.js';
 import { shardsAt } from '../shards/moveShards.js';
+import { shards } from '../shards/shardController.js';
 import { sharded } from '../shards/sharded.js';
 import { counterShards, shardedCounters } from '../shards/shardedCounters.fixture.js';
-import { shards } from '../shards/shards.js';
 import { followShards } from './followShards.js';
 import { shardsOf } from './shardsOf.js';
 

@@ -4,7 +4,7 @@
 import { describe, expect, it } from 'vitest';
 import { countShardsByGroup, ownerOf } from '../shardable/shardRanges.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
-import { shards } from '../shards/shards.js';
+import { shards } from '../shards/shardController.js';
 import { shardsOf } from './shardsOf.js';
 import { SimulatedClients } from './simulatedClients.fixture.js';
 

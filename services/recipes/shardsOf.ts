@@ -2,7 +2,7 @@
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
 import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';
-import type { shards } from '../shards/shards.js';
+import type { shards } from '../shards/shardController.js';
 
 /** The client of the shard controller. Its methods reject with a `RaftError`. */
 export interface ShardController {

@@ -21,7 +21,7 @@ import type { ActivityWork } from './activities/activity.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolveSnapshot } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
-import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/platformTraps.js';
+import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/nondeterminismGuards.js';
 import type { Activity } from './state/instance.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
 import { invocationsOf } from './validation/validateMachine.js';
@@ -249,7 +249,7 @@ type Step = () => StepResult | undefined;
 
 /**
  * Runs the first step of each kind twice and compares the results. This catches nondeterminism that
- * `platformTraps.ts` cannot, such as an imported random generator or a variable outside the
+ * `nondeterminismGuards.ts` cannot, such as an imported random generator or a variable outside the
  * machine.
  */
 class DeterminismCheck {

@@ -15,6 +15,7 @@ import {
   UnhandledActivityError,
 } from './failure.js';
 import type { HostedMachine, StepResult, TimerCommand } from './hostedMachine.js';
+import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
 import { unpack } from './packing/pack.js';
 import {
   type PackedState,
@@ -22,7 +23,6 @@ import {
   stringifyState,
   unpackError,
 } from './packing/packedState.js';
-import { type MachineRelease, migratedStateOf, type Releases } from './releases.js';
 import { limits } from './sandbox/limits.js';
 import {
   type Activity,
@@ -257,8 +257,8 @@ export class InstanceSteps extends InstanceViews {
 
   /**
    * Removes a final instance whose retention has expired. One exception applies after the log has
-   * moved from version 1 to version 2 of the step semantics (`rules.ts`). An instance that had
-   * ended in an error then becomes a failed instance instead.
+   * moved from version 1 to version 2 of the step semantics (`semanticsVersions.ts`). An instance
+   * that had ended in an error then becomes a failed instance instead.
    */
   #expire(instance: Instance): void {
     const { error, ...state } = parseState(instance.text);
@@ -410,7 +410,7 @@ interface Draft {
 interface DraftOptions {
   readonly at: number;
   readonly finalKeptMs: number;
-  /** The version of the step semantics; see `rules.ts`. */
+  /** The version of the step semantics; see `semanticsVersions.ts`. */
   readonly rules: number;
 }
 

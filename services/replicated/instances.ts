@@ -33,18 +33,19 @@ import {
   localInstances,
   type Watchable,
 } from './changes/watchable.js';
+import { assertSameDigest, RecentDigests, StateChecks } from './divergenceDetection.js';
 import { describeFailure, listFailures } from './failure.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import { unpack } from './packing/pack.js';
+import { limits } from './sandbox/limits.js';
 import {
   adoptNewestRules,
   decodeRelease,
   newestRules,
   type ReleaseAndRules,
   rulesUpgradeCommand,
-} from './rules.js';
-import { limits } from './sandbox/limits.js';
+} from './semanticsVersions.js';
 import { addressOf, formatDigest, parseAddress } from './state/instance.js';
 import {
   type InstanceChanges,
@@ -54,7 +55,6 @@ import {
   type InstanceView,
   resolveAddress,
 } from './state/instanceCommand.js';
-import { assertSameDigest, RecentDigests, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 
 /** Options for hosting instances. They must be identical on every server. */

@@ -5,7 +5,7 @@ import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceUpdate } from './changes/watchable.js';
 import { Instances } from './instances.js';
 import { replicate } from './replicate.js';
-import { encodeRelease, newestRules } from './rules.js';
+import { encodeRelease, newestRules } from './semanticsVersions.js';
 import type { InstanceResult } from './state/instanceCommand.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */

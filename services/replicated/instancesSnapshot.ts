@@ -4,14 +4,14 @@
  * about 64 KiB, and consists of UTF-8 lines:
  *
  * - a header: `{"format":"raftchart instances","formatVersion":1,"version":…,"lastNumber":…,
- *   "release":…,"size":…}`, where `release` also encodes the rules (`rules.ts`)
+ *   "release":…,"size":…}`, where `release` also encodes the rules (`semanticsVersions.ts`)
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
+import type { Releases } from './machineVersions.js';
 import type { Packed } from './packing/pack.js';
-import type { Releases } from './releases.js';
-import { decodeRelease, encodeRelease } from './rules.js';
+import { decodeRelease, encodeRelease } from './semanticsVersions.js';
 import {
   type Activity,
   createInstance,

@@ -13,12 +13,12 @@
  * - `changes/`: change feeds. Local actors subscribe directly; remote actors long-poll.
  * - `activities/`: side effects. The leader claims an activity through the log, runs it, and
  *   proposes its outcome. The claim's log index is the fencing token.
- * - `releases.ts`, `upgrade.ts`: versions of the user's machines, with lazy migration. `rules.ts`:
- *   versions of this package's own step semantics.
+ * - `machineVersions.ts`, `upgrade.ts`: versions of the user's machines, with lazy migration.
+ * `semanticsVersions.ts`: versions of this package's own step semantics.
  * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
- * - `validation/`, `sandbox/`, `stateChecks.ts`: three defences against nondeterminism. Machines
- *   are checked up front, the platform's clock and randomness throw during a step, and servers
- *   compare state digests.
+ * - `validation/`, `sandbox/`, `divergenceDetection.ts`: three defences against nondeterminism.
+ * Machines are checked up front, the platform's clock and randomness throw during a step, and
+ * servers compare state digests.
  * - `state/`: the instances in memory. `packing/`: the JSON encoding of values.
  *
  * Invariants:
@@ -38,15 +38,15 @@ import type { MakeStateMachine, Surroundings } from '../../actors/applying/state
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
-import type { ActorConnection } from './changes/follow.js';
+import type { ActorConnection } from './changes/followChanges.js';
 import { HostedMachine } from './hostedMachine.js';
 import { Instances } from './instances.js';
+import { type MachineRelease, type Migrate, Releases } from './machineVersions.js';
 import { NotPackable } from './packing/pack.js';
-import { type MachineRelease, type Migrate, Releases } from './releases.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
-import { versionsMax } from './rules.js';
 import { limits } from './sandbox/limits.js';
-import { NotDeterministic } from './sandbox/platformTraps.js';
+import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
+import { versionsMax } from './semanticsVersions.js';
 import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
 import { upgrade as upgradeLog } from './upgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';

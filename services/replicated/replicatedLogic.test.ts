@@ -11,7 +11,7 @@ import {
 } from 'xstate';
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
-import type { ActorConnection } from './changes/follow.js';
+import type { ActorConnection } from './changes/followChanges.js';
 import { replicate } from './replicate.js';
 
 const order = setup({

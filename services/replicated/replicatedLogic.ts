@@ -37,12 +37,12 @@ import {
   localStateOf,
   type Subscriber,
   subscribeToInstance,
-} from './changes/follow.js';
+} from './changes/followChanges.js';
 import type { InstanceUpdate, Unsubscribe } from './changes/watchable.js';
 import type { HostedMachine } from './hostedMachine.js';
+import { type MachineRelease, migrateState } from './machineVersions.js';
 import { type Packed, pack } from './packing/pack.js';
 import { type PackedState, resolveSnapshot, unpackError } from './packing/packedState.js';
-import { type MachineRelease, migrateState } from './releases.js';
 import { addressOf } from './state/instance.js';
 import type { InstanceResult, ReleaseTag } from './state/instanceCommand.js';
 

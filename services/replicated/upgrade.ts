@@ -5,9 +5,9 @@
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
-import type { ActorConnection } from './changes/follow.js';
+import type { ActorConnection } from './changes/followChanges.js';
+import { type MachineRelease, migrateState } from './machineVersions.js';
 import { type PackedState, parseState } from './packing/packedState.js';
-import { type MachineRelease, migrateState } from './releases.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { StepContext } from './validation/stepContext.js';
 

@@ -4,7 +4,7 @@ import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { eventually } from '../../properties/support/eventually.js';
 import type { Instances } from './instances.js';
 import { InstancesLog } from './instancesLog.fixture.js';
-import type { OldInstance } from './releases.js';
+import type { OldInstance } from './machineVersions.js';
 import { type Replicated, replicate } from './replicate.js';
 import type { ReplicatedLogic } from './replicatedLogic.js';
 import { RollingCluster, serverIds } from './rollingCluster.fixture.js';

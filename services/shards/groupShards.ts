@@ -6,11 +6,11 @@ import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
 import type { ShardHolder } from '../shardable/shardable.js';
+import type { ShardOrder, ShardOrderOf, ShardVerdict } from './controlCommands.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
-import type { ShardOrder, ShardOrderOf, ShardVerdict } from './shardOrder.js';
+import { type ShardsContext, shards } from './shardController.js';
 import type { ShardStatus } from './shardStatus.js';
-import { type ShardsContext, shards } from './shards.js';
 import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
 import { validatePlanEvent } from './validatePlanEvent.js';
 

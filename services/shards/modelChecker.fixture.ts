@@ -1,6 +1,6 @@
 /** A small model checker, and a model of shard moves for it. */
 import type { ShardHolder } from '../shardable/shardable.js';
-import type { MoveCommand } from './shardOrder.js';
+import type { MoveCommand } from './controlCommands.js';
 import { type PackedShardTable, ShardTable } from './shardTable.js';
 
 export interface Model<World> {

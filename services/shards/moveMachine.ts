@@ -4,7 +4,7 @@
  * at any point, and several leaders can run the same move at once.
  */
 import { assign, setup } from 'xstate';
-import type { ShardVerdict } from './shardOrder.js';
+import type { ShardVerdict } from './controlCommands.js';
 
 export interface MoveContext {
   /** The number of chunks sent in this attempt. */

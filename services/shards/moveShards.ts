@@ -1,8 +1,8 @@
 /** Client functions to move shards between groups and to query a group's shards. */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { Shards } from '../shardable/shardRanges.js';
+import type { ShardVerdict } from './controlCommands.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
-import type { ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /** A connection to one group: a cluster, a server or a client. */

@@ -3,9 +3,9 @@
  * its status and with the newest plan that it knows.
  */
 import type { Office } from '../../actors/applying/leaderContext.js';
+import type { ShardOrder, ShardVerdict } from './controlCommands.js';
 import type { ShardCodec } from './shardCodec.js';
 import { type ShardConfiguration, supersedes } from './shardConfiguration.js';
-import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /** Connects a group to the other groups. */

@@ -1,9 +1,10 @@
 /** The client function that changes the shard plan. */
+
+import type { ShardVerdict } from './controlCommands.js';
 import type { ShardConnection } from './moveShards.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
-import type { ShardVerdict } from './shardOrder.js';
 
 export interface PlanShardsOptions<C> {
   /** The codec that was passed to `sharded`. */

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
+import type { ShardOrder } from './controlCommands.js';
 import { jsonShardCodec } from './shardCodec.js';
 import { type ShardedStateMachine, sharded } from './sharded.js';
 import { type Add, shardedCounters } from './shardedCounters.fixture.js';
-import type { ShardOrder } from './shardOrder.js';
 
 it('starts the next moves before the entries that end the previous ones commit', async () => {
   const clock = new ManualClock();

@@ -1,6 +1,6 @@
 /** Encodes and decodes the control commands of the sharding protocol, and their results. */
 
-import { jsonReadingsCodec, type ReadingsCodec } from '../transactions/readingsCodec.js';
+import { jsonReadingsCodec, type ReadingsCodec } from '../transactions/readValidationCodec.js';
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';
 import {
   carriesChunk,
@@ -8,7 +8,7 @@ import {
   type ShardOrder,
   type ShardVerdict,
   toBase64,
-} from './shardOrder.js';
+} from './controlCommands.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /**

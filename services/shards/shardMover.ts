@@ -9,12 +9,12 @@ import type { Cancel } from '../../actors/time/clock.js';
 import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
 import type { Shardable } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
+import type { ShardOrder, ShardVerdict } from './controlCommands.js';
 import { isMoveResult, type MoveEvent, moveMachine } from './moveMachine.js';
 import { chunkBytesMax } from './moveWindow.js';
 import type { ShardNeighbours } from './planExchange.js';
 import type { ShardCodec } from './shardCodec.js';
 import { isGroupLost } from './shardConfiguration.js';
-import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { OpenMove } from './shardStatus.js';
 import type { ShardTable } from './shardTable.js';
 

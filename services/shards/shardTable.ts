@@ -20,7 +20,8 @@ import {
   type Shards,
   subtractRange,
 } from '../shardable/shardRanges.js';
-import { type PackedArrivals, ShardArrivals } from './shardArrivals.js';
+import type { MoveCommand, ShardOrderOf, ShardVerdict } from './controlCommands.js';
+import { type PackedArrivals, ShardArrivals } from './incomingMoves.js';
 import {
   isGroupLost,
   isMember,
@@ -28,7 +29,6 @@ import {
   supersedes,
   unplanned,
 } from './shardConfiguration.js';
-import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import type { OpenMove } from './shardStatus.js';
 
 /**

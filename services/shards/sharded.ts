@@ -3,8 +3,8 @@
  *
  * The state is divided into numbered shards (`Shardable`). `sharded` wraps a group's state machine
  * with a replicated table of the shards that the group owns. A request for any other shard is
- * rejected with a redirect before it has any effect. Control commands (`shardOrder.ts`) share the
- * log with the machine's own commands.
+ * rejected with a redirect before it has any effect. Control commands (`controlCommands.ts`) share
+ * the log with the machine's own commands.
  *
  * A move transfers a range of shards from a source group to a destination group:
  *
@@ -18,8 +18,8 @@
  * whose leader broadcasts it. Each group's leader moves away the shards assigned elsewhere.
  *
  * Parts:
- * - `groupShards.ts`, `shardTable.ts`, `shardArrivals.ts`: a group's replicated metadata.
- * - `shards.ts`, `nextConfiguration.ts`: the plan and its transitions.
+ * - `groupShards.ts`, `shardTable.ts`, `incomingMoves.ts`: a group's replicated metadata.
+ * - `shardController.ts`, `nextConfiguration.ts`: the plan and its transitions.
  * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
  * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
@@ -51,6 +51,7 @@ import {
 import type { Shards } from '../shardable/shardRanges.js';
 import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
+import type { ShardOrder, ShardVerdict } from './controlCommands.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
 import { PlanBroadcaster } from './planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planExchange.js';
@@ -59,7 +60,6 @@ import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 import { ShardMover } from './shardMover.js';
-import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface ShardLeaderOptions<C> {

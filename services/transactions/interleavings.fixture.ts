@@ -7,7 +7,7 @@
 
 import { initialTransition, type SnapshotFrom, transition } from 'xstate';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
+import type { ShardOrder, ShardVerdict } from '../shards/controlCommands.js';
 import { commandsToSend, eventForResponse, middleParticipants } from './coordinator.js';
 import { type CoordinatorEvent, coordinatorMachine } from './coordinatorMachine.js';
 import {

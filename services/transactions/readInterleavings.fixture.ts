@@ -4,9 +4,9 @@
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { parseRedirect } from '../shardable/shardable.js';
+import type { ShardOrder, ShardVerdict } from '../shards/controlCommands.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import type { ShardedStateMachine } from '../shards/sharded.js';
-import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
 import { initialGroupState, restoreGroup, serializeGroup } from './groupStates.fixture.js';
 import { type PartReadResult, readTransaction } from './readTransaction.js';
 import type { ShardReading } from './shardChanges.js';

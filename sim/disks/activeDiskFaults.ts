@@ -9,7 +9,7 @@ import {
 } from '../faults/overlappingFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { SectorDisk } from './disk.js';
-import type { DiskOperation } from './diskRules.js';
+import type { DiskOperation } from './diskPolicies.js';
 
 export class ActiveDiskFaults {
   readonly #clock: VirtualClock;

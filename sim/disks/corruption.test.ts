@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { segmentName } from '../../actors/store/wal/walFormat.js';
 import { flipBit, misdirectSector, withoutFile, withTruncatedFile } from './corruption.js';
-import type { DiskImage } from './diskRules.js';
+import type { DiskImage } from './diskPolicies.js';
 
 /** Returns a segment of four sectors, of which the first `used` are filled. */
 function segment(used: number, content: number): Uint8Array {

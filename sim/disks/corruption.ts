@@ -5,7 +5,7 @@
  */
 import { sectorBytes } from '../../actors/store/sectors.js';
 import { segmentNumber } from '../../actors/store/wal/walFormat.js';
-import type { DiskImage } from './diskRules.js';
+import type { DiskImage } from './diskPolicies.js';
 
 /** Bytes that overwrite part of a file. */
 export interface Overwrite {

@@ -25,7 +25,7 @@ import type {
   DiskSchedule,
   KeepSector,
   PendingChange,
-} from './diskRules.js';
+} from './diskPolicies.js';
 
 const errorMessages = {
   ENOENT: 'no such file',

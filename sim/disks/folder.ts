@@ -6,7 +6,7 @@ import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Overwrite } from './corruption.js';
 import type { SectorDisk } from './disk.js';
-import type { DiskImage } from './diskRules.js';
+import type { DiskImage } from './diskPolicies.js';
 
 /** Describes why a folder does not hold the state that its server persisted. */
 export interface FolderDamage {

@@ -4,9 +4,9 @@ import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { explore } from './explore.js';
 import { bootstrappedState, ServerStepper } from './exploredServer.js';
-import { factOfMessage, factsOfHistory, factsOfServer } from './fact.js';
 import { Fingerprints, permutationsOf } from './fingerprint.js';
 import { noHistory } from './history.js';
+import { factOfMessage, factsOfHistory, factsOfServer } from './stateFacts.js';
 import { type ClusterState, defaultBounds, StateSpace } from './stateSpace.js';
 
 /** Bounds that are small enough to be exhausted quickly. */

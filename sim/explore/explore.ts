@@ -9,9 +9,9 @@
  * - `exploredServer.ts`: a server and its disk as an immutable value, without time.
  * - `stateSpace.ts`: cluster states, their enabled actions (`action.ts`) and their successors.
  * - `stepCache.ts`: interns servers and messages, and runs each distinct server step only once.
- * - `fact.ts`, `fingerprint.ts`: a 64-bit fingerprint that is equal for states that differ only by
- *   a permutation of the servers (symmetry reduction).
- * - `search.ts`: the search itself. `figureThree.ts` has the invariants, and `history.ts` the
+ * - `stateFacts.ts`, `fingerprint.ts`: a 64-bit fingerprint that is equal for states that differ
+ * only by a permutation of the servers (symmetry reduction).
+ * - `search.ts`: the search itself. `safetyProperties.ts` has the invariants, and `history.ts` the
  *   history variables that they need.
  *
  * Limits: the result holds only within the {@link Bounds}, so it reports why the search ended
@@ -31,11 +31,11 @@ import {
   ServerStepper,
   type ServerStepResult,
 } from './exploredServer.js';
-import { describeMessage } from './fact.js';
-import { figureThreeInvariants, type StateInvariant } from './figureThree.js';
 import { Fingerprints } from './fingerprint.js';
 import { historyFromSnapshots } from './history.js';
+import { figureThreeInvariants, type StateInvariant } from './safetyProperties.js';
 import { BreadthFirstSearch, type SearchEnd, type SearchProgress } from './search.js';
+import { describeMessage } from './stateFacts.js';
 import {
   type Bounds,
   type ClusterState,

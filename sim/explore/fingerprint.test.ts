@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Fact } from './fact.js';
 import { Fingerprints, permutationsOf, signatureOf } from './fingerprint.js';
+import type { Fact } from './stateFacts.js';
 
 const ids = ['S1', 'S2', 'S3'];
 

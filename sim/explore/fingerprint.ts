@@ -10,7 +10,7 @@
  * 32-bit halves are computed independently.
  */
 import type { ServerId } from '../../machines/entry.js';
-import type { Fact } from './fact.js';
+import type { Fact } from './stateFacts.js';
 
 /**
  * The largest cluster that can be explored. Five servers have 120 permutations; with more servers,

@@ -3,7 +3,7 @@
  * the order of discovery. States that differ only by a permutation of the servers are checked once.
  */
 
-import type { StateInvariant } from './figureThree.js';
+import type { StateInvariant } from './safetyProperties.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
 /**

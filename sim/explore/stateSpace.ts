@@ -17,8 +17,6 @@ import {
   isMessageAction,
 } from './action.js';
 import type { ServerStepper, ServerStepResult } from './exploredServer.js';
-import { factsOfHistory } from './fact.js';
-import type { ClusterView } from './figureThree.js';
 import type { Fingerprints } from './fingerprint.js';
 import {
   type HistoryDelta,
@@ -27,6 +25,8 @@ import {
   withActionCounted,
   withDelta,
 } from './history.js';
+import type { ClusterView } from './safetyProperties.js';
+import { factsOfHistory } from './stateFacts.js';
 import { type BrokenInvariant, InternTable, StepCache } from './stepCache.js';
 
 export interface Bounds {

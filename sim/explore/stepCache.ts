@@ -12,9 +12,9 @@ import {
   type ServerStepper,
   type ServerStepResult,
 } from './exploredServer.js';
-import { type Fact, factOfMessage, factsOfServer } from './fact.js';
 import { type Fingerprints, signatureOf } from './fingerprint.js';
 import { type HistoryDelta, historyDeltaOf } from './history.js';
+import { type Fact, factOfMessage, factsOfServer } from './stateFacts.js';
 
 /**
  * Interns the components of cluster states: values with equal facts get the same id. Millions of

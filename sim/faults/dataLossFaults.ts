@@ -8,7 +8,7 @@ import {
   withoutFile,
   withTruncatedFile,
 } from '../disks/corruption.js';
-import type { DiskImage } from '../disks/diskRules.js';
+import type { DiskImage } from '../disks/diskPolicies.js';
 import { emptyFolder } from '../disks/folder.js';
 import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';

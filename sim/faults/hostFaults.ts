@@ -3,7 +3,7 @@
  * operator requests, which are leadership transfers and membership changes.
  */
 
-import type { DiskOperation } from '../disks/diskRules.js';
+import type { DiskOperation } from '../disks/diskPolicies.js';
 import type { Fault } from './fault.js';
 import type { FaultOf, FaultRules } from './faultContext.js';
 import { type Heal, nothingToHeal } from './heal.js';

@@ -1,5 +1,5 @@
 /** Parses and validates JSON and JSON lines. Errors are one line and give the location. */
-import { oneLine } from '../../actors/oneLine.js';
+import { oneLine } from '../../actors/sanitizeText.js';
 import { lineOfPath } from './jsonLocation.js';
 import { pathText, type Schema, type ValidationError, validate } from './schema.js';
 import { findSyntaxError } from './syntaxError.js';

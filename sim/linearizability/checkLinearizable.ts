@@ -18,7 +18,7 @@
  */
 
 import { minOf } from '../../machines/arrays.js';
-import { valueText } from '../clients/valueText.js';
+import { valueText } from '../clients/formatValue.js';
 import type { Model } from './model.js';
 import { isDone, type Operation } from './operation.js';
 import { LinearizationSearch, type SearchResult } from './search.js';

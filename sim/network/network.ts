@@ -3,7 +3,7 @@
  * faults, a message takes 1 to 2 ms and may overtake others.
  */
 
-import { Subject } from '../../actors/observing/subject.js';
+import { Subject } from '../../actors/observing/rxjsImports.js';
 import type {
   Forwarded,
   Newcomer,

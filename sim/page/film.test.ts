@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { filmCase } from '../../properties/search/filmCase.js';
 import { playForTrace } from '../../properties/search/play.js';
+import { filmCase } from '../../properties/search/recordCase.js';
 import { brokenFilm, staleDiskSchedule } from './pageFilms.fixture.js';
 import { stateName } from './stateChanges.js';
 

@@ -1,6 +1,6 @@
 /** Short descriptions of trace events. */
 
-import { valueText } from '../clients/valueText.js';
+import { valueText } from '../clients/formatValue.js';
 import type { Fault } from '../faults/fault.js';
 import type { ClientEvent, FaultEvent, StepEvent, TraceEvent } from '../trace.js';
 import { truncate } from './svgText.js';

@@ -1,5 +1,5 @@
 /** Recorded runs for the tests and the sample images of the run page. */
-import { filmCase } from '../../properties/search/filmCase.js';
+import { filmCase } from '../../properties/search/recordCase.js';
 import type { Fault } from '../faults/fault.js';
 import type { Schedule } from '../schedule.js';
 import type { Film } from './film.js';

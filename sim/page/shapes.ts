@@ -4,7 +4,7 @@
  */
 
 import { maxOf } from '../../machines/arrays.js';
-import type { Arrow, Lane, OperationBar, PageRun, RoleSpan } from './pageRun.js';
+import type { Arrow, Lane, OperationBar, PageRun, RoleSpan } from './runViewModel.js';
 import { escapeXml, textWidth, wrapText } from './svgText.js';
 
 export interface ScaleOptions {

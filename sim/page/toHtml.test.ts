@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { brokenFilm } from './pageFilms.fixture.js';
-import type { PageRun } from './pageRun.js';
+import type { PageRun } from './runViewModel.js';
 import { toHtml } from './toHtml.js';
 
 const broken = brokenFilm();

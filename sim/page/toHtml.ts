@@ -4,8 +4,8 @@
  */
 import type { Film } from './film.js';
 import { pageScript, pageStyle } from './pageParts.js';
-import { type PageOptions, type PageRun, pageRun } from './pageRun.js';
 import { customProperties, darkPalette, lightPalette } from './palette.js';
+import { type PageOptions, type PageRun, pageRun } from './runViewModel.js';
 import { escapeXml } from './svgText.js';
 
 /** Returns the HTML page of a run. */

@@ -4,7 +4,7 @@
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Film } from './film.js';
-import { type PageRun, pageRun } from './pageRun.js';
+import { type PageRun, pageRun } from './runViewModel.js';
 import {
   bandShapes,
   barShapes,

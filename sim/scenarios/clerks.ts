@@ -9,7 +9,7 @@ import type { KvInput, KvValue } from '../linearizability/kv.js';
 import { CallHistory } from './lab/callHistory.js';
 import type { Lab } from './lab/lab.js';
 import { LabClient } from './lab/labClient.js';
-import { assertThat } from './lab/scenarioFailed.js';
+import { assertThat } from './lab/scenarioAssertions.js';
 import type { Task } from './lab/task.js';
 
 /** One client. Each call is a task that completes when the store responds. */

@@ -2,7 +2,7 @@
 import { type Clerk, Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
-import { assertThat } from './lab/scenarioFailed.js';
+import { assertThat } from './lab/scenarioAssertions.js';
 import type { Task } from './lab/task.js';
 import { appendTokens, checkTokens, token } from './lab/tokens.js';
 import { type Scenario, scenario } from './scenario.js';

@@ -1,6 +1,6 @@
 /** The Raft tests of the MIT 6.824 labs: rows R1 to R28 of the scenario table. */
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
-import { assertThat } from './lab/scenarioFailed.js';
+import { assertThat } from './lab/scenarioAssertions.js';
 import type { Task } from './lab/task.js';
 import { type Scenario, scenario } from './scenario.js';
 

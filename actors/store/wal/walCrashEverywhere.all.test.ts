@@ -5,7 +5,7 @@ import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import { sampleOf } from '../../../properties/support/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
-import type { KeepSector } from '../../../sim/disks/diskRules.js';
+import type { KeepSector } from '../../../sim/disks/diskPolicies.js';
 import type { LogStore, Recovered } from '../logStore.js';
 import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import type { WalLimits } from './walLimits.js';

@@ -1,6 +1,6 @@
 /** Test harness: a write-ahead log on a disk whose operations run only when the test steps them. */
 import { SectorDisk } from '../../../sim/disks/disk.js';
-import type { DiskFault } from '../../../sim/disks/diskRules.js';
+import type { DiskFault } from '../../../sim/disks/diskPolicies.js';
 import type { LogStore, Recovered } from '../logStore.js';
 import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import { walStore } from './walStore.js';

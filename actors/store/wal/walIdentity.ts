@@ -9,7 +9,7 @@
 import { crc32 } from '../../wire/crc32.js';
 import { type Disk, isOutOfSpace } from '../disk.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
-import { replaceServerRemedy } from '../remedy.js';
+import { replaceServerRemedy } from '../recoveryAdvice.js';
 import { FormatTooNew } from './walFormat.js';
 
 export const identityName = 'identity';

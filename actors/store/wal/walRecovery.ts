@@ -18,7 +18,7 @@ import type { LogBase } from '../../../machines/log.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { crc32 } from '../../wire/crc32.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
-import { folderRemedy } from '../remedy.js';
+import { folderRemedy } from '../recoveryAdvice.js';
 import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
 import {
   type BatchEnd,

@@ -9,8 +9,8 @@
 import type { Observable } from 'rxjs';
 import { watchLimits } from '../../applying/watches.js';
 import { decodeReport } from '../../membersFormat.js';
+import { Subject } from '../../observing/rxjsImports.js';
 import type { MemberStatus } from '../../observing/status.js';
-import { Subject } from '../../observing/subject.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
 import { ClientHandshake } from '../handshake.js';

@@ -8,7 +8,7 @@ import { WireError } from '../../wire/wireError.js';
 import { decodeForwardResponse, encodeForwardRequest } from '../forwardFormat.js';
 import type { DialerHandshake } from '../handshake.js';
 import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingRequests.js';
-import { olderReleaseMessage, requiredFeatureLevel } from '../requestLevels.js';
+import { olderReleaseMessage, requiredFeatureLevel } from '../requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';

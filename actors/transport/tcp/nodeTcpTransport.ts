@@ -6,7 +6,7 @@
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
-import { Subject } from '../../observing/subject.js';
+import { Subject } from '../../observing/rxjsImports.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress, validateAddress } from '../address.js';
@@ -21,10 +21,10 @@ import type {
   TransportNotice,
   TransportOptions,
 } from '../transport.js';
+import { type ForwardSourceOptions, TcpForwardSource } from './nodeForwardReceiver.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { TcpContext } from './nodeTcpContext.js';
 import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
-import { type ForwardSourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
 import { type ProbeCallback, probeJoiningServer } from './nodeTcpHandshake.js';
 import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpLimits.js';

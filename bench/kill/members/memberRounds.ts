@@ -6,7 +6,7 @@
 import { maxOf } from '../../../machines/arrays.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { tableLines } from '../../table.js';
-import { gapMs, longestGap } from '../gaps.js';
+import { gapMs, longestGap } from '../availabilityGaps.js';
 
 export interface MemberStep {
   /** Number of servers to add. */

@@ -10,7 +10,7 @@ import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { fetchGroups } from '../../shards/shardedCluster.js';
 import type { Print } from '../../table.js';
 import { connectRedis } from '../appending/appender.js';
-import { gapMs, longestGap } from '../gaps.js';
+import { gapMs, longestGap } from '../availabilityGaps.js';
 import type { KillOptions } from '../killOptions.js';
 import { PeriodicKiller } from '../periodicKiller.js';
 import { randomStreams } from '../randomStreams.js';

@@ -4,7 +4,7 @@
  * folder was wiped and is not bootstrapped again.
  */
 import { promisify } from 'node:util';
-import { surveyFolder } from '../../../actors/membership/survey.js';
+import { surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { maxOf } from '../../../machines/arrays.js';
 import { groupName } from '../../../services/kv/hosting/groupName.js';

@@ -6,12 +6,12 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { type FolderSurvey, surveyFolder } from '../../../actors/membership/inspectDataFolder.js';
 import {
   isSoleMember,
   recoverAsSoleMember,
   validateRecovery,
 } from '../../../actors/membership/recovery.js';
-import { type FolderSurvey, surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { maxOf } from '../../../machines/arrays.js';

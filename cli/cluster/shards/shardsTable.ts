@@ -1,6 +1,6 @@
 /** Formats the assignment of slots to groups, and the progress of moves. */
 import type { ShardGroupReport, ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
-import { countText } from '../../terminal/countText.js';
+import { countText } from '../../terminal/formatCount.js';
 import { textTable } from '../../terminal/textTable.js';
 
 /**

@@ -7,7 +7,7 @@ import { play } from '../../search/assertLaws.js';
 import { entry } from '../../support/script.js';
 import { ScriptedRun } from '../../support/scriptedRun.js';
 import { progress } from '../progress.js';
-import { successorIsReady } from '../raft/successorIsReady.js';
+import { successorIsReady } from '../raft/transferTargetReady.js';
 import { clientLaws } from './clientLaws.js';
 import { definiteOutcomes } from './definiteOutcomes.js';
 import { exactlyOnce } from './exactlyOnce.js';

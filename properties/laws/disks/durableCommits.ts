@@ -8,7 +8,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { voterSetsOf } from '../members/voterSets.js';
-import { DurableDisks } from './durableDisks.js';
+import { DurableDisks } from './diskModel.js';
 
 export const durableCommits: Law = {
   name: 'Durable Commits',

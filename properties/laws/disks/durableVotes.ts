@@ -7,7 +7,7 @@ import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { DurableDisks } from './durableDisks.js';
+import { DurableDisks } from './diskModel.js';
 
 export const durableVotes: Law = {
   name: 'Durable Votes',

@@ -10,7 +10,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { Progress } from '../../../machines/progress.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { DurableDisks } from './durableDisks.js';
+import { DurableDisks } from './diskModel.js';
 
 export const trueProgress: Law = {
   name: 'True Progress',

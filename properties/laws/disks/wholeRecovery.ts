@@ -8,7 +8,7 @@ import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
-import { DurableDisk, DurableDisks } from './durableDisks.js';
+import { DurableDisk, DurableDisks } from './diskModel.js';
 
 export const wholeRecovery: Law = {
   name: 'Whole Recovery',

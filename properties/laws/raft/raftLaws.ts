@@ -1,6 +1,6 @@
 /** The protocol invariants: the five of Figure 3, and others that every server must satisfy. */
 import type { Law } from '../../../sim/law.js';
-import { unreachableLines } from '../../search/unreachable.js';
+import { unreachableLines } from '../../search/unreachableTransitions.js';
 import { configurationFollowsTheLog } from './configurationFollowsTheLog.js';
 import { electionSafety } from './electionSafety.js';
 import { equalState } from './equalState.js';

@@ -13,11 +13,11 @@ import {
   type ShardGroups,
   unplanned,
 } from '../../../services/shards/shardConfiguration.js';
+import type { ShardsContext } from '../../../services/shards/shardController.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
-import type { ShardsContext } from '../../../services/shards/shards.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabTime } from '../../../sim/scenarios/lab/labTime.js';
-import { assertThat, ScenarioFailed } from '../../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat, ScenarioFailed } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
 
 export const groupName = (group: number) => `g${group}`;

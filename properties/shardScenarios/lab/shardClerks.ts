@@ -12,7 +12,7 @@ import type { KvInput, KvValue } from '../../../sim/linearizability/kv.js';
 import { type Clerk, clerkOf } from '../../../sim/scenarios/clerks.js';
 import { CallHistory } from '../../../sim/scenarios/lab/callHistory.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
-import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
 import { groupName } from './labController.js';
 import type { ShardLab } from './shardLab.js';

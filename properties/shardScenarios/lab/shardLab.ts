@@ -7,8 +7,8 @@ import type { MakeStateMachine, StateMachine } from '../../../actors/applying/st
 import { bytesCodec, shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { replicate } from '../../../services/replicated/replicate.js';
+import { shards as shardsMachine } from '../../../services/shards/shardController.js';
 import { sharded } from '../../../services/shards/sharded.js';
-import { shards as shardsMachine } from '../../../services/shards/shards.js';
 import { Digest } from '../../../sim/digest.js';
 import { GroupLinks } from '../../../sim/groups/groupLinks.js';
 import type { Law } from '../../../sim/law.js';
@@ -17,7 +17,7 @@ import { Lab } from '../../../sim/scenarios/lab/lab.js';
 import { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabSettings } from '../../../sim/scenarios/lab/labSettings.js';
 import { LabTime } from '../../../sim/scenarios/lab/labTime.js';
-import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
 import type { Simulation } from '../../../sim/simulation.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';

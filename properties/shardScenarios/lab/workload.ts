@@ -3,7 +3,7 @@
  * that several clients share.
  */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
-import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
+import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
 import { token } from '../../../sim/scenarios/lab/tokens.js';
 import { ShardClerks } from './shardClerks.js';

@@ -1,6 +1,6 @@
 /** Disks that are slow, hang, fill up, or fail. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { replaceServerRemedy } from '../../../actors/store/remedy.js';
+import { replaceServerRemedy } from '../../../actors/store/recoveryAdvice.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import { sampleOf, triesAll } from '../../../properties/support/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';

@@ -1,8 +1,8 @@
 /** Cross-group reads, which use local replicas and write no log entries. */
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
+import type { ShardOrder } from '../../shards/controlCommands.js';
 import { sharded } from '../../shards/sharded.js';
-import type { ShardOrder } from '../../shards/shardOrder.js';
 import type { Reply } from '../protocol/reply.js';
 import type { PortOutcome, PortResult } from '../redis/commandPort.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';

@@ -4,9 +4,9 @@
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
+import type { ShardOrder } from '../../shards/controlCommands.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
-import type { ShardOrder } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { groupNumber } from './groupName.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import { Subject } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
-import { Subject } from '../../../actors/observing/subject.js';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 

@@ -6,8 +6,8 @@
  * therefore does not undo an operator's transfer.
  */
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import type { Observable } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
-import type { Observable } from '../../../actors/observing/subject.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 

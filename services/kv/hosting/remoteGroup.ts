@@ -16,7 +16,7 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { isNewerCommand } from '../store/kvCommand.js';
-import { toPortOutcome } from './portOutcome.js';
+import { toPortOutcome } from './commandOutcome.js';
 
 /** A connection to the servers of a group. */
 export type GroupConnection = RequestPort & { close(done?: () => void): void };

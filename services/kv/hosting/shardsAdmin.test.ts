@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
+import type { ShardVerdict } from '../../shards/controlCommands.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
-import type { ShardVerdict } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, integer } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';

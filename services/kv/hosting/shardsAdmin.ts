@@ -8,20 +8,20 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { validateAddress } from '../../../actors/transport/address.js';
 import { overlap, type Shards } from '../../shardable/shardRanges.js';
+import type { ShardVerdict } from '../../shards/controlCommands.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import {
   addressesOf,
   type ShardConfiguration,
   type ShardGroups,
 } from '../../shards/shardConfiguration.js';
-import type { ShardVerdict } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { validatePlanEvent } from '../../shards/validatePlanEvent.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';
+import { errorTextOf } from './commandOutcome.js';
 import { firstGroup, groupName } from './groupName.js';
-import { errorTextOf } from './portOutcome.js';
 import { type GroupResponse, type ShardsReport, shardsReport } from './shardsReport.js';
 
 const exampleEvent = '{"type":"join","groups":{"main/2":["10.0.0.4:7101"]}}';

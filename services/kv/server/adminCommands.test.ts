@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { bootstrapStore } from '../../../actors/bootstrap.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
-import { Subject } from '../../../actors/observing/subject.js';
+import { Subject } from '../../../actors/observing/rxjsImports.js';
 import type { Random } from '../../../actors/random.js';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';

@@ -6,10 +6,14 @@
 
 import type { ShardObjection, ShardPiece } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
+import {
+  decodeShardOrder,
+  encodeShardOrder,
+  type ShardVerdict,
+} from '../../shards/controlCommands.js';
 import type { ShardCodec } from '../../shards/shardCodec.js';
-import { decodeShardOrder, encodeShardOrder, type ShardVerdict } from '../../shards/shardOrder.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { bytesReadingsCodec } from '../../transactions/readingsCodec.js';
+import { bytesReadingsCodec } from '../../transactions/readValidationCodec.js';
 import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
 import {
   FieldReader,

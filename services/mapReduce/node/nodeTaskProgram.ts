@@ -6,7 +6,7 @@ import process from 'node:process';
 import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { addErrorLocation } from '../loading/nodeErrorLocation.js';
-import { LastGasp, lastGaspDescriptor } from '../tasks/nodeLastGasp.js';
+import { LastGasp, lastGaspDescriptor } from '../tasks/nodeCrashNote.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { endWithParent } from './nodeParentWatchdog.js';
 

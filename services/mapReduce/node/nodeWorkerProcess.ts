@@ -5,11 +5,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { oneLine } from '../../../actors/oneLine.js';
+import { oneLine } from '../../../actors/sanitizeText.js';
 import { RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { inheritedFlags } from '../loading/nodeInheritedFlags.js';
-import { LastGaspFile } from '../tasks/nodeLastGasp.js';
+import { LastGaspFile } from '../tasks/nodeCrashNote.js';
 import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
 
 const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.url));

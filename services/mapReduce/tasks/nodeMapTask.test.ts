@@ -6,7 +6,7 @@ import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../
 import { type Assignment, RecordFailure } from '../job/assignment.js';
 import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
-import { LastGasp } from './nodeLastGasp.js';
+import { LastGasp } from './nodeCrashNote.js';
 import { mapTask, type TaskEnvironment } from './nodeMapTask.js';
 
 const input = 'one\ntwo\nthree\nfour\n';

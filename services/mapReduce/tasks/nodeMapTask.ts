@@ -16,14 +16,14 @@ import {
 import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { CurrentRecord } from './currentRecord.js';
 import { mergeRuns } from './mergeRuns.js';
+import { writeFiles, writeRun } from './nodeAtomicFile.js';
+import type { LastGasp } from './nodeCrashNote.js';
 import { collectGarbage, retainForJit } from './nodeGarbageCollection.js';
-import type { LastGasp } from './nodeLastGasp.js';
-import { MapCalls } from './nodeMapCalls.js';
+import { MapCalls } from './nodeMapCaller.js';
 import { premergeRuns } from './nodePremergeRuns.js';
-import { writeFiles, writeRun } from './nodeRunFile.js';
 import { readRun } from './nodeSortedRunReader.js';
-import { readSplit } from './nodeSplit.js';
 import { SplitLines } from './nodeSplitLines.js';
+import { readSplit } from './nodeSplitReader.js';
 import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 

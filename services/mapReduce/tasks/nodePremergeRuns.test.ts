@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { mergeRuns } from './mergeRuns.js';
+import { writeRun } from './nodeAtomicFile.js';
 import { premergeRuns } from './nodePremergeRuns.js';
-import { writeRun } from './nodeRunFile.js';
 import { readRun } from './nodeSortedRunReader.js';
 import { keyOrder, valuesOf } from './pairLine.js';
 

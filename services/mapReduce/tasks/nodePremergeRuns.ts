@@ -1,7 +1,7 @@
 /** Merges sorted run files in advance, until so few remain that all can be open at once. */
 import { rmSync } from 'node:fs';
 import { mergeRuns } from './mergeRuns.js';
-import { writeRun } from './nodeRunFile.js';
+import { writeRun } from './nodeAtomicFile.js';
 import { readRun } from './nodeSortedRunReader.js';
 import type { KeyOrder } from './pairLine.js';
 

@@ -3,7 +3,7 @@ import { existsSync, renameSync } from 'node:fs';
 import type { Assignment } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
 import { removeJobFolder } from '../job/nodeJobFolders.js';
-import { syncFolder } from './nodeRunFile.js';
+import { syncFolder } from './nodeAtomicFile.js';
 
 /**
  * Publishes the outputs of the attempts that completed the reduce tasks. Idempotent, so it can

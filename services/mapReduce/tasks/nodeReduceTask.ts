@@ -4,9 +4,9 @@ import type { MapReduceApp } from '../job/app.js';
 import type { Assignment } from '../job/assignment.js';
 import { skippedToken } from '../job/jobTasks.js';
 import { groupPairs, mergeRuns } from './mergeRuns.js';
+import { type RunFile, writeFiles } from './nodeAtomicFile.js';
 import type { TaskEnvironment } from './nodeMapTask.js';
 import { premergeRuns } from './nodePremergeRuns.js';
-import { type RunFile, writeFiles } from './nodeRunFile.js';
 import { readRun } from './nodeSortedRunReader.js';
 import { type KeyValues, keyOrder, outputLines } from './pairLine.js';
 

@@ -6,8 +6,8 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { linesOf } from '../job/app.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CurrentRecord } from './currentRecord.js';
-import { readSplit } from './nodeSplit.js';
 import { SplitLines } from './nodeSplitLines.js';
+import { readSplit } from './nodeSplitReader.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

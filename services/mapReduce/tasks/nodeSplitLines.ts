@@ -9,7 +9,7 @@ import { stripBom } from '../input/nodeUtf8.js';
 import type { ByteRange, Split } from '../job/jobPlan.js';
 import type { CurrentRecord } from './currentRecord.js';
 import { LineSplitter } from './nodeLineSplitter.js';
-import type { TitledSplit } from './nodeSplit.js';
+import type { TitledSplit } from './nodeSplitReader.js';
 
 /** The number of bytes read from the file at a time. */
 const chunkBytes = 256 * 1024;

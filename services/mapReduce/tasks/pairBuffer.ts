@@ -5,8 +5,8 @@
  * Values are grouped by key, or combined into one, so only the distinct keys have to be sorted.
  */
 import type { Json, MapReduceApp } from '../job/app.js';
+import { ValueChains } from './offHeapValues.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
-import { ValueChains } from './valueChains.js';
 
 /** The sorted pairs of each partition. A partition may have none. */
 export type Runs = readonly Iterable<KeyValues>[];

@@ -15,7 +15,7 @@ export type SystemCommand =
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
   /**
    * Switches the log to a new version of the machines or of the step semantics. `release` encodes
-   * both (see `rules.ts`).
+   * both (see `semanticsVersions.ts`).
    */
   | {
       readonly duty: 'upgrade';

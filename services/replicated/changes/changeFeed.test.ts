@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Instances } from '../instances.js';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
-import type { OldInstance } from '../releases.js';
+import type { OldInstance } from '../machineVersions.js';
 import { replicate } from '../replicate.js';
 import { limits } from '../sandbox/limits.js';
 import type { InstanceChanges } from '../state/instanceCommand.js';

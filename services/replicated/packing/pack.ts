@@ -18,7 +18,7 @@
  * replication, and is rejected with its path.
  */
 import { limits } from '../sandbox/limits.js';
-import { createDate, RealDate } from '../sandbox/platformTraps.js';
+import { createDate, RealDate } from '../sandbox/nondeterminismGuards.js';
 
 const base64Digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const base64Values = new Map(

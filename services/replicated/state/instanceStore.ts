@@ -237,7 +237,7 @@ export class InstanceStore {
   readonly activities = new ActivityIndex();
   /** The version of the machines that the log uses; 0 before the log's first command. */
   release: number;
-  /** The version of the step semantics; see `rules.ts`. */
+  /** The version of the step semantics; see `semanticsVersions.ts`. */
   rules: number;
   /** The addresses of failed instances, in the order in which this server saw them fail. */
   readonly failed = new Set<string>();

@@ -2,7 +2,7 @@
 import { firstAfter } from './runModel.js';
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
-/** @typedef {import('../pageRun.js').Arrow} Arrow */
+/** @typedef {import('../runViewModel.js').Arrow} Arrow */
 
 /** The maximum number of events that are highlighted as causes of the selected event. */
 export const highlightedCausesMax = 40;

@@ -4,7 +4,7 @@ import { labelCrossings } from './drawArrows.js';
 import { firstAfter } from './runModel.js';
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
-/** @typedef {import('../pageRun.js').Lane} Lane */
+/** @typedef {import('../runViewModel.js').Lane} Lane */
 
 /** The thickness of a lane for each role, in px. */
 const roleThickness = new Map([

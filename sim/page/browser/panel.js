@@ -2,8 +2,8 @@
 import { createButton, createElement, elementById } from './elements.js';
 
 /** @typedef {import('./runModel.js').RunModel} RunModel */
-/** @typedef {import('../pageRun.js').PageEvent} PageEvent */
-/** @typedef {import('../pageRun.js').ChartNode} ChartNode */
+/** @typedef {import('../runViewModel.js').PageEvent} PageEvent */
+/** @typedef {import('../runViewModel.js').ChartNode} ChartNode */
 
 /** Maximum length of the listed chain of causes. */
 const listedCausesMax = 12;

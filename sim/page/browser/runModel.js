@@ -3,7 +3,7 @@
  * drawing.
  */
 
-/** @typedef {import('../pageRun.js').PageRun} PageRun */
+/** @typedef {import('../runViewModel.js').PageRun} PageRun */
 
 export class RunModel {
   /** @param {PageRun} run */

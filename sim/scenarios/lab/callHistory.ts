@@ -3,7 +3,7 @@ import { checkLinearizable } from '../../linearizability/checkLinearizable.js';
 import { type KvInput, type KvValue, kv } from '../../linearizability/kv.js';
 import type { Operation } from '../../linearizability/operation.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
-import { assertThat } from './scenarioFailed.js';
+import { assertThat } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };

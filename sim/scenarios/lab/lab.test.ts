@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../scenario.js';
 import { Lab } from './lab.js';
-import { ScenarioFailed } from './scenarioFailed.js';
+import { ScenarioFailed } from './scenarioAssertions.js';
 
 function labOf(overrides: Partial<Scenario> = {}): Lab {
   const scenario: Scenario = { row: 'X', name: 'None', servers: 3, run: () => {}, ...overrides };

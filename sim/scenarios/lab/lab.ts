@@ -5,7 +5,7 @@
 
 import { maxOf } from '../../../machines/arrays.js';
 import { LabCluster } from './labCluster.js';
-import { assertThat, ScenarioFailed } from './scenarioFailed.js';
+import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 
 /**

@@ -26,7 +26,7 @@ import type { SimulationInternals } from '../../simulationOptions.js';
 import { VirtualClock } from '../../time/virtualClock.js';
 import type { LabSettings } from './labSettings.js';
 import { LabTime } from './labTime.js';
-import { assertThat, ScenarioFailed } from './scenarioFailed.js';
+import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
 
 /**
  * Records what the servers have applied, by lab index (a log position that counts only commands).

@@ -1,7 +1,7 @@
 /** Virtual time, randomness and tasks for lab tests. Several clusters may share the clock. */
 import { draw } from '../../random.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
-import { assertThat } from './scenarioFailed.js';
+import { assertThat } from './scenarioAssertions.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
 /**

@@ -1,7 +1,7 @@
 /** Unique tokens that clients append, to detect lost, duplicated and reordered appends. */
 import type { KvValue } from '../../linearizability/kv.js';
 import type { Clerk } from '../clerks.js';
-import { assertThat } from './scenarioFailed.js';
+import { assertThat } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 
 /** Returns the token that a client uses for its append number `sequence`, counted from 0. */

@@ -1,0 +1,100 @@
+/**
+ * Inspects a stopped server's data folder without modifying it. Reports the server's identity, the
+ * membership, the last log entry and the commit index.
+ */
+import type { Configuration } from '../../machines/configuration.js';
+import { noSnapshot, type Snapshot } from '../../machines/context.js';
+import type { LogBase } from '../../machines/log.js';
+import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
+import { recoveredConfiguration, recoveredFingerprint } from '../bootstrap.js';
+import { restoreSnapshot } from '../snapshots/restoreSnapshot.js';
+import { SnapshotDamaged } from '../snapshots/snapshotDecoder.js';
+import type { Disk, Done } from '../store/disk.js';
+import { type Identity, type Recovered, StoreDamaged } from '../store/logStore.js';
+import { folderRemedy } from '../store/recoveryAdvice.js';
+import { readWalFolder, recoveredFrom, type WalFolder } from '../store/wal/walFolder.js';
+import { snapshotFileName } from '../store/wal/walSnapshotName.js';
+import { SnapshotFiles } from '../store/wal/walSnapshots.js';
+
+export interface FolderSurvey {
+  readonly identity: Identity;
+  readonly currentTerm: number;
+  /** The last log entry; index 0 if there is none. */
+  readonly last: LogBase;
+  /** A lower bound on the commit index. */
+  readonly commitIndex: number;
+  /** The latest configuration in the log, committed or not. */
+  readonly configuration: Configuration;
+  /** The cluster's bootstrap fingerprint. */
+  readonly founding: string;
+}
+
+/**
+ * A state machine that discards what it restores, so that a snapshot file can be verified without
+ * keeping its state in memory.
+ */
+const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
+  beginRestore: () => ({ push() {}, finish() {} }),
+  restore() {},
+};
+
+/**
+ * Inspects an existing data folder. Calls back with undefined if the folder was never initialized,
+ * and with an error if it is damaged or in use.
+ */
+export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
+  disk.prepare((lockError, release) => {
+    if (lockError !== undefined) return done(lockError, undefined);
+    const finish: Done<FolderSurvey | undefined> = (error, survey) =>
+      release(() => done(error, survey));
+    readWalFolder(disk, (error, folder) => {
+      if (error !== undefined || folder === undefined) return finish(error, undefined);
+      readNewestSnapshot(disk, folder, (readError, snapshot) => {
+        if (readError !== undefined) return finish(readError, undefined);
+        finish(undefined, surveyOf(recoveredFrom(folder), snapshot));
+      });
+    });
+  });
+}
+
+/** Reads and verifies the newest snapshot, if there is one. */
+function readNewestSnapshot(
+  disk: Disk,
+  { newestSnapshot: newest, snapshots }: WalFolder,
+  done: Done<Snapshot>,
+): void {
+  if (newest === undefined) return done(undefined, noSnapshot);
+  const storedSnapshots = new SnapshotFiles(disk, snapshots);
+  const options = {
+    store: { openSnapshot: storedSnapshots.open.bind(storedSnapshots) },
+    stateMachine: discardingStateMachine,
+    base: newest,
+    defer: (run: () => void) => run(),
+    isCancelled: () => false,
+  };
+  restoreSnapshot(options, (error, restored) => {
+    storedSnapshots.close(() => {
+      if (restored !== undefined) return done(undefined, restored.head);
+      const isDamaged = error instanceof SnapshotDamaged;
+      const file = `${disk.place}/${snapshotFileName(newest)}`;
+      done(
+        isDamaged ? new StoreDamaged(file, error.offset, error.problem, folderRemedy) : error,
+        noSnapshot,
+      );
+    });
+  });
+}
+
+function surveyOf(recovered: Recovered, snapshot: Snapshot): FolderSurvey {
+  const { identity, currentTerm, base, entries, commitIndex = 0 } = recovered;
+  const { index, term, stampMs } = entries.at(-1) ?? base;
+  const configuration = recoveredConfiguration(recovered, snapshot);
+  return {
+    identity: identity!,
+    currentTerm,
+    last: { index, term, stampMs },
+    commitIndex: Math.max(commitIndex, snapshot.base.index),
+    configuration,
+    founding: recoveredFingerprint(recovered, configuration),
+  };
+}

@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { ChurnMap } from './shortLivedMap.js';
+
+it('behaves like a Map across its periodic copies', () => {
+  const [churnMap, map] = [new ChurnMap<number, string>(), new Map<number, string>()];
+  for (let key = 0; key < 5_000; key++) {
+    for (const target of [churnMap, map]) {
+      target.set(key, `${key}`);
+      if (key % 7 > 0) target.delete(key - 3);
+    }
+  }
+  expect([...churnMap.all]).toEqual([...map]);
+  expect([churnMap.size, churnMap.has(3), churnMap.get(4_999)]).toEqual([
+    map.size,
+    map.has(3),
+    '4999',
+  ]);
+});

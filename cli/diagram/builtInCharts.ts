@@ -1,0 +1,103 @@
+/** The project's built-in statecharts, by their names on the command line. */
+import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
+import { partOf } from '../../diagram/partOf.js';
+import { changeMachine } from '../../machines/change.js';
+import { clientMachine } from '../../machines/client/client.js';
+import { installationMachine } from '../../machines/installation.js';
+import { progressMachine } from '../../machines/progress.js';
+import { server } from '../../machines/server.js';
+import { job } from '../../services/mapReduce/job/job.js';
+import { board } from '../../services/mapReduce/job/jobBoard.js';
+import { counter } from '../../services/recipes/counter.js';
+import { cron } from '../../services/recipes/cron.js';
+import { map } from '../../services/recipes/map.js';
+import { queue } from '../../services/recipes/queue.js';
+import { lock } from '../../services/recipes/semaphore.js';
+import { moveMachine } from '../../services/shards/moveMachine.js';
+import { rebalanceMachine } from '../../services/shards/rebalanceMachine.js';
+import { shards } from '../../services/shards/shardController.js';
+import { coordinatorMachine } from '../../services/transactions/coordinatorMachine.js';
+import type { OwnChartName } from './diagramNames.js';
+
+/** A chart that ships with the project. */
+export interface OwnChart {
+  readonly chart: Chart;
+  /** The title of the picture, for screen readers. */
+  readonly title: string;
+  /** Whether the picture shows only the top-level states, in a row. */
+  readonly isOverview?: true;
+  /** Whether the simulator records coverage for this chart. */
+  readonly isSimulated: boolean;
+}
+
+const serverChart = chartOf(server as AnyStateMachine);
+
+/** All built-in charts, in the order of the manual. */
+export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
+  overview: {
+    chart: serverChart,
+    title: 'A Raft server: from follower through pre-candidate and candidate to leader',
+    isOverview: true,
+    isSimulated: true,
+  },
+  server: simulatedChart(
+    serverChart,
+    'A Raft server: what it does with each message, in every role',
+  ),
+  follower: roleChart('follower', 'The follower: what it does with each message'),
+  preCandidate: roleChart('preCandidate', 'The pre-candidate: what it does with each message'),
+  candidate: roleChart(
+    'candidate',
+    'The candidate: what it does with each message, campaigning or lost',
+  ),
+  leader: roleChart(
+    'leader',
+    'The leader: what it does with each message, establishing itself, serving, handing over',
+  ),
+  change: simulatedChart(
+    chartOf(changeMachine),
+    'A membership change: settled, learners catching up, and joint consensus',
+  ),
+  progress: simulatedChart(
+    chartOf(progressMachine),
+    'What a leader knows of one follower: probing, replicating, or getting a snapshot',
+  ),
+  installation: simulatedChart(
+    chartOf(installationMachine),
+    'Snapshot installation: received chunk by chunk, then installed',
+  ),
+  client: simulatedChart(
+    chartOf(clientMachine),
+    'A client with its session: every command once, or its outcome unknown',
+  ),
+  lock: serviceChart(lock, 'A lock: one client holds it, the others wait in order'),
+  queue: serviceChart(queue, 'A work queue: each item has one consumer at a time'),
+  cron: serviceChart(cron, 'A recurring job with one runner at a time'),
+  map: serviceChart(map, 'A map: keys with versioned values'),
+  counter: serviceChart(counter, 'A counter: every addition counts once'),
+  shards: serviceChart(shards(), 'The shard plan: which group is to own which shards'),
+  giving: serviceChart(
+    rebalanceMachine,
+    'Migrating shards to a group in batches, while it responds',
+  ),
+  move: serviceChart(moveMachine, 'A shard move, as seen by the leader of the source group'),
+  transaction: serviceChart(
+    coordinatorMachine,
+    'A cross-group transaction, as seen by its coordinator',
+  ),
+  job: serviceChart(job, 'A MapReduce job: all maps, then all reduces, then publishing the output'),
+  board: serviceChart(board, 'The job board, on which workers find jobs'),
+};
+
+function roleChart(name: string, title: string): OwnChart {
+  return simulatedChart(partOf(serverChart, name), title);
+}
+
+function simulatedChart(chart: Chart, title: string): OwnChart {
+  return { chart, title, isSimulated: true };
+}
+
+/** Describes a chart that is not part of the Raft server, so `simulate` has no coverage for it. */
+function serviceChart(machine: AnyStateMachine, title: string): OwnChart {
+  return { chart: chartOf(machine), title, isSimulated: false };
+}

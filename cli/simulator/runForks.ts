@@ -1,0 +1,50 @@
+/**
+ * Simulates forks ("futures") of a run, and shows the progress. A fork is an alternative
+ * continuation of the run from some point in time.
+ */
+import process from 'node:process';
+import { allLaws } from '../../properties/laws/allLaws.js';
+import { runningSum } from '../../properties/search/play.js';
+import type { Film } from '../../sim/page/film.js';
+import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
+import { LinesInPlace } from '../terminal/redrawLines.js';
+
+const forkPointCount = 60;
+/** Interval between progress lines if stderr is not a terminal, in ms. */
+const progressIntervalMs = 10_000;
+
+/**
+ * Simulates `forkCount` alternative continuations of a run from each of 60 points in time. Returns
+ * undefined if `shouldStop` ends the simulation early, because partial results would mislead.
+ */
+export async function runFutures(
+  { schedule, seed, run }: Film,
+  forkCount: number,
+  shouldStop: () => boolean = () => false,
+): Promise<Futures | undefined> {
+  const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
+  const options = { schedule, seed, stateMachine: runningSum, laws: allLaws };
+  const steps = futuresOf(options, {
+    of: forkCount,
+    moments: forkPointCount,
+    until: run.virtualMs,
+  });
+  let lastPrintMs = performance.now();
+  while (!shouldStop()) {
+    const { value, done } = steps.next();
+    if (done === true) {
+      statusLine?.draw([]);
+      return value;
+    }
+    const line = `forked at ${value.moments.length} of ${forkPointCount} points`;
+    statusLine?.draw([line]);
+    if (statusLine === undefined && performance.now() - lastPrintMs >= progressIntervalMs) {
+      lastPrintMs = performance.now();
+      console.error(line);
+    }
+    // Yield, so that the SIGINT handler can run.
+    await new Promise(setImmediate);
+  }
+  statusLine?.draw([]);
+  return undefined;
+}

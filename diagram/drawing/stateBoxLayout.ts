@@ -1,0 +1,196 @@
+/**
+ * Lays out a state's card, which is the content of its box: name, properties and transition table.
+ */
+
+import { maxOf } from '../../machines/arrays.js';
+import type { ChartState, ChartTransition } from '../chart.js';
+import { notesOf, propertiesOf, takenLengthMax, takenText } from '../descriptions.js';
+import { type Card, lineHeight, nameFontSize, type PlacedLine, textFontSize } from './drawing.js';
+import {
+  charactersWidth,
+  type TextLine,
+  type TextSpan,
+  type Tone,
+  widthOf,
+  widthOfAll,
+  wrap,
+} from './textLayout.js';
+
+const padding = 14;
+const headerHeight = 32;
+const columnGap = 16;
+const groupGap = 6;
+const plainFontSize = 10.5;
+const plainPadding = 11;
+const widthMin = 96;
+const cellLengthMax = 40;
+/** The width of the table column that shows how often each transition was taken. */
+const takenWidth = charactersWidth(takenLengthMax, textFontSize);
+
+/** One transition in the table. */
+interface TransitionRow {
+  /**
+   * The five cells of the row: coverage count, event, guard, actions and target. A cell may wrap
+   * over several lines.
+   */
+  readonly cells: readonly (readonly TextLine[])[];
+  readonly isFirstOfEvent: boolean;
+  readonly isNeverTaken: boolean;
+}
+
+/**
+ * Lays out the content of a state's box: its name, properties and transition table. `nameOf` maps a
+ * state id to its name.
+ */
+export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
+  const typeLabel: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
+  const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
+  const properties = propertyLines(state);
+  const rows = rowsOf(state, nameOf);
+  const columns = columnsOf(rows);
+  const width = Math.max(
+    widthMin,
+    widthOf(name, nameFontSize) + 2 * padding,
+    widthOfAll(properties, textFontSize) + 2 * padding,
+    columns.end,
+  );
+  if (properties.length + rows.length + state.states.length === 0) {
+    const texts = [centred(name, width / 2, 21, nameFontSize)];
+    return { width, height: headerHeight, texts, rulers: [], neverTaken: [] };
+  }
+  const header = [
+    leftAligned(name, padding, 21, nameFontSize),
+    ...properties.map((line, i) => leftAligned(line, padding, headerHeight + 11 + i * lineHeight)),
+  ];
+  const headerEnd = headerHeight + properties.length * lineHeight + (properties.length > 0 ? 5 : 0);
+  const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headerEnd);
+  // A horizontal line separates the card from the child states below it.
+  const bottomRuler = state.states.length > 0 ? [height] : [];
+  const allTexts = [...header, ...texts];
+  return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], neverTaken };
+}
+
+/**
+ * Places the table rows downwards from the y offset `top`. Adds a horizontal line above each
+ * event's rows, and padding after the last row.
+ */
+function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
+  const texts: PlacedLine[] = [];
+  const rulers: number[] = [];
+  const neverTaken: [number, number][] = [];
+  let y = top;
+  for (const { cells, isFirstOfEvent, isNeverTaken } of rows) {
+    if (isFirstOfEvent) {
+      if (rulers.length > 0) y += groupGap;
+      rulers.push(y);
+      y += groupGap;
+    }
+    cells.forEach((lines, column) => {
+      lines.forEach((line, i) => {
+        texts.push(leftAligned(line, columnStarts[column]!, y + 11 + i * lineHeight));
+      });
+    });
+    const height = lineHeight * maxOf(cells.map((lines) => lines.length));
+    if (isNeverTaken) neverTaken.push([y - 2, height]);
+    y += height;
+  }
+  return { texts, rulers, neverTaken, end: rows.length > 0 ? y + groupGap : y };
+}
+
+/**
+ * Lays out a state's box with only its name and entry actions, both centred. The box is at least
+ * `width` wide.
+ */
+export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
+  const nameLine: TextLine = [{ text: name, tone: 'name' }];
+  const actionLines = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));
+  const textWidth = Math.max(
+    widthOf(nameLine, nameFontSize),
+    widthOfAll(actionLines, plainFontSize),
+  );
+  const cardWidth = Math.max(width, textWidth + 2 * plainPadding);
+  const middle = cardWidth / 2;
+  const texts = [
+    centred(nameLine, middle, 28, nameFontSize),
+    ...actionLines.map((line, i) => centred(line, middle, 48 + i * lineHeight, plainFontSize)),
+  ];
+  const height = 44 + actionLines.length * lineHeight;
+  return { width: cardWidth, height, texts, rulers: [], neverTaken: [] };
+}
+
+function leftAligned(line: TextLine, x: number, y: number, fontSize = textFontSize): PlacedLine {
+  return { line, x, y, fontSize, anchor: 'start' };
+}
+
+function centred(line: TextLine, x: number, y: number, fontSize: number): PlacedLine {
+  return { line, x, y, fontSize, anchor: 'middle' };
+}
+
+/** Formats the properties of a state as wrapped lines. */
+function propertyLines(state: ChartState): readonly TextLine[] {
+  return propertiesOf(state).flatMap(({ label, texts, isAction }) =>
+    wrap(
+      [{ text: label, tone: 'hint' }, ...commaSeparated(texts, isAction ? 'rule' : 'hint')],
+      2 * cellLengthMax,
+    ),
+  );
+}
+
+function rowsOf(
+  { transitions }: ChartState,
+  nameOf: (id: string) => string,
+): readonly TransitionRow[] {
+  return transitions.map((transition, index): TransitionRow => {
+    const { event, guard, taken } = transition;
+    const isFirstOfEvent = transitions[index - 1]?.event !== event;
+    const cells = [
+      taken === undefined
+        ? []
+        : wrapCell([{ text: takenText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
+      isFirstOfEvent ? wrapCell([{ text: event, tone: 'event' }]) : [],
+      guard === undefined ? [] : wrapCell([{ text: `[${guard}]`, tone: 'guard' }]),
+      wrapCell(actionSpans(transition)),
+      wrapCell(targetSpans(transition, nameOf)),
+    ];
+    return { cells, isFirstOfEvent, isNeverTaken: taken === 0 };
+  });
+}
+
+/** Returns the actions of a transition, followed by its annotations. */
+function actionSpans(transition: ChartTransition): readonly TextSpan[] {
+  const notes = notesOf(transition).map((note): TextSpan => {
+    return { text: transition.rules.length === 0 ? note : `(${note})`, tone: 'hint' };
+  });
+  return [...commaSeparated(transition.rules, 'rule'), ...notes];
+}
+
+function targetSpans(
+  { isInternal, targets }: ChartTransition,
+  nameOf: (id: string) => string,
+): readonly TextSpan[] {
+  if (isInternal) return [];
+  return [{ text: '→', tone: 'target' }, ...commaSeparated(targets.map(nameOf), 'target')];
+}
+
+function wrapCell(line: TextLine): readonly TextLine[] {
+  return wrap(line, cellLengthMax);
+}
+
+/** Returns one span per name, separated by commas. */
+function commaSeparated(names: readonly string[], tone: Tone): readonly TextSpan[] {
+  return names.map((name, i) => ({ text: i < names.length - 1 ? `${name},` : name, tone }));
+}
+
+/** Returns the x offset of each column, and the total width including padding. */
+function columnsOf(rows: readonly TransitionRow[]): { starts: readonly number[]; end: number } {
+  const starts: number[] = [];
+  let x = padding;
+  for (const column of [0, 1, 2, 3, 4]) {
+    starts.push(x);
+    const lines = rows.flatMap(({ cells }) => cells[column]!);
+    // The coverage column has a fixed width, so that the layout does not depend on the counts.
+    const width = column === 0 && lines.length > 0 ? takenWidth : widthOfAll(lines, textFontSize);
+    if (width > 0) x += width + columnGap;
+  }
+  return { starts, end: x - columnGap + padding };
+}

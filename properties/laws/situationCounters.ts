@@ -1,0 +1,280 @@
+/**
+ * Observers that count situations in elections, logs, snapshots, reads and leadership transfers.
+ * They have the form of invariants, but never report a violation. `requiredSituations.ts` lists the
+ * situations that a campaign must reach.
+ */
+import type { ServerStep } from '../../actors/serverActor.js';
+import type { EventOf, ServerContext } from '../../machines/context.js';
+import type { ServerId } from '../../machines/entry.js';
+import { roleOf } from '../../machines/server.js';
+import type { Law, Watch } from '../../sim/law.js';
+
+export const leadershipSightings: Law = {
+  name: 'Sightings of Office',
+  sentence: 'Counts situations in reads and leadership transfers, and is never violated.',
+  watch: () => new LeadershipSightings(),
+};
+
+class LeadershipSightings implements Watch {
+  readonly sometimes = {
+    'a leader was deposed with reads in flight': 0,
+    'a lease answered a read': 0,
+    'a round of answers confirmed a read': 0,
+    'a read came before the no-op was committed': 0,
+    'a transfer succeeded': 0,
+    'a transfer was given up': 0,
+    'a leader whose disk does not serve handed over': 0,
+  };
+  /** For each server, the term of the election that it started because of a TimeoutNow. */
+  readonly #transferTerms = new Map<ServerId, number>();
+
+  step(server: ServerId, { event, before, after, effects }: ServerStep): undefined {
+    const previous = before!.context.leadership;
+    const { leadership: current, currentTerm, commitIndex, disk } = after.context;
+    const { sometimes } = this;
+    if (previous === undefined && current === undefined) {
+      if (event?.type === 'TimeoutNowRequest') this.#transferTerms.set(server, currentTerm);
+      return;
+    }
+    if (previous === undefined) {
+      if (this.#transferTerms.get(server) === currentTerm) sometimes['a transfer succeeded']++;
+      return;
+    }
+    if (current === undefined) {
+      if (previous.reads.length > 0) sometimes['a leader was deposed with reads in flight']++;
+      return;
+    }
+    if (previous.transfer !== current.transfer) {
+      if (current.transfer === undefined) sometimes['a transfer was given up']++;
+      else if (previous.transfer === undefined && disk !== 'ok') {
+        sometimes['a leader whose disk does not serve handed over']++;
+      }
+    }
+    if (event?.type === 'ReadRequest') {
+      if (commitIndex < current.noOpIndex)
+        sometimes['a read came before the no-op was committed']++;
+      const isConfirmed = effects.some(({ type }) => type === 'confirmReads');
+      if (isConfirmed && current.round === previous.round) sometimes['a lease answered a read']++;
+    } else if (current.reads.length < previous.reads.length) {
+      sometimes['a round of answers confirmed a read']++;
+    }
+  }
+}
+
+export const logSightings: Law = {
+  name: 'Sightings of Logs',
+  sentence: 'Counts situations in logs and snapshots, and is never violated.',
+  watch: () => new LogSightings(),
+};
+
+class LogSightings implements Watch {
+  readonly sometimes = {
+    'entries of an earlier term were committed by a later leader': 0,
+    'a conflict hint skipped a term': 0,
+    'a late duplicate carried what its follower had': 0,
+    'commands were committed while a snapshot was installed': 0,
+    'the installation of a snapshot began anew': 0,
+    'a snapshot was taken of what a snapshot had brought': 0,
+  };
+  #commitIndex = 0;
+  /** The cluster's commit index when each server began to receive a snapshot. */
+  readonly #commitIndexAtInstall = new Map<ServerId, number>();
+  /** The index of the snapshot from which each server restored its state. */
+  readonly #restoredIndexes = new Map<ServerId, number>();
+
+  started(server: ServerId, { after }: ServerStep): undefined {
+    this.#commitIndexAtInstall.delete(server);
+    this.#restoredIndexes.set(server, after.context.snapshot.base.index);
+  }
+
+  step(server: ServerId, step: ServerStep): undefined {
+    const [previous, current] = [step.before!.context, step.after.context];
+    if (current.commitIndex > previous.commitIndex) this.#onCommit(previous, current);
+    switch (step.event?.type) {
+      case 'AppendEntriesResponse':
+        return this.#onAppendResponse(step.event, previous, current);
+      case 'AppendEntriesRequest':
+        return this.#onAppendRequest(step.event, previous, current);
+      case 'InstallSnapshotRequest':
+        return this.#onSnapshotChunk(server, step.event, previous, current);
+      case 'snapshotStored':
+        return this.#onSnapshotStored(server, step);
+      case 'snapshotTaken':
+        return this.#onSnapshotTaken(server, step.event);
+      default:
+        return undefined;
+    }
+  }
+
+  #onCommit(previous: ServerContext, current: ServerContext): void {
+    this.#commitIndex = Math.max(this.#commitIndex, current.commitIndex);
+    if (current.leadership === undefined) return;
+    const firstTerm = current.log.termAt(previous.commitIndex + 1);
+    if (firstTerm !== undefined && firstTerm < current.currentTerm) {
+      this.sometimes['entries of an earlier term were committed by a later leader']++;
+    }
+  }
+
+  #onAppendResponse(
+    event: EventOf<'AppendEntriesResponse'>,
+    previous: ServerContext,
+    current: ServerContext,
+  ) {
+    if (event.success || event.conflictTerm === 0 || current.leadership === undefined)
+      return undefined;
+    const nextIndex = current.leadership.progress[event.from]?.nextIndex ?? 0;
+    const previousNextIndex = previous.leadership?.progress[event.from]?.nextIndex ?? 0;
+    if (nextIndex < previousNextIndex && nextIndex < event.matchIndex)
+      this.sometimes['a conflict hint skipped a term']++;
+    return undefined;
+  }
+
+  #onAppendRequest(
+    { entries, term }: EventOf<'AppendEntriesRequest'>,
+    previous: ServerContext,
+    current: ServerContext,
+  ) {
+    if (entries.length === 0 || previous.log !== current.log || term !== current.currentTerm)
+      return undefined;
+    const { index, term: lastTerm } = entries.at(-1)!;
+    if (current.log.termAt(index) === lastTerm && index < current.log.lastIndex) {
+      this.sometimes['a late duplicate carried what its follower had']++;
+    }
+    return undefined;
+  }
+
+  #onSnapshotChunk(
+    server: ServerId,
+    { offset }: EventOf<'InstallSnapshotRequest'>,
+    previous: ServerContext,
+    current: ServerContext,
+  ): undefined {
+    if (offset !== 0 || previous.installation === current.installation) return;
+    this.#commitIndexAtInstall.set(server, this.#commitIndex);
+    if (previous.installation !== undefined)
+      this.sometimes['the installation of a snapshot began anew']++;
+  }
+
+  #onSnapshotStored(server: ServerId, { effects }: ServerStep): undefined {
+    const restore = effects.find((effect) => effect.type === 'restore');
+    if (restore === undefined) return;
+    this.#restoredIndexes.set(server, restore.base.index);
+    if (this.#commitIndex > (this.#commitIndexAtInstall.get(server) ?? this.#commitIndex)) {
+      this.sometimes['commands were committed while a snapshot was installed']++;
+    }
+  }
+
+  #onSnapshotTaken(server: ServerId, { snapshot }: EventOf<'snapshotTaken'>): undefined {
+    const restoredIndex = this.#restoredIndexes.get(server) ?? 0;
+    if (restoredIndex > 0 && snapshot.base.index > restoredIndex) {
+      this.sometimes['a snapshot was taken of what a snapshot had brought']++;
+    }
+  }
+}
+
+export const electionSightings: Law = {
+  name: 'Sightings of Elections',
+  sentence: 'Counts situations in elections, and is never violated.',
+  watch: () => new ElectionSightings(),
+};
+
+class ElectionSightings implements Watch {
+  readonly sometimes = {
+    'votes were split, and nobody was elected': 0,
+    'a vote was refused for an older log': 0,
+    'a vote was asked for again, and given again': 0,
+    'a candidate stepped back for a leader of its term': 0,
+    'a pre-candidate stepped back for a leader': 0,
+    'two leaders were at work in different terms': 0,
+    'a leader of an older term was rejected': 0,
+    'a leader that no quorum answered stepped down': 0,
+  };
+  /** The candidates of each term. */
+  readonly #candidates = new Map<number, Set<ServerId>>();
+  #newestLeaderTerm = 0;
+  /**
+   * The term of the most recently counted stale leader. It is kept so that the same leader is not
+   * counted twice in a row.
+   */
+  #deposedTerm = 0;
+
+  step(server: ServerId, step: ServerStep): undefined {
+    const { event, before, after } = step;
+    this.#countRoleChange(server, step);
+    switch (event?.type) {
+      case 'RequestVoteRequest':
+        return this.#countVoteRequest(event, before!.context, after.context);
+      case 'AppendEntriesRequest':
+        if (event.term < after.context.currentTerm) {
+          this.sometimes['a leader of an older term was rejected']++;
+        }
+        return undefined;
+      default:
+        return undefined;
+    }
+  }
+
+  #countRoleChange(server: ServerId, { event, before, after }: ServerStep): void {
+    const { sometimes } = this;
+    const { currentTerm, leadership } = after.context;
+    if (before!.value === after.value) {
+      if (leadership !== undefined) this.#recordLeader(currentTerm);
+      return;
+    }
+    const [previous, current] = [roleOf(before!), roleOf(after)];
+    const isSameTerm = currentTerm === before!.context.currentTerm;
+    if (current === 'candidate') this.#recordCandidate(server, currentTerm);
+    if (leadership !== undefined) this.#recordLeader(currentTerm);
+    const isTimeout = event?.type === 'timer.election';
+    if (previous === 'candidate' && isTimeout && this.#isSplitVote(before!.context.currentTerm)) {
+      sometimes['votes were split, and nobody was elected']++;
+    }
+    if (previous === 'candidate' && current === 'follower' && isSameTerm && !isTimeout) {
+      sometimes['a candidate stepped back for a leader of its term']++;
+    }
+    const isFromLeader = event?.type === 'AppendEntriesRequest';
+    if (previous === 'preCandidate' && current === 'follower' && isFromLeader) {
+      sometimes['a pre-candidate stepped back for a leader']++;
+    }
+    if (previous === 'leader' && current === 'follower' && event?.type === 'timer.heartbeat') {
+      sometimes['a leader that no quorum answered stepped down']++;
+    }
+  }
+
+  #recordCandidate(server: ServerId, term: number): void {
+    const candidates = this.#candidates.get(term);
+    if (candidates === undefined) this.#candidates.set(term, new Set([server]));
+    else candidates.add(server);
+  }
+
+  #isSplitVote(term: number): boolean {
+    return (this.#candidates.get(term)?.size ?? 0) > 1 && this.#newestLeaderTerm < term;
+  }
+
+  #recordLeader(term: number): void {
+    if (term >= this.#newestLeaderTerm) {
+      this.#newestLeaderTerm = term;
+      return;
+    }
+    if (term !== this.#deposedTerm) this.sometimes['two leaders were at work in different terms']++;
+    this.#deposedTerm = term;
+  }
+
+  #countVoteRequest(
+    event: EventOf<'RequestVoteRequest'>,
+    previous: ServerContext,
+    current: ServerContext,
+  ): undefined {
+    const { from, term, lastLogIndex, lastLogTerm } = event;
+    if (term !== current.currentTerm) return;
+    const { log } = current;
+    const isOlder =
+      lastLogTerm < log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex < log.lastIndex);
+    if (isOlder && current.votedFor === undefined) {
+      this.sometimes['a vote was refused for an older log']++;
+    }
+    if (previous.votedFor === from && previous.currentTerm === term) {
+      this.sometimes['a vote was asked for again, and given again']++;
+    }
+  }
+}

@@ -1,0 +1,153 @@
+/** Runs schedules of cross-group transactions, checking all transaction invariants. */
+import type { StateMachine } from '../../actors/applying/stateMachine.js';
+import { jsonShardCodec } from '../../services/shards/shardCodec.js';
+import { sharded } from '../../services/shards/sharded.js';
+import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
+import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import { type GroupServer, SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
+import type { Run } from '../../sim/run.js';
+import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
+import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNothing.js';
+import { strictSerializability } from '../laws/transactions/strictSerializability.js';
+import { perGroupLaws, shardDirections } from '../shards/runShardSchedule.js';
+import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
+import { TransactionClients, type TransactionRequest } from './transactionClients.js';
+
+/** A schedule with its seed. Load items with `steps` are run as transactions. */
+export interface TransactionsCase {
+  readonly schedule: GroupsSchedule;
+  readonly seed: number;
+}
+
+const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionRequest>)?.steps;
+
+const directions = {
+  ...shardDirections,
+  partOf: (request: unknown) => listShardOf(request as ListStep),
+};
+
+type Machine = StateMachine<any, any, any, any>;
+
+/** Sets up a run without starting it. `instrument` can wrap each state machine to observe it. */
+export function transactionsRun(
+  { schedule, seed }: TransactionsCase,
+  instrument: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
+) {
+  const { groups: names, load } = schedule;
+  const stateMachine = (server: GroupServer): Machine => {
+    const { group, execute } = server;
+    const options = { group, isFirst: group === names[0], neighbours: { execute } };
+    return instrument(sharded(shardedLists(), options), server);
+  };
+  const requests = load.filter((item) => stepsOf(item) !== undefined);
+  const view = transactionViewOf(requests, () => clients.waiting > 0);
+  const lastAppliedByGroup = new Map<string, AppliedInGroup>();
+  const groupsLaws: readonly GroupsLaw[] = [
+    observerLaw(
+      (applied) => {
+        if (applied.index > (lastAppliedByGroup.get(applied.group)?.index ?? 0)) {
+          lastAppliedByGroup.set(applied.group, applied);
+        }
+      },
+      () => clients.sometimes,
+    ),
+    allOrNothing(view),
+    strictSerializability(() => clients.history),
+  ];
+  const plainLoad = load.filter((item) => stepsOf(item) === undefined);
+  const groups = new SimulatedGroups({
+    schedule: { ...schedule, load: plainLoad },
+    seed,
+    stateMachine,
+    directions,
+    laws: perGroupLaws,
+    groupsLaws,
+  });
+  const clients = new TransactionClients(groups, names);
+  for (const { at, client, command } of requests) {
+    groups.clock.schedule(at, () => clients.submit(client, command as TransactionRequest));
+  }
+  /** Whether a transaction holds a lock on a shard in the newest state of any group. */
+  const isAnyShardLocked = () =>
+    [...lastAppliedByGroup.values()].some(
+      ({ machine }) => statusOf(machine).transactions !== undefined,
+    );
+  return { groups, askers: clients, isHeld: isAnyShardLocked };
+}
+
+/**
+ * Returns an observer in the form of an invariant. It checks nothing: it only reports applied
+ * entries and contributes coverage counters.
+ */
+function observerLaw(
+  onApplied: (applied: AppliedInGroup) => void,
+  sometimes: () => GroupsWatch['sometimes'],
+): GroupsLaw {
+  const watch: GroupsWatch = {
+    get sometimes() {
+      return sometimes();
+    },
+    appliedIn: (applied) => {
+      onApplied(applied);
+    },
+  };
+  return { name: 'Noted', sentence: '', watch: () => watch };
+}
+
+/** Runs one case to its end, or to the first violation. */
+export function playTransactions(testCase: TransactionsCase): Run {
+  const { groups } = transactionsRun(testCase);
+  groups.finish();
+  return groups.result();
+}
+
+function transactionViewOf(
+  requests: readonly GroupLoadItem[],
+  isWaiting: () => boolean,
+): TransactionView {
+  const appended = requests.flatMap((item) =>
+    stepsOf(item)!.flatMap((step) => (step.type === 'append' ? [step.value] : [])),
+  );
+  return {
+    isWaiting,
+    wanted: () => countByTransaction(appended),
+    heldIn(machine) {
+      const { transactions = [], open } = statusOf(machine);
+      return transactions.length + open.length;
+    },
+    doneIn(machine) {
+      const values = statusOf(machine).owned.flatMap(({ first, last }) =>
+        Array.from({ length: last - first + 1 }, (_, i) => listOf(machine, first + i)).flat(),
+      );
+      return countByTransaction(values);
+    },
+  };
+}
+
+function countByTransaction(values: readonly ListValue[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const value of values) {
+    counts.set(transactionOf(value), (counts.get(transactionOf(value)) ?? 0) + 1);
+  }
+  return counts;
+}
+
+function statusOf(machine: Machine) {
+  const status = jsonShardCodec.readAnswer(machine.query!(jsonShardCodec.statusQuery));
+  return status as Extract<typeof status, { readonly owned: unknown }>;
+}
+
+/** Returns a shard's list, or an empty list while `machine` does not serve the shard. */
+function listOf(machine: Machine, shard: number): readonly ListValue[] {
+  try {
+    return machine.query!({ key: String(shard) }) as readonly ListValue[];
+  } catch {
+    return [];
+  }
+}
+
+/** The steps of a transaction that reads all lists. */
+export const allReads: readonly ListStep[] = Array.from({ length: listShardCount }, (_, key) => ({
+  type: 'read',
+  key: String(key),
+}));

@@ -1,0 +1,94 @@
+/** Combines the servers of a process into the one `CommandPort` behind its Redis front end. */
+import type { Clock } from '../../../actors/time/clock.js';
+import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
+import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
+import type { KvReport } from '../server/kvReport.js';
+import { firstGroup } from './groupName.js';
+import type { RemoteMemory } from './groupsMemoryLimit.js';
+import { GroupsMemory } from './groupsMemoryLimit.js';
+import type { KvGroupServer } from './nodeGroupServer.js';
+import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
+import { decodePlanEvent } from './shardsAdmin.js';
+
+export interface ProcessPortOptions {
+  /** The hosted groups, starting with the process's first one. */
+  readonly groups: readonly KvGroupServer[];
+  /** Returns the connection to any group. */
+  readonly connectionTo: (group: string) => GroupClient;
+  /** Handles the cluster-wide admin commands. */
+  readonly shardsAdmin: ShardsAdmin;
+  /** The memory state of the groups that are not hosted here. */
+  readonly remoteMemory: RemoteMemory;
+  readonly clock: Clock;
+}
+
+export function processPort(options: ProcessPortOptions): CommandPort {
+  const { groups, connectionTo, shardsAdmin, remoteMemory, clock } = options;
+  const memory = new GroupsMemory(groups, () => remoteMemory.fullServers);
+  const processInfo: GroupsPortOptions['processInfo'] = {
+    memory,
+    status: () => infoFieldsOf(groups, memory),
+    wallMs: () => groups[0]!.actor.wallMs(),
+    sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
+    admin: createProcessAdmin(groups, shardsAdmin),
+  };
+  return new GroupsPort({ hosted: groups, remote: connectionTo, processInfo, clock });
+}
+
+/**
+ * Returns the fields for INFO: the first group's status, one line for each other group, and the
+ * total key counts.
+ */
+function infoFieldsOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
+  const [first, ...otherGroups] = groups.map((group) => group.statusLines());
+  const counts = groups.map((group) => group.counts());
+  const lines = otherGroups.map((status, index) => {
+    const fieldNames = ['role', 'term', 'leader', 'commit_index', 'applied_index', 'keys'];
+    const text = fieldNames.map((name) => `${name}=${status[name]}`).join(',');
+    return [`group_${groups[index + 1]!.name}`, text];
+  });
+  return {
+    ...first,
+    full_servers: memory.fullServers.join(','),
+    keys: counts.reduce((sum, { keys }) => sum + keys, 0),
+    expires: counts.reduce((sum, { expires }) => sum + expires, 0),
+    ...Object.fromEntries(lines),
+  };
+}
+
+function createProcessAdmin(
+  groups: readonly KvGroupServer[],
+  shardsAdmin: ShardsAdmin,
+): ProcessAdmin {
+  const first = groups[0]!;
+  return {
+    ...first.admin,
+    servers: new Map(groups.map((group) => [group.name, group.admin])),
+    snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
+    report: () => (groups.length === 1 ? first.report() : combinedReportOf(groups)),
+    shards: (done) => toCallback(shardsAdmin.report(), done),
+    plan(text, done) {
+      const event = decodePlanEvent(text, firstGroup(first.name));
+      if (typeof event === 'string') done(event);
+      else toCallback(shardsAdmin.change(event), done);
+    },
+  };
+}
+
+function toCallback(
+  result: Promise<object>,
+  done: (error: string | undefined, result?: object) => void,
+): void {
+  result.then(
+    (value) => done(undefined, value),
+    (error: Error) => done(error.message),
+  );
+}
+
+function combinedReportOf(groups: readonly KvGroupServer[]): KvReport {
+  const reports = groups.map((group) => [group.name, group.report()] as const);
+  return { ...groups[0]!.report(), groups: Object.fromEntries(reports) };
+}
+
+const firstError = (errors: readonly (string | undefined)[]): string | undefined =>
+  errors.find((error) => error !== undefined);

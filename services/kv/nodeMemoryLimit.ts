@@ -1,0 +1,40 @@
+/** The default memory limit for a server's data. */
+import { totalmem } from 'node:os';
+import { type CgroupFileReader, lowestCgroupLimit } from '../nodeCgroupLimits.js';
+
+/** Memory reserved for Node itself, its young generation and client buffers. */
+const processOverheadBytes = 256 * 1024 * 1024;
+
+/**
+ * Returns the data limit, in bytes, for one server. `servers` is the number of servers that share
+ * this machine or container.
+ *
+ * The limit is a third of the server's memory after subtracting `processOverheadBytes`. The rest is
+ * needed for two reasons. The log since the last snapshot may grow as large as the state, and
+ * installing a snapshot briefly holds the state twice. The limit is never less than an eighth of
+ * the server's memory.
+ */
+export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
+  const bytesPerServer = bytes / servers;
+  return Math.floor(Math.max((bytesPerServer - processOverheadBytes) / 3, bytesPerServer / 8));
+}
+
+/**
+ * Returns the total memory of the container or machine, in bytes. `root` is the root of the file
+ * system.
+ */
+export function memoryBytes(root?: string): number {
+  return Math.min(
+    totalmem(),
+    lowestCgroupLimit('memory', readMemoryLimit, root) ?? Number.POSITIVE_INFINITY,
+  );
+}
+
+/**
+ * Reads a cgroup's memory limit. If there is no limit, cgroup v2 reports "max", and v1 reports
+ * about 2^63.
+ */
+function readMemoryLimit(readFile: CgroupFileReader): number | undefined {
+  const text = readFile('memory.max') || readFile('memory.limit_in_bytes');
+  return /^\d+\s*$/u.test(text) ? Number(text) : undefined;
+}

@@ -1,0 +1,61 @@
+/** Runs one scenario with one seed. */
+import type { server as serverMachine } from '../../../machines/server.js';
+import type { Law, Violation } from '../../law.js';
+import type { Scenario } from '../scenario.js';
+import { Lab } from './lab.js';
+import type { LabTime } from './labTime.js';
+import { ScenarioFailed } from './scenarioAssertions.js';
+
+/** The labs' time limit for a test, here in virtual ms. */
+const durationMaxMs = 120_000;
+
+export interface ScenarioResult {
+  readonly row: string;
+  readonly name: string;
+  readonly seed: number;
+  readonly ok: boolean;
+  /** The message of the failed assertion, if any. */
+  readonly failure: string | undefined;
+  readonly violations: readonly Violation[];
+  readonly virtualMs: number;
+  /** The number of messages, timers and disk completions delivered to servers. */
+  readonly events: number;
+  /** The number of messages and bytes sent between servers. */
+  readonly messages: number;
+  readonly bytes: number;
+  readonly commands: number;
+  readonly digest: string;
+}
+
+/**
+ * Runs a scenario under `laws` and the Applied In Order invariant. A failure is returned in the
+ * result, not thrown. `machine` replaces the server statechart, for mutation testing.
+ */
+export function playScenario(
+  scenario: Scenario,
+  seed: number,
+  laws: readonly Law[] = [],
+  machine?: typeof serverMachine,
+): ScenarioResult {
+  const lab = new Lab({ scenario, seed, laws, machine });
+  const failure = failureOf(() => scenario.run(lab), lab);
+  const { violations, virtualMs, events, digest } = lab.result();
+  const { row, name } = scenario;
+  const ok = failure === undefined;
+  const commands = lab.applied.count;
+  const counts = { virtualMs, events, ...lab.sent, commands, digest };
+  return { row, name, seed, ok, failure, violations, ...counts };
+}
+
+/** Runs a test, and returns why it failed; undefined if it passed. */
+export function failureOf(run: () => void, lab: LabTime): string | undefined {
+  try {
+    run();
+    lab.sleep(0);
+  } catch (error) {
+    if (error instanceof ScenarioFailed) return error.message;
+    throw error;
+  }
+  if (lab.nowMs <= durationMaxMs) return undefined;
+  return `the test took ${lab.nowMs} virtual ms; the limit is ${durationMaxMs}`;
+}
