@@ -60,11 +60,11 @@ const snapshotStorm = threeServerSchedule(
  * server 2.
  */
 function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): Schedule<number> {
-  const slowLinkFromFirst = slowLink(0, 0, 2, lateMs);
+  const slowLinkFromServer0 = slowLink(0, 0, 2, lateMs);
   const secondCampaigns = [slowLink(300, 0, 1), campaignsFirst(250, 1, 300), slowLink(450, 1, 0)];
   return threeServerSchedule(1_000, [
     ...firstLeads,
-    slowLinkFromFirst,
+    slowLinkFromServer0,
     ...secondCampaigns,
     ...extraWindows,
   ]);

@@ -48,8 +48,7 @@ import {
 import { type StepContext, seedOf } from './validation/stepContext.js';
 
 /**
- * Provides read access to the instances. States are returned in the version of the machines that
- * the log currently uses.
+ * Read access to the instances. Each state is returned in the format of the active machine version.
  */
 export class InstanceViews {
   readonly watchers = new Watchers();

@@ -6,7 +6,7 @@
  * frame holds `KV`, the format version, the log time and the number of keys. One frame per record
  * follows, in hash order.
  *
- * Format 2 is written once key creations are tracked. Its header also holds `firstVersion` and
+ * If key creations are tracked, the snapshot has format 2. Its header also holds `firstVersion` and
  * `time` of the `KeyCreations` filter. Frames with the filter's cells, as varints, come before the
  * records.
  */
