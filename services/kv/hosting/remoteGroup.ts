@@ -138,7 +138,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   #expireRequests(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
-    // Closing the connection completes all of its requests, and discards those not yet sent.
+    // Closing the connection fails its pending requests. Those not yet sent are never sent.
     if (this.#inFlight.all().some(isExpired)) {
       const connection = this.#connection;
       this.#connection = undefined;
