@@ -207,7 +207,7 @@ export async function runRemovalTests(): Promise<string | undefined> {
   if (failedCount === 0) return undefined;
   return (
     `${removalTests.join(', ')}: ` +
-    `${failedCount === undefined ? 'no test ran' : `${failedCount} failed`}`
+    (failedCount === undefined ? 'no test ran' : `${failedCount} failed`)
   );
 }
 

@@ -31,6 +31,9 @@ export function validateAddress(text: string): string | undefined {
     : formatAdvice;
 }
 
+/** Declared here because the simulator is type-checked without platform types. */
+declare const URL: { canParse(url: string): boolean };
+
 function validateHost(host: string): string | undefined {
   if (host.includes(':')) {
     const isIpv6 = URL.canParse(`http://[${host.replace(/%.*/u, '')}]`);

@@ -35,8 +35,8 @@ export function besideSource({ title, source, chart, svg }: BesideSourceOptions)
   const totalHeight = Math.ceil(Math.max(sourceHeight, height * scale) + 2 * margin);
   const classes = classesOf(chart);
   const textElements = lines.map((line, index) => highlightLine(line, index, classes));
-  const position =
-    `x="${pictureLeft}" y="${margin}" ` + `width="${width * scale}" height="${height * scale}"`;
+  const scaledSize = `width="${width * scale}" height="${height * scale}"`;
+  const position = `x="${pictureLeft}" y="${margin}" ${scaledSize}`;
   const dimensions = `width="${totalWidth}" height="${totalHeight}"`;
   const size = `viewBox="0 0 ${totalWidth} ${totalHeight}" ${dimensions}`;
   return `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">

@@ -143,8 +143,8 @@ export function headline(run: PageRun, { left, right }: HeadlineBounds) {
     `<text class="${kind}" x="${left}" y="${30 + (row + 1) * lineHeight}">` +
     `${escapeXml(line)}</text>`;
   if (violation === undefined) {
-    const title =
-      `<text class="title held" x="${left}" ` + `y="28">${escapeXml(runSummary(run))}</text>`;
+    const summary = escapeXml(runSummary(run));
+    const title = `<text class="title held" x="${left}" y="28">${summary}</text>`;
     return { shapes: [title], bottom: 36 };
   }
   const verdict = `${violation.law} is violated`;

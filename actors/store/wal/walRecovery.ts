@@ -163,10 +163,9 @@ class Recovery {
     const replay = this.#replay;
     const reconciled = reconcileWithSnapshot(replay, snapshot);
     if (reconciled !== undefined) return reconciled;
-    const snapshotDescription =
+    const snapshotText =
       snapshot === undefined ? 'there is none' : `the newest ends at ${snapshot.index}`;
-    const problem =
-      'the file is missing, and no snapshot ' + `covers its entries (${snapshotDescription})`;
+    const problem = `the file is missing, and no snapshot covers its entries (${snapshotText})`;
     if (replay.base === undefined) this.#throwDamaged(this.#firstSegment - 1, 0, problem);
     const file = `${this.#folder}/${snapshotFileName(replay.base, replay.group)}`;
     throw new StoreDamaged(file, 0, problem, folderRemedy);

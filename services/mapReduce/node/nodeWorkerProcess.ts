@@ -141,8 +141,8 @@ export class WorkerProcess {
     if (this.#endDescription !== undefined) return this.#endDescription;
     const killText =
       this.#killReason === undefined ? undefined : `was killed because ${this.#killReason}`;
-    this.#endDescription =
-      'its worker ' + `${killText ?? `ended with ${this.#uncaughtErrorMessage ?? cause}`}`;
+    const endText = killText ?? `ended with ${this.#uncaughtErrorMessage ?? cause}`;
+    this.#endDescription = `its worker ${endText}`;
     const token = this.#currentTask?.token;
     const lastRecord = this.#lastGasp.readAndClose();
     const isFromCurrentTask = lastRecord !== undefined && lastRecord.token === token;

@@ -141,13 +141,15 @@ function rejectUnknown(request: Request, session: RedisSession): void {
   }
   let quotedArguments = '';
   for (let index = 1; index < request.count && quotedArguments.length < quotedLengthMax; index++) {
-    quotedArguments +=
-      `'${argumentText(request, index).slice(0, quotedLengthMax - quotedArguments.length)}' ` + '';
+    const argument = argumentText(request, index).slice(
+      0,
+      quotedLengthMax - quotedArguments.length,
+    );
+    quotedArguments += `'${argument}' `;
   }
   const shownName = name.slice(0, quotedLengthMax);
-  const message =
-    `ERR unknown command '${shownName}', with ` + `args beginning with: ${quotedArguments}`;
-  reject(errorReply(message), session);
+  const prefix = `ERR unknown command '${shownName}', with args beginning with: `;
+  reject(errorReply(prefix + quotedArguments), session);
 }
 
 /** Looks up the request's command, ignoring case, without allocating a string. */
