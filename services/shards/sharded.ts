@@ -21,6 +21,7 @@
  * - `groupShards.ts`, `shardTable.ts`, `incomingMoves.ts`: a group's replicated metadata.
  * - `shardController.ts`, `nextConfiguration.ts`: the plan and its transitions.
  * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
+ * - `shardedWatches.ts`: ends the watches of shards that leave.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
  * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
  * - `../transactions/`: atomic commands over shards of several groups.
@@ -42,6 +43,7 @@ import type {
   IncrementalRestore,
   StateMachine,
 } from '../../actors/applying/stateMachine.js';
+import { boundMembers } from '../shardable/boundMembers.js';
 import {
   type Shardable,
   ShardElsewhere,
@@ -59,6 +61,7 @@ import { Rebalancer } from './rebalancer.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
+import { ShardedWatches } from './shardedWatches.js';
 import { ShardMover } from './shardMover.js';
 import type { ShardStatus } from './shardStatus.js';
 
@@ -165,6 +168,7 @@ class Sharded<C, R, Q, A> {
   readonly #codec: ShardCodec<C, R>;
   #metadata: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
+  readonly #watches: ShardedWatches<Q, A>;
   /**
    * True if the group owns every shard and none is migrating or locked. Requests then take a fast
    * path that skips all checks.
@@ -197,6 +201,10 @@ class Sharded<C, R, Q, A> {
       redirectFor: (shard) => this.#ownershipRedirect(shard),
       incarnation: () => this.#metadata.table.plan.emptied?.[options.group],
     });
+    this.#watches = new ShardedWatches({
+      watch: (query, answer) => machine.watch!(query, answer),
+      redirectFor: (query) => this.#moveRedirect(machine.shardsOf(query)),
+    });
     machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
   }
 
@@ -207,9 +215,10 @@ class Sharded<C, R, Q, A> {
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
     return {
-      ...machine,
+      ...boundMembers(machine),
       apply: (command, entry) => this.#apply(command, entry),
       query: (query) => this.#query(query),
+      ...(machine.watch && { watch: (query, answer, fail) => this.#watch(query, answer, fail) }),
       tick: (at, index) => {
         if (index !== undefined) this.#shardChanges?.beginEntry(index);
         machine.tick?.(at, index);
@@ -275,9 +284,12 @@ class Sharded<C, R, Q, A> {
       this.#updateFastPath();
       return result;
     }
+    return this.#watches.changeOwnership(() => this.#applyControlCommand(controlCommand, entry));
+  }
+
+  #applyControlCommand(command: ShardOrder, entry: AppliedEntry): R {
     this.#machine.tick?.(entry.at);
-    const result =
-      this.#rejectLockedMove(controlCommand, entry) ?? this.#metadata.apply(controlCommand, entry);
+    const result = this.#rejectLockedMove(command, entry) ?? this.#metadata.apply(command, entry);
     this.#onMetadataChanged();
     return this.#codec.answer(result);
   }
@@ -321,6 +333,23 @@ class Sharded<C, R, Q, A> {
     return this.#codec.answer(fullStatus) as unknown as A;
   }
 
+  /**
+   * Starts a watch if this group serves its shards. Locks do not delay a watch: it reports a
+   * transaction's changes when they are applied.
+   */
+  #watch(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void {
+    const machine = this.#machine;
+    const redirect = this.#moveRedirect(machine.shardsOf(query));
+    if (redirect === undefined) {
+      return this.#watches.add(query, answer, (laterRedirect) => {
+        if (machine.refusal === undefined) fail?.(new ShardElsewhere(laterRedirect));
+        else answer(machine.refusal(laterRedirect));
+      });
+    }
+    answer(this.#refuse(redirect));
+    return () => {};
+  }
+
   #isUnchanged(reading: ShardReading): boolean {
     return (
       this.#shardChanges?.isUnchanged(reading) === true && !this.#redirectFor(reading.shards, true)
@@ -336,15 +365,22 @@ class Sharded<C, R, Q, A> {
     if (this.#servesAllShards) return run();
     const shards = this.#machine.shardsOf(request);
     const redirect = this.#redirectFor(shards, isQuery);
-    if (redirect === undefined) return run(shards);
+    return redirect === undefined ? run(shards) : (this.#refuse(redirect) as T);
+  }
+
+  /** Returns the machine's result for a redirect, or throws it if the machine defines none. */
+  #refuse(redirect: ShardObjection): R & A {
     if (this.#machine.refusal === undefined) throw new ShardElsewhere(redirect);
-    return this.#machine.refusal(redirect) as T;
+    return this.#machine.refusal(redirect);
   }
 
   #redirectFor(shards: readonly number[] | 'all', isQuery: boolean): ShardObjection | undefined {
+    return this.#transactions.lockConflict(shards, isQuery) ?? this.#moveRedirect(shards);
+  }
+
+  /** Returns a redirect if one of the shards is migrating or owned by another group. */
+  #moveRedirect(shards: readonly number[] | 'all'): ShardObjection | undefined {
     const { table } = this.#metadata;
-    const conflict = this.#transactions.lockConflict(shards, isQuery);
-    if (conflict !== undefined) return conflict;
     if (shards === 'all') {
       const [open] = table.open;
       if (table.isExcluded) return { why: 'moved', shard: 0, to: table.redirectFor(0)!.to };
@@ -380,11 +416,15 @@ class Sharded<C, R, Q, A> {
   }
 
   #beginRestore(): IncrementalRestore {
-    return new ShardedRestore(this.#machine, (packed) => {
+    const restoring = new ShardedRestore(this.#machine, (packed) => {
       this.#metadata = this.#createMetadata(packed);
       this.#shardChanges = undefined;
       this.#transactions.restore(packed?.transactions);
       this.#onMetadataChanged();
     });
+    return {
+      push: (chunk) => restoring.push(chunk),
+      finish: () => this.#watches.changeOwnership(() => restoring.finish()),
+    };
   }
 }

@@ -1,0 +1,26 @@
+/** Lets a wrapper expose the members of the state machine that it wraps. */
+
+/**
+ * Returns a plain object with the members of `target`, including inherited ones. Methods are bound
+ * to `target`, and other properties are read from it on each access. Spreading `target` itself
+ * would lose the methods of a class, and call those of a plain object on a stale copy.
+ */
+export function boundMembers<T extends object>(target: T): T {
+  const members: Record<PropertyKey, unknown> = {};
+  for (
+    let holder: object | null = target;
+    holder !== null && holder !== Object.prototype;
+    holder = Object.getPrototypeOf(holder) as object | null
+  ) {
+    for (const key of Reflect.ownKeys(holder)) {
+      if (key === 'constructor' || Object.hasOwn(members, key)) continue;
+      const value: unknown = Object.getOwnPropertyDescriptor(holder, key)!.value;
+      const member: PropertyDescriptor =
+        typeof value === 'function'
+          ? { value: value.bind(target), writable: true }
+          : { get: () => Reflect.get(target, key) };
+      Object.defineProperty(members, key, { ...member, enumerable: true, configurable: true });
+    }
+  }
+  return members as T;
+}
