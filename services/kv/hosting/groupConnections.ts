@@ -1,0 +1,81 @@
+/**
+ * Manages a process's connections to all groups. Hosted groups are called directly. To reach any
+ * other group, the process connects as a Raft client to the addresses that the plan lists for that
+ * group.
+ */
+import type { ShardNeighbours } from '../../shards/planExchange.js';
+import type { KvPlatform } from './platform.js';
+import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
+import type { GroupClient } from './shardsAdmin.js';
+
+export interface GroupConnectionsOptions {
+  readonly platform: KvPlatform;
+  /** The groups that this process hosts. */
+  readonly hosted: ReadonlyMap<string, GroupClient>;
+  /** Returns the addresses of a group's servers; empty if they are unknown. */
+  readonly addressesOf: (group: string) => readonly string[];
+  /** Logs why a server of another group cannot be reached. */
+  readonly log: (about: string, line: string) => void;
+}
+
+/**
+ * Limit on concurrent requests to each remote group. It is high because the requests of all Redis
+ * clients count against it.
+ */
+const requestsMax = 100_000;
+
+export class GroupConnections implements ShardNeighbours<Uint8Array> {
+  readonly #options: GroupConnectionsOptions;
+  readonly #remoteGroups = new Map<string, RemoteGroup>();
+  #isClosed = false;
+
+  constructor(options: GroupConnectionsOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the shared connection to a hosted or remote group. */
+  connectionTo(group: string): GroupClient {
+    const { hosted, addressesOf } = this.#options;
+    const existing = hosted.get(group) ?? this.#remoteGroups.get(group);
+    if (existing !== undefined) return existing;
+    const remote = this.openAt(group, () => addressesOf(group));
+    if (this.#isClosed) remote.close();
+    this.#remoteGroups.set(group, remote);
+    return remote;
+  }
+
+  /** Opens a separate connection to a group at the given addresses. The caller must close it. */
+  openAt(group: string, servers: () => readonly string[]): RemoteGroup {
+    const { clock } = this.#options.platform;
+    return new RemoteGroup({ connect: () => this.#connect(group, servers()), clock });
+  }
+
+  execute(group: string, command: Uint8Array): Promise<Uint8Array> {
+    return this.#options.platform.createPromise((resolve, reject) => {
+      this.connectionTo(group).execute(command, (outcome) => {
+        if (outcome.type === 'done') resolve(outcome.value);
+        else reject(new Error(`group ${group}: ${outcome.reason}`));
+      });
+    });
+  }
+
+  close(done: () => void): void {
+    this.#isClosed = true;
+    let openCount = this.#remoteGroups.size;
+    if (openCount === 0) return done();
+    for (const remote of this.#remoteGroups.values())
+      remote.close(() => --openCount === 0 && done());
+  }
+
+  #connect(group: string, servers: readonly string[]): GroupConnection | undefined {
+    const { platform, log } = this.#options;
+    if (servers.length === 0) return undefined;
+    try {
+      const onRejected = (peer: string, reason: string) => log(`${group} at ${peer}`, reason);
+      return platform.connect({ cluster: group, servers, requestsMax }, onRejected);
+    } catch (error) {
+      log(group, (error as Error).message);
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * The server of one group: a Raft server that has a write-ahead log and a transport, and holds
+ * the group's share of the keys. A process hosts one or more such servers behind a single Redis
+ * front end.
+ */
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import type { Status } from '../../../actors/observing/status.js';
+import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
+import { Router } from '../../../actors/routing/router.js';
+import type { ServerActor } from '../../../actors/serverActor.js';
+import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { defaultSettings } from '../../../machines/settings.js';
+import type { ShardOrder } from '../../shards/controlCommands.js';
+import type { ShardNeighbours } from '../../shards/planExchange.js';
+import { sharded } from '../../shards/sharded.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import type { HostedGroup } from '../groups/hostedGroup.js';
+import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.js';
+import { AdminCommands } from '../server/adminCommands.js';
+import { withCreationTracking } from '../server/creationTracking.js';
+import { EventNotices } from '../server/eventLogging.js';
+import { statusLines } from '../server/infoFields.js';
+import { type KvReport, kvReport } from '../server/kvReport.js';
+import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
+import { MemoryLimit } from '../server/memoryLimit.js';
+import { isNewerCommand } from '../store/kvCommand.js';
+import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
+import { slotCodec } from '../store/slots.js';
+import { errorTextOf, toPortOutcome } from './commandOutcome.js';
+import { groupNumber } from './groupName.js';
+import type { ReconciledGroup } from './groupReconciler.js';
+import type { KvPlatform } from './platform.js';
+import type { GroupClient } from './shardsAdmin.js';
+
+type OnDone = (error: Error | undefined) => void;
+
+/** The options that all groups of a process share. */
+export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>;
+
+/** What a process provides to each of its group servers. */
+export interface GroupHost {
+  readonly platform: KvPlatform;
+  /**
+   * Whether the process hosts several groups. If so, the groups share a CPU and their batches are
+   * smaller.
+   */
+  readonly hasSeveralGroups: boolean;
+  /**
+   * The memory limit, in bytes, for the data of all hosted groups together. `heldBytes` returns how
+   * much memory that data currently uses.
+   */
+  readonly dataBytesMax: number;
+  readonly heldBytes: () => number;
+  readonly redisAddress: string;
+  readonly neighbours: ShardNeighbours<Uint8Array>;
+  /**
+   * Whether this is the process's first group. Only that group logs events that concern the whole
+   * process.
+   */
+  readonly isFirst: boolean;
+  /** Logs a one-line notice for the operator; `about` names its subject. */
+  readonly log: (about: string, line: string) => void;
+}
+
+/**
+ * The Raft server of one group in this process. It opens no file, socket or timer before `start`.
+ */
+export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient {
+  /** The group's name, which is also its Raft cluster id. */
+  readonly name: string;
+  readonly serverId: ServerId;
+  /**
+   * The target to which routing sends this group's commands and queries. The server is its own
+   * port, because it implements `GroupAccess`.
+   */
+  readonly port = this;
+  readonly #shardedStore: ReturnType<typeof shardedStore>;
+  readonly actor: ServerActor;
+  readonly adminCommands: AdminCommands;
+  readonly memory: MemoryLimit;
+  readonly #router: Router;
+  readonly #store: ReturnType<typeof shardableKvStateMachine>;
+
+  constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
+    const { id, settings, cluster, servers } = options;
+    const { platform, log } = host;
+    const { clock } = platform;
+    this.name = cluster;
+    this.serverId = id;
+    this.#store = shardableKvStateMachine(groupNumber(cluster));
+    this.memory = this.#createMemoryLimit(id, host);
+    this.#shardedStore = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
+      group: cluster,
+      store: this.#store,
+      propose: (entry, onSettled) => 'index' in this.actor.propose(entry, onSettled),
+    });
+    const actorOptions = {
+      id,
+      clusterId: cluster,
+      front: host.redisAddress,
+      servers,
+      stateMachine: this.memory.wrap(this.#shardedStore),
+      settings: { thrifty: host.hasSeveralGroups, ...settings },
+    };
+    const warn = (line: string) => log(id, line);
+    const { actor, transport } = platform.createServer(actorOptions, options, warn);
+    this.actor = actor;
+    const encodeValue = (value: unknown) => bytesCodec.encode(value);
+    this.#router = new Router({ actor, transport, clock, encodeValue });
+    const { electionTimeoutMaxMs } = { ...defaultSettings, ...settings };
+    this.adminCommands = new AdminCommands(actor, clock, electionTimeoutMaxMs);
+    const notices = new EventNotices(
+      () => clock.monotonicMs(),
+      (line) => log(id, line),
+    );
+    const processWideEvents = new Set<RaftEvent['type']>(['stalled', 'clockJumped', 'clockApart']);
+    actor.events$.subscribe((event) => {
+      if (host.isFirst || !processWideEvents.has(event.type)) notices.onEvent(event);
+      // The server has stopped, so fail the pending requests immediately.
+      if (event.type === 'failed' || event.type === 'removed') this.#router.stop();
+    });
+    transport.notices$.subscribe((notice) => {
+      if (notice.type === 'refused') log(notice.peer, notice.reason);
+    });
+  }
+
+  start(done: OnDone): void {
+    this.actor.start(done);
+  }
+
+  stop(done: () => void): void {
+    this.memory.stop();
+    this.#router.stop();
+    this.actor.stop(done);
+  }
+
+  status(): Status {
+    return this.actor.status();
+  }
+
+  get events$() {
+    return this.actor.events$;
+  }
+
+  get isLeader(): boolean {
+    return this.actor.isLeader;
+  }
+
+  leaderId(): ServerId | undefined {
+    return this.actor.leaderId;
+  }
+
+  shardStatus(): ShardStatus {
+    return this.#shardedStore.shardStatus();
+  }
+
+  transfer(to: ServerId): void {
+    this.adminCommands.beginTransfer(to);
+  }
+
+  submitControl(command: ShardOrder, done: (error: string | undefined) => void): void {
+    this.execute(slotCodec.order(command), (outcome) => {
+      if (outcome.type !== 'done') return done(outcome.reason);
+      const result = slotCodec.readAnswer(outcome.value);
+      if (result === undefined) return done(errorTextOf(outcome.value));
+      done('reason' in result ? result.reason : undefined);
+    });
+  }
+
+  /** Memory used by this group's data, in bytes. */
+  get heldBytes(): number {
+    return this.#store.heldBytes();
+  }
+
+  /** Appends a command to the group's log, as `CommandPort.execute` describes. */
+  execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+    this.#submit(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
+  }
+
+  query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: Backpressure): void {
+    this.#submit('query', bytes, done, whenRoom);
+  }
+
+  flush(): void {
+    this.actor.flush();
+  }
+
+  peek(query: Uint8Array): PortResult {
+    return { type: 'done', index: this.actor.lastApplied, value: this.#shardedStore.query!(query) };
+  }
+
+  members(done: (report: MembersReport | undefined) => void): void {
+    done(this.actor.members());
+  }
+
+  /** The number of keys, and the number of keys with an expiry. */
+  counts() {
+    return this.#store.counts();
+  }
+
+  /** Returns this server's fields for the Redis INFO command. */
+  statusLines(): Record<string, string | number> {
+    const { snapshotError: snapshot_error = '' } = this.adminCommands;
+    const full_servers = this.memory.fullServers.join(',');
+    return { ...statusLines(this.status()), snapshot_error, full_servers, ...this.#store.counts() };
+  }
+
+  /** Implements the RAFTCHART admin commands for this server. */
+  readonly admin: ServerAdmin = {
+    transfer: (to) => this.adminCommands.beginTransfer(to),
+    snapshot: () => this.adminCommands.beginSnapshot(),
+    report: () => this.report(),
+    members: () => this.actor.members(),
+    changeMembers: (change, done) => this.#changeMembers(change, done),
+  };
+
+  report(): KvReport {
+    return kvReport(this.status(), this.adminCommands, this.memory, this.#store.counts());
+  }
+
+  #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {
+    this.#request('changeMembers', new TextEncoder().encode(change), (response) => {
+      if (response.type === 'done') return done(undefined, response.index);
+      if (response.type === 'threw') return done(response.message);
+      const isUnknown = response.type === 'unknown';
+      done(
+        isUnknown ? `the change may or may not have started: ${response.reason}` : response.reason,
+      );
+    });
+  };
+
+  #createMemoryLimit(id: ServerId, host: GroupHost) {
+    const { platform, dataBytesMax: maxBytes, heldBytes, isFirst, log } = host;
+    return new MemoryLimit({
+      id,
+      maxBytes,
+      usedBytes: heldBytes,
+      clock: platform.clock,
+      queryLeader: (query, done) =>
+        this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
+      // Only the first group logs memory notices, because all groups count the same bytes against
+      // the same limit.
+      report: (line) => isFirst && log(id, line),
+    });
+  }
+
+  #submit(
+    kind: ForwardRequest['kind'],
+    bytes: Uint8Array,
+    done: (outcome: PortOutcome) => void,
+    whenRoom?: Backpressure,
+  ): void {
+    this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenRoom);
+  }
+
+  #request(
+    kind: ForwardRequest['kind'],
+    bytes: Uint8Array,
+    done: (response: ForwardAnswer) => void,
+    whenRoom?: Backpressure,
+  ): void {
+    const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+    this.#router.request(request, done, whenRoom);
+  }
+}
+
+/** Wraps the store with shard ownership. The first group starts with all slots. */
+function shardedStore(
+  store: ReturnType<typeof shardableKvStateMachine>,
+  group: string,
+  neighbours: ShardNeighbours<Uint8Array>,
+) {
+  const isFirst = groupNumber(group) === 1;
+  return sharded(store, { group, isFirst, neighbours, codec: slotCodec });
+}

@@ -1,0 +1,53 @@
+/**
+ * What a key-value process needs from its platform: sockets, disks, clocks and the limits of the
+ * machine. Node and the simulator both provide it, so an implementation must hold no logic.
+ */
+import type { ServerActor } from '../../../actors/serverActor.js';
+import type { ServerActorOptions } from '../../../actors/serverActorOptions.js';
+import type { Transport } from '../../../actors/transport/transport.js';
+import type { RedisPlatform } from '../redis/platform.js';
+import type { KvGroupOptions } from '../server/kvServerOptions.js';
+import type { GroupConnection } from './remoteGroup.js';
+
+export interface KvPlatform extends RedisPlatform {
+  /**
+   * Creates the Raft server of one group, with the transport and the log store that `group`
+   * describes. `warn` logs a notice about the disk.
+   */
+  createServer(
+    options: PortableServerOptions,
+    group: KvGroupOptions,
+    warn: (line: string) => void,
+  ): { readonly actor: ServerActor; readonly transport: Transport };
+  /**
+   * Connects to another group as a Raft client. Calls `onRejected` whenever a handshake fails.
+   * Throws if the addresses are invalid.
+   */
+  connect(
+    target: ConnectionTarget,
+    onRejected: (peer: string, reason: string) => void,
+  ): GroupConnection;
+  /** Creates a promise. The simulator's promises call their handlers synchronously. */
+  createPromise<T>(
+    executor: (resolve: (value: T) => void, reject: (reason: unknown) => void) => void,
+  ): Promise<T>;
+  /** Returns the default memory limit for the data, in bytes. */
+  dataBytesMax(): number;
+  /** Returns how many of the `wanted` Redis clients the limit on open files allows. */
+  capClients(wanted: number): { readonly clientsMax: number; readonly filesMax?: number };
+}
+
+/** The options of a Raft server that do not depend on the platform. */
+export type PortableServerOptions = Omit<
+  ServerActorOptions,
+  'transport' | 'store' | 'clock' | 'random'
+>;
+
+export interface ConnectionTarget {
+  /** The name of the group. */
+  readonly cluster: string;
+  /** The addresses of the group's servers. */
+  readonly servers: readonly string[];
+  /** Limit on pending requests. */
+  readonly requestsMax: number;
+}

@@ -1,0 +1,51 @@
+/** What the Redis front end needs from its platform. Node and the simulator both provide it. */
+import type { Clock } from '../../../actors/time/clock.js';
+
+export interface RedisPlatform {
+  readonly clock: Clock;
+  /** Creates a listener, which opens no socket before `listen` is called. */
+  createListener(handlers: ListenerHandlers): ClientListener;
+  /** Memory use of the process: heap plus external memory, and resident set size. */
+  memory(): { readonly usedBytes: number; readonly residentBytes: number };
+  /** Returns a random number in [0, 1). */
+  random(): number;
+}
+
+export interface ListenerHandlers {
+  readonly onSocket: (socket: ClientSocket) => void;
+  /** Called when a connection could not be accepted. */
+  readonly onError: (error: Error) => void;
+}
+
+/** A listening TCP socket. */
+export interface ClientListener {
+  listen(host: string, tcpPort: number, done: (error?: Error) => void): void;
+  /** Returns the bound port; 0 before listening. */
+  tcpPort(): number;
+  /** Stops accepting connections. Idempotent. */
+  close(): void;
+}
+
+/** The server's end of a client's TCP connection. A socket closes itself after an error. */
+export interface ClientSocket {
+  /** The `host:port` of the client. `localAddress` is that of the server's end. */
+  readonly address: string;
+  readonly localAddress: string;
+  on(event: 'data', listener: (chunk: Uint8Array) => void): void;
+  /**
+   * `end`: the client has half-closed. `drain`: the write buffer is empty again. `finish`: the
+   * socket has sent everything after `end()`. `close`: both directions are closed.
+   */
+  on(event: 'end' | 'drain' | 'finish' | 'close', listener: () => void): void;
+  /** Sends bytes. The caller does not modify them afterwards. */
+  write(bytes: Uint8Array): void;
+  /** Bytes that were written but are still buffered. */
+  unsentBytes(): number;
+  /** `pause` stops the `data` events, and `resume` restarts them. */
+  pause(): void;
+  resume(): void;
+  /** Half-closes the connection after the buffered bytes have been sent. */
+  end(): void;
+  /** Closes the connection immediately. */
+  destroy(): void;
+}
