@@ -4,9 +4,7 @@
  * such an actor. Here the instance keeps its previous state until an operator calls `retry` or
  * `forget`, because that state is the only record of the instance's side effects.
  */
-import type { EventObject } from 'xstate';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
-import { pack } from './packing/pack.js';
 import { packError, parseState, unpackError } from './packing/packedState.js';
 import {
   type Activity,
@@ -15,12 +13,13 @@ import {
   parseAddress,
 } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
+import type { Delivery } from './stepResult.js';
 
 /** The error for an activity that failed when its machine has no `onError` for it. */
 export class UnhandledActivityError extends Error {}
 
 export interface FailureCause {
-  readonly event: EventObject;
+  readonly delivery: Delivery;
   readonly error: Error;
   /** The activity whose outcome the event reports, if any. */
   readonly activity: Activity | undefined;
@@ -30,13 +29,16 @@ export interface FailureCause {
  * Returns a copy of the instance that is marked as failed. The caller must already have removed the
  * timer or activity that produced the event.
  */
-export function markFailed(instance: Instance, { event, error, activity }: FailureCause): Instance {
+export function markFailed(
+  instance: Instance,
+  { delivery, error, activity }: FailureCause,
+): Instance {
   const { timers, activities } = instance;
   const { error: _, ...state } = parseState(instance.text);
   const activitiesToRerun =
     activity !== undefined && error instanceof UnhandledActivityError ? [activity] : [];
   const failure: InstanceFailure = {
-    ...(activitiesToRerun.length > 0 ? {} : { event: pack(event, 'event') }),
+    ...(activitiesToRerun.length > 0 ? {} : delivery),
     timers,
     activities: [...activities, ...activitiesToRerun],
   };
@@ -69,7 +71,11 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   return { instance: restored, event, lastNumber: activityNumber };
 }
 
-export function inactiveInstanceError({ address, failure, reason }: Instance): Error {
+export function inactiveInstanceError({
+  address,
+  failure,
+  reason,
+}: Pick<Instance, 'address' | 'failure' | 'reason'>): Error {
   if (failure === undefined) return new Error(`${address} is final: it accepts no more events`);
   const remedy = 'retry() resumes it, forget() removes it';
   return new Error(`${address} has failed (${unpackError(reason).message}): ${remedy}`);

@@ -8,7 +8,13 @@
  * scope, calls the machine's own `transition`, and returns the effects as data.
  */
 
-import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import type {
+  AnyActorLogic,
+  AnyActorScope,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EventObject,
+} from 'xstate';
 import {
   activeNodes,
   type BuiltInActionParams,
@@ -22,7 +28,13 @@ import { type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolveSnapshot } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/nondeterminismGuards.js';
-import type { Activity } from './state/instance.js';
+import type {
+  Delivery,
+  StartedActivity,
+  StepBase,
+  StepResult,
+  TimerCommand,
+} from './stepResult.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
 import { invocationsOf } from './validation/validateMachine.js';
 
@@ -33,6 +45,8 @@ export interface HostedMachineOptions {
   readonly input: (key: string) => unknown;
   /** The `traps` option of `replicate`; see `areTrapsEnabled`. */
   readonly traps: boolean | undefined;
+  /** The `effects` option of `replicate`. */
+  readonly effects?: 'leader' | undefined;
 }
 
 export class HostedMachine {
@@ -60,10 +74,16 @@ export class HostedMachine {
   }
 
   /** Computes the initial state of a new instance. Errors from the machine propagate. */
-  begin(key: string, stepContext: StepContext): StepResult {
+  begin(
+    key: string,
+    stepContext: StepContext,
+    input?: { readonly value: unknown },
+    _rules?: number,
+  ): StepResult {
     const begin = () =>
-      this.#step(stepContext, () => {
-        const snapshot = this.#machine.getInitialSnapshot(this.#scope, this.#input(key));
+      this.#step(stepContext, [], () => {
+        const value = input === undefined ? this.#input(key) : input.value;
+        const snapshot = this.#machine.getInitialSnapshot(this.#scope, value);
         if (snapshot.status === 'error') throw snapshot.error;
         return snapshot as AnyMachineSnapshot;
       });
@@ -71,24 +91,38 @@ export class HostedMachine {
     return this.#determinismCheck.run('', begin, () => begin)!;
   }
 
-  /**
-   * Applies an event to a state. Returns undefined if nothing changes. Throws, with no effect, if
-   * the machine throws or its result cannot be replicated.
-   */
+  /** Applies an event to a state without activities. Returns undefined if nothing changes. */
   step(state: PackedState, event: EventObject, stepContext: StepContext): StepResult | undefined {
-    const step = () => this.#stepFrom(state, event, stepContext);
-    if (!this.#areTrapsEnabled(stepContext)) return step();
-    return this.#determinismCheck.run(`${event.type} ${JSON.stringify(state.value)}`, step, () => {
-      const text = JSON.stringify([state, pack(event, 'event')]);
-      const [stateCopy, eventCopy] = JSON.parse(text) as [PackedState, Packed];
-      return () =>
-        this.#stepFrom(stateCopy, unpack(eventCopy, 'event') as EventObject, stepContext);
-    });
+    const delivery = { event: pack(event, 'event') };
+    const result = this.deliver({ state, activities: [] }, delivery, stepContext);
+    return result.isChanged ? result : undefined;
   }
 
-  #stepFrom(state: PackedState, event: EventObject, context: StepContext): StepResult | undefined {
-    const before = resolveSnapshot(this.#machine, state);
-    return this.#step(context, () => {
+  /** Applies an event. Throws if the machine throws or its result cannot be replicated. */
+  deliver(
+    base: StepBase,
+    delivery: Delivery,
+    stepContext: StepContext,
+    _rules?: number,
+  ): StepResult {
+    const { state, activities: kept } = base;
+    const event = unpack(delivery.event, 'event') as EventObject;
+    const step = () => this.#stepFrom(base, event, stepContext);
+    const result = !this.#areTrapsEnabled(stepContext)
+      ? step()
+      : this.#determinismCheck.run(`${event.type} ${JSON.stringify(state.value)}`, step, () => {
+          const text = JSON.stringify([base, delivery.event]);
+          const [baseCopy, eventCopy] = JSON.parse(text) as [StepBase, Packed];
+          return () =>
+            this.#stepFrom(baseCopy, unpack(eventCopy, 'event') as EventObject, stepContext);
+        });
+    const nothing = { emitted: [], timers: [], started: [], effects: [], activityEvents: [] };
+    return result ?? { state, kept, isChanged: false, handled: false, ...nothing };
+  }
+
+  #stepFrom(base: StepBase, event: EventObject, context: StepContext): StepResult | undefined {
+    const before = resolveSnapshot(this.#machine, base.state);
+    return this.#step(context, base.activities, () => {
       const after = this.#machine.transition(before, event, this.#scope);
       const hasEffects =
         this.#emitted.length + this.#timerCommands.length + this.#startedActivities.length > 0;
@@ -110,7 +144,16 @@ export class HostedMachine {
     return this.#activityFunctions.get(source);
   }
 
-  #step(context: StepContext, run: () => AnyMachineSnapshot | undefined): StepResult | undefined {
+  /** Returns the logic of an activity, or undefined if this version of the machine lacks it. */
+  activityLogic(source: string): AnyActorLogic | undefined {
+    return invocationsOf(this.#machine).find((one) => one.source === source)?.logic as never;
+  }
+
+  #step(
+    context: StepContext,
+    activities: StepBase['activities'],
+    run: () => AnyMachineSnapshot | undefined,
+  ): StepResult | undefined {
     this.#emitted = [];
     this.#timerCommands = [];
     this.#startedActivities = [];
@@ -133,7 +176,12 @@ export class HostedMachine {
       ({ id }, index, all) =>
         invocations.includes(id) && !all.slice(index + 1).some((later) => later.id === id),
     );
-    return { state, emitted: this.#emitted, timers: this.#timerCommands, invocations, started };
+    const kept = activities.filter(
+      ({ id }) => invocations.includes(id) && !started.some((activity) => activity.id === id),
+    );
+    const [emitted, timers] = [this.#emitted, this.#timerCommands];
+    const flags = { isChanged: true, handled: true };
+    return { state, ...flags, emitted, timers, kept, started, effects: [], activityEvents: [] };
   }
 
   #areTrapsEnabled({ isSimulated }: StepContext): boolean {
@@ -215,29 +263,6 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   const freshContext = () => unpack(JSON.parse(text), 'context');
   return reconfigured(machine, { options, context: freshContext });
 }
-
-export type TimerCommand =
-  | {
-      readonly type: 'arm';
-      /** The id by which the timer is cancelled. Undefined if it cannot be cancelled. */
-      readonly id: string | undefined;
-      readonly delayMs: number;
-      readonly event: Packed;
-    }
-  | { readonly type: 'cancel'; readonly id: string };
-
-export interface StepResult {
-  readonly state: PackedState;
-  readonly emitted: readonly EventObject[];
-  /** The timer commands, in execution order. */
-  readonly timers: readonly TimerCommand[];
-  /** The ids of all activities that the active states invoke. */
-  readonly invocations: readonly string[];
-  /** The activities among `invocations` that this step started. */
-  readonly started: readonly StartedActivity[];
-}
-
-export type StartedActivity = Omit<Activity, 'number' | 'claim'>;
 
 /**
  * How many kinds of step the determinism check remembers. A limit is needed because clients may

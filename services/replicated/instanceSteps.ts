@@ -3,34 +3,23 @@
  * computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
 
-import type { EventObject } from 'xstate';
-import { findPendingActivity, outcomeEvent } from './activities/activityRunner.js';
+import { findPendingActivity } from './activities/activityRunner.js';
 import type { SettleCommand } from './activities/systemCommand.js';
 import { Watchers } from './changes/changeFeed.js';
 import type { InstanceUpdate } from './changes/watchable.js';
+import { markFailed, restoreFailed } from './failure.js';
 import {
-  inactiveInstanceError,
-  markFailed,
-  restoreFailed,
-  UnhandledActivityError,
-} from './failure.js';
-import type { HostedMachine, StepResult, TimerCommand } from './hostedMachine.js';
+  beginDraft,
+  type Draft,
+  type DraftOptions,
+  joinDrafts,
+  removeTimer,
+  stepDraft,
+} from './instanceDraft.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
-import { unpack } from './packing/pack.js';
-import {
-  type PackedState,
-  parseState,
-  stringifyState,
-  unpackError,
-} from './packing/packedState.js';
+import { describeEvent, type PackedState, parseState } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
-import {
-  type Activity,
-  addressOf,
-  type Instance,
-  parseAddress,
-  type Timer,
-} from './state/instance.js';
+import { type Activity, addressOf, type Instance, type Timer } from './state/instance.js';
 import {
   type InstanceCommand,
   type InstanceView,
@@ -39,6 +28,7 @@ import {
   unpackEvent,
 } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
+import { activityDelivery, type Delivery } from './stepResult.js';
 import {
   countIncompatible,
   type UpgradeCheckResult,
@@ -188,17 +178,17 @@ export class InstanceSteps extends InstanceViews {
     this.store.release = release.version;
     this.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     const { machine, key } = resolveAddress(command, release.machines);
-    const event = unpackEvent(command);
+    unpackEvent(command);
+    const delivery: Delivery = { event: command.event as never };
     const address = addressOf(machine.name, key);
     // Fire this instance's overdue timers before the event, even if that exceeds the limit on
     // timers per log entry.
     this.#fireInstanceTimers(address, logTimeMs);
-    const stepContext = this.stepContext(logTimeMs, seedOf(index, address));
+    const options = this.#draftOptions(logTimeMs, seedOf(index, address));
     const instance = this.store.get(address);
-    if (instance === undefined) return this.#createInstance(machine, key, event, stepContext);
-    const draft = this.#draftEvent(release, instance, event, stepContext);
-    if (draft !== undefined) return this.#storeDraft(address, draft);
-    return this.viewOf(instance);
+    if (instance === undefined) return this.#createInstance(release, address, delivery, options);
+    const draft = stepDraft(release, instance, delivery, options);
+    return draft.isChanged ? this.#storeDraft(draft) : this.viewOf(instance);
   }
 
   // ---- activities
@@ -213,9 +203,12 @@ export class InstanceSteps extends InstanceViews {
     if (pending === undefined || pending.activity.claim?.token !== token) return;
     const { instance, activity } = pending;
     const activities = instance.activities.filter((other) => other !== activity);
-    const event = outcomeEvent(activity.id, outcome);
+    const delivery =
+      outcome.error === undefined
+        ? activityDelivery(activity, 'done', outcome.output)
+        : activityDelivery(activity, 'error', outcome.error);
     const source = { at: logTimeMs, number, activity };
-    this.#applyInternalEvent({ ...instance, activities }, event, source);
+    this.#applyInternalEvent({ ...instance, activities }, delivery, source);
   }
 
   /**
@@ -227,10 +220,10 @@ export class InstanceSteps extends InstanceViews {
     const { store } = this;
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
     if (event !== undefined) {
-      const stepContext = this.stepContext(logTimeMs, seedOf(index, address));
-      const unpacked = unpack(event, 'event') as EventObject;
-      const draft = this.#draftEvent(this.release(), restored, unpacked, stepContext, lastNumber);
-      if (draft !== undefined) return this.#storeDraft(address, draft);
+      const options = { ...this.#draftOptions(logTimeMs, seedOf(index, address)), lastNumber };
+      const delivery = { event, to: instance.failure?.to };
+      const draft = stepDraft(this.release(), restored, delivery, options);
+      if (draft.isChanged) return this.#storeDraft(draft);
     }
     const after = store.change({ ...restored, lastNumber });
     const { version, text } = after;
@@ -289,44 +282,36 @@ export class InstanceSteps extends InstanceViews {
 
   #fireTimer(instance: Instance, timer: Timer, logTimeMs: number): void {
     if (timer.event === undefined) return this.#expire(instance);
-    const event = unpack(timer.event, 'event') as EventObject;
+    const delivery = { event: timer.event, to: timer.to };
     const timers = removeTimer(instance.timers, timer);
     const { number } = timer;
-    this.#applyInternalEvent({ ...instance, timers }, event, { at: logTimeMs, number });
+    this.#applyInternalEvent({ ...instance, timers }, delivery, { at: logTimeMs, number });
   }
 
   // ---- steps
 
   #createInstance(
-    machine: HostedMachine,
-    key: string,
-    event: EventObject,
-    stepContext: StepContext,
+    release: MachineRelease,
+    address: string,
+    delivery: Delivery,
+    options: DraftOptions,
   ): InstanceView {
     if (this.store.instanceCount >= limits.instancesMax) {
       throw new Error(`the limit of ${limits.instancesMax} instances is reached`);
     }
-    const initial = machine.begin(key, stepContext);
-    const { lastNumber } = this.store;
-    const { state } = initial;
-    const emptyDraft: Draft = { state, timers: [], activities: [], emitted: [], lastNumber };
-    const initialDraft = this.#applyStep(emptyDraft, initial, stepContext);
+    const initial = beginDraft(release, address, undefined, options);
     // A machine whose initial state is final receives no event.
-    const isActive = state.status === 'active';
-    // Pass the initial state through JSON and back, so that it is treated like every later state.
-    const result = isActive
-      ? machine.step(parseState(stringifyState(state)), event, stepContext)
-      : undefined;
-    const draft =
-      result === undefined ? initialDraft : this.#applyStep(initialDraft, result, stepContext);
-    return this.#storeDraft(addressOf(machine.name, key), draft);
+    if (initial.state.status !== 'active') return this.#storeDraft(initial);
+    const { lastNumber } = initial;
+    const next = stepDraft(release, initial, delivery, { ...options, lastNumber });
+    return this.#storeDraft(joinDrafts(initial, next));
   }
 
   /**
    * Applies the event from a timer or an activity. The caller must already have removed that timer
    * or activity from the instance. If the machine throws, the error is reported to watchers.
    */
-  #applyInternalEvent(instance: Instance, event: EventObject, source: EventSource): void {
+  #applyInternalEvent(instance: Instance, delivery: Delivery, source: EventSource): void {
     const { at: logTimeMs, number, activity } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
@@ -334,52 +319,30 @@ export class InstanceSteps extends InstanceViews {
     // stop instead of rejecting the event.
     const release = this.release();
     try {
-      const stepContext = this.stepContext(logTimeMs, seedOf(-number, address));
-      const draft = this.#draftEvent(release, instance, event, stepContext);
-      if (draft === undefined) this.store.change({ ...instance, lastNumber });
-      else this.#storeDraft(address, draft);
+      const options = this.#draftOptions(logTimeMs, seedOf(-number, address));
+      const draft = stepDraft(release, instance, delivery, options);
+      if (draft.isChanged) this.#storeDraft(draft);
+      else this.store.change({ ...instance, lastNumber });
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown : new Error(String(thrown));
       const isFailure = this.store.rules > 1;
-      const after = isFailure ? markFailed(instance, { event, error, activity }) : instance;
+      const after = isFailure ? markFailed(instance, { delivery, error, activity }) : instance;
       const { version } = this.store.change({ ...after, lastNumber });
       if (isFailure) this.#onFailure(after);
-      const rejected = { event, error };
+      const rejected = { event: describeEvent(delivery.event), error };
       const text = JSON.stringify(this.updateOf(address).state);
       this.watchers.notify({ address, version, text, emitted: [], rejected });
     }
   }
 
-  /** Computes the effect of an event without storing it. Returns undefined if nothing changes. */
-  #draftEvent(
-    release: MachineRelease,
-    instance: Instance,
-    event: EventObject,
-    stepContext: StepContext,
-    lastNumber = this.store.lastNumber,
-  ): Draft | undefined {
-    const { address, timers, activities } = instance;
-    const state = migratedStateOf(release, instance, stepContext);
-    if (state.status !== 'active') throw inactiveInstanceError(instance);
-    const machine = release.machines.get(parseAddress(address).machine)!;
-    const result = machine.step(state, event, stepContext);
-    if (result === undefined) return undefined;
-    const { error, status } = result.state;
-    if (status === 'error' && this.store.rules > 1) {
-      throw new UnhandledActivityError(unpackError(error).message, { cause: unpackError(error) });
-    }
-    const draft = { state, timers, activities, emitted: [], lastNumber };
-    return this.#applyStep(draft, result, stepContext);
+  #draftOptions(logTimeMs: number, seed: number): DraftOptions {
+    const { rules, lastNumber } = this.store;
+    const stepContext = this.stepContext(logTimeMs, seed);
+    return { stepContext, rules, finalKeptMs: this.#finalKeptMs, lastNumber };
   }
 
-  #applyStep(draft: Draft, result: StepResult, { at: logTimeMs }: StepContext): Draft {
-    const { rules } = this.store;
-    return applyStep(draft, result, { at: logTimeMs, finalKeptMs: this.#finalKeptMs, rules });
-  }
-
-  #storeDraft(address: string, draft: Draft): InstanceView {
-    const { state, timers, activities, emitted, lastNumber } = draft;
-    const text = stringifyState(state);
+  #storeDraft(draft: Draft): InstanceView {
+    const { address, state, text, timers, activities, emitted, lastNumber } = draft;
     if (this.store.timerCount + timers.length > limits.timersMax) {
       throw new Error(`the limit of ${limits.timersMax} pending timers is reached`);
     }
@@ -393,90 +356,4 @@ export class InstanceSteps extends InstanceViews {
 
 function byDeadline(a: Timer, b: Timer): number {
   return a.dueMs - b.dueMs || a.number - b.number;
-}
-
-/** The tentative next state of an instance. It is discarded if a step throws. */
-interface Draft {
-  readonly state: PackedState;
-  readonly timers: readonly Timer[];
-  readonly activities: readonly Activity[];
-  readonly emitted: readonly EventObject[];
-  /** The highest timer or activity number assigned so far, across all instances. */
-  readonly lastNumber: number;
-}
-
-/** The log time of a step, and how long a final instance is retained, both in ms. */
-interface DraftOptions {
-  readonly at: number;
-  readonly finalKeptMs: number;
-  /** The version of the step semantics; see `semanticsVersions.ts`. */
-  readonly rules: number;
-}
-
-/** Applies a step's result to a draft. Throws if there are too many timers or activities. */
-function applyStep(draft: Draft, result: StepResult, options: DraftOptions): Draft {
-  const { state } = result;
-  const emitted = [...draft.emitted, ...result.emitted];
-  if (state.status !== 'active') {
-    const number = draft.lastNumber + 1;
-    const dueMs = options.at + options.finalKeptMs;
-    const removalTimer: Timer = { id: undefined, dueMs, number, event: undefined };
-    return { state, emitted, timers: [removalTimer], activities: [], lastNumber: number };
-  }
-  const { timers, lastNumber } = applyTimerCommands(draft, result.timers, options);
-  if (timers.length > limits.timersPerInstanceMax) {
-    const { timersPerInstanceMax: max } = limits;
-    throw new Error(`an instance has ${timers.length} timers; the limit is ${max}`);
-  }
-  return { state, emitted, timers, ...nextActivities(draft.activities, result, lastNumber) };
-}
-
-/** Keeps the activities whose states are still active, and numbers the newly started ones. */
-function nextActivities(
-  before: readonly Activity[],
-  { invocations, started: startedActivities }: StepResult,
-  previousNumber: number,
-): Pick<Draft, 'activities' | 'lastNumber'> {
-  if (invocations.length === 0) return { activities: [], lastNumber: previousNumber };
-  let lastNumber = previousNumber;
-  const activities = before.filter(
-    ({ id }) =>
-      invocations.includes(id) && !startedActivities.some((activity) => activity.id === id),
-  );
-  for (const started of startedActivities) activities.push({ ...started, number: ++lastNumber });
-  if (activities.length > limits.activitiesPerInstanceMax) {
-    const { activitiesPerInstanceMax: max } = limits;
-    throw new Error(`an instance has ${activities.length} activities; the limit is ${max}`);
-  }
-  return { activities, lastNumber };
-}
-
-function applyTimerCommands(
-  { timers: before, lastNumber: previousNumber }: Draft,
-  commands: readonly TimerCommand[],
-  { at, rules }: DraftOptions,
-): Pick<Draft, 'timers' | 'lastNumber'> {
-  let timers = before;
-  let lastNumber = previousNumber;
-  for (const command of commands) {
-    const { id } = command;
-    if (command.type === 'cancel' || rules === 1) timers = cancelTimer(timers, id);
-    if (command.type === 'cancel') continue;
-    const dueMs = at + command.delayMs;
-    timers = [...timers, { id, dueMs, number: ++lastNumber, event: command.event }];
-  }
-  return { timers, lastNumber };
-}
-
-/** Cancels the most recently armed timer with this id. */
-function cancelTimer(timers: readonly Timer[], id: string | undefined): readonly Timer[] {
-  const latest = timers.findLast((timer) => id !== undefined && timer.id === id);
-  return latest === undefined ? timers : removeTimer(timers, latest);
-}
-
-/** Removes a timer. As in XState, other timers with the same id can then no longer be cancelled. */
-function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
-  const sharesId = ({ id }: Timer) => id !== undefined && id === removed.id;
-  const others = timers.filter((timer) => timer !== removed);
-  return others.map((timer) => (sharesId(timer) ? { ...timer, id: undefined } : timer));
 }

@@ -80,7 +80,7 @@ export class Releases {
 /** Returns the state of an instance, migrated to `release`. Errors from `migrate` propagate. */
 export function migratedStateOf(
   release: MachineRelease,
-  instance: Instance,
+  instance: Pick<Instance, 'address' | 'text' | 'release'>,
   stepContext: StepContext,
 ): PackedState {
   const { address, text, release: from } = instance;

@@ -8,6 +8,8 @@
  *    replaces an earlier one with the same id.
  * 2. In both error cases the instance fails, and is retained until `retry` or `forget`. Every
  *    delayed `raise` fires, as in XState.
+ * 4. An instance is a system of actors, with children. `Date` and `Math.random` give log time and
+ *    seeded values. An upgrade of the machines adapts running timers and invocations.
  *
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
@@ -16,7 +18,13 @@ import type { Office } from '../../actors/applying/leaderContext.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 
-export const newestRules = 2;
+/** The first rules under which an instance is a system of actors. */
+export const actorSystemRules = 4;
+
+/** Each version of the semantics has the number of the feature level that introduced it. */
+const allRules = [1, 2, actorSystemRules];
+
+export const newestRules = actorSystemRules;
 
 /** Every version number of the machines must be below this value. */
 export const versionsMax = 10 ** 15;
@@ -43,16 +51,16 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
 const featureLevelPollMs = 250;
 
 /**
- * Returns the command that moves the log to the newest step semantics (`newestRules`). Returns
- * undefined if the log already uses them, or if the cluster's feature level is too low. Each
- * version of the semantics has the number of the feature level that introduced it.
+ * Returns the command that moves the log to the newest step semantics that the cluster's feature
+ * level allows, or undefined if the log already uses them.
  */
 export function rulesUpgradeCommand(
   { rules }: InstanceStore,
   featureLevel: number,
 ): SystemCommand | undefined {
-  if (featureLevel < newestRules || rules >= newestRules) return undefined;
-  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules: newestRules }) };
+  const allowed = allRules.findLast((version) => version <= featureLevel) ?? 1;
+  if (rules >= allowed) return undefined;
+  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules: allowed }) };
 }
 
 /**

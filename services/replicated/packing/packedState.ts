@@ -1,6 +1,6 @@
 /** Converts XState snapshots and errors to and from the JSON that instances store. */
 
-import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { historyStateIds } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import { type Packed, pack, unpack } from './pack.js';
@@ -86,3 +86,8 @@ export function unpackError(packed: unknown): Error {
 }
 
 type NodeError = Error & { readonly code: string };
+
+/** Unpacks a stored event for a report to clients. */
+export function describeEvent(event: Packed): EventObject {
+  return unpack(event, 'event') as EventObject;
+}

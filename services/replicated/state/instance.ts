@@ -14,6 +14,12 @@ export interface Timer {
   readonly number: number;
   /** The event to send; undefined for the timer that removes a final instance. */
   readonly event: Packed | undefined;
+  /** The number of the actor that armed the timer, within the instance. Absent for the root. */
+  readonly actor?: number | undefined;
+  /** The number of the actor that receives the event. Absent for the root. */
+  readonly to?: number | undefined;
+  /** When the timer of an `after` with a named delay was armed, in ms of log time. */
+  readonly armedMs?: number;
 }
 
 /** A side effect that an instance has invoked and the leader runs. */
@@ -21,6 +27,11 @@ export interface Activity {
   readonly id: string;
   readonly source: string;
   readonly input?: Packed;
+  /**
+   * The number of the activity's actor within the instance. Absent if the activity began under
+   * rules 1 or 2. Unlike `id`, it is unique in the instance.
+   */
+  readonly actor?: number;
   /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
   /** The term of the leader that runs the activity, and the fencing token of its claim. */
@@ -31,6 +42,8 @@ export interface Activity {
 export interface InstanceFailure {
   /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
+  /** The number of the actor that receives `event`. Absent for the root. */
+  readonly to?: number | undefined;
   readonly timers: readonly Timer[];
   /** The activities to restore, including the failed one, which `retry` runs again. */
   readonly activities: readonly Activity[];

@@ -33,7 +33,11 @@ const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy
   [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitRemedy],
 };
 
-export function validateMachine(name: string, machine: AnyStateMachine): readonly Finding[] {
+export function validateMachine(
+  name: string,
+  machine: AnyStateMachine,
+  _effects?: 'leader',
+): readonly Finding[] {
   return new MachineValidator(name, machine).findings;
 }
 

@@ -1,0 +1,203 @@
+/**
+ * Computes the next state of one instance as a draft: its state, timers and activities, and what
+ * the step asks of its surroundings. The functions are pure, and a step that throws has no effect.
+ * `instanceSteps.ts` stores the drafts.
+ */
+import type { EventObject } from 'xstate';
+import { inactiveInstanceError, UnhandledActivityError } from './failure.js';
+import { type MachineRelease, migratedStateOf } from './machineVersions.js';
+import { type PackedState, stringifyState, unpackError } from './packing/packedState.js';
+import { limits } from './sandbox/limits.js';
+import { type Activity, type Instance, parseAddress, type Timer } from './state/instance.js';
+import type {
+  ActivityEvent,
+  Delivery,
+  LeaderAction,
+  StepResult,
+  TimerCommand,
+} from './stepResult.js';
+import type { StepContext } from './validation/stepContext.js';
+
+export interface DraftOptions {
+  readonly stepContext: StepContext;
+  /** The version of the step semantics; see `semanticsVersions.ts`. */
+  readonly rules: number;
+  /** How long a final instance is retained, in ms of log time. */
+  readonly finalKeptMs: number;
+  /** The highest timer or activity number assigned so far, across all instances. */
+  readonly lastNumber: number;
+}
+
+/** The part of an instance that a step starts from. A draft can be stepped again. */
+export type DraftBase = Omit<Instance, 'version' | 'digest'>;
+
+/** The tentative next state of an instance. */
+export interface Draft extends DraftBase {
+  /** The parsed form of `text`. */
+  readonly state: PackedState;
+  readonly lastNumber: number;
+  /** False if the draft equals its base and emits nothing, so that it need not be stored. */
+  readonly isChanged: boolean;
+  /** Whether a transition of the receiving actor, with or without a target, took the event. */
+  readonly handled: boolean;
+  /** The events that the root emitted, and the messages of any actor to other instances. */
+  readonly emitted: readonly EventObject[];
+  readonly effects: readonly LeaderAction[];
+  readonly activityEvents: readonly ActivityEvent[];
+}
+
+/** Drafts a new instance. Without `input`, the `input` option of `replicate` supplies it. */
+export function beginDraft(
+  release: MachineRelease,
+  address: string,
+  input: { readonly value: unknown } | undefined,
+  options: DraftOptions,
+): Draft {
+  const { machine, key } = parseAddress(address);
+  const { stepContext, rules } = options;
+  const result = release.machines.get(machine)!.begin(key, stepContext, input, rules);
+  const base = { address, text: '', timers: [], activities: [], release: release.version };
+  return applyStep(base, result, release, options);
+}
+
+/**
+ * Drafts the effect of an event. If it comes from a timer or is an activity's outcome, the caller
+ * must already have removed that timer or activity from `base`. Throws if the event is refused.
+ */
+export function stepDraft(
+  release: MachineRelease,
+  base: DraftBase,
+  delivery: Delivery,
+  options: DraftOptions,
+): Draft {
+  const { stepContext, rules } = options;
+  const state = migratedStateOf(release, base, stepContext);
+  if (state.status !== 'active') throw inactiveInstanceError(base);
+  const machine = release.machines.get(parseAddress(base.address).machine)!;
+  const result = machine.deliver(
+    { state, activities: base.activities },
+    delivery,
+    stepContext,
+    rules,
+  );
+  if (result.state.status === 'error' && rules > 1) {
+    const cause = unpackError(result.state.error);
+    throw new UnhandledActivityError(cause.message, { cause });
+  }
+  return applyStep(base, result, release, options);
+}
+
+/** Joins two consecutive drafts, so that they are stored as one change. */
+export function joinDrafts(first: Draft, second: Draft): Draft {
+  return {
+    ...second,
+    isChanged: first.isChanged || second.isChanged,
+    emitted: [...first.emitted, ...second.emitted],
+    effects: [...first.effects, ...second.effects],
+    activityEvents: [...first.activityEvents, ...second.activityEvents],
+  };
+}
+
+/** Applies a step's result to its base. Throws if the instance would exceed a limit. */
+export function applyStep(
+  base: DraftBase,
+  result: StepResult,
+  release: MachineRelease,
+  options: DraftOptions,
+): Draft {
+  const { state, isChanged, handled, emitted, effects, activityEvents } = result;
+  const { timers, activities, lastNumber } = nextSchedule(base, result, options);
+  return {
+    address: base.address,
+    text: isChanged ? stringifyState(state) : base.text,
+    timers,
+    activities,
+    release: isChanged ? release.version : base.release,
+    state,
+    lastNumber,
+    isChanged,
+    handled,
+    emitted,
+    effects,
+    activityEvents,
+  };
+}
+
+type Schedule = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
+
+/** Idle instances share this array. */
+const none: readonly never[] = [];
+
+function nextSchedule(base: DraftBase, result: StepResult, options: DraftOptions): Schedule {
+  if (!result.isChanged) {
+    return { timers: base.timers, activities: base.activities, lastNumber: options.lastNumber };
+  }
+  if (result.state.status !== 'active') {
+    const number = options.lastNumber + 1;
+    const dueMs = options.stepContext.at + options.finalKeptMs;
+    const removalTimer: Timer = { id: undefined, dueMs, number, event: undefined };
+    return { timers: [removalTimer], activities: none, lastNumber: number };
+  }
+  let { lastNumber } = options;
+  const nextNumber = () => ++lastNumber;
+  const timers = applyTimerCommands(base.timers, result.timers, options, nextNumber);
+  assertCount('timers', timers.length, limits.timersPerInstanceMax);
+  const { kept, started } = result;
+  const activities =
+    started.length === 0
+      ? kept
+      : kept.concat(started.map((activity): Activity => ({ ...activity, number: nextNumber() })));
+  assertCount('activities', activities.length, limits.activitiesPerInstanceMax);
+  return {
+    timers: timers.length === 0 ? none : timers,
+    activities: activities.length === 0 ? none : activities,
+    lastNumber,
+  };
+}
+
+function assertCount(name: string, count: number, max: number): void {
+  if (count > max) throw new Error(`an instance has ${count} ${name}; the limit is ${max}`);
+}
+
+function applyTimerCommands(
+  before: readonly Timer[],
+  commands: readonly TimerCommand[],
+  { stepContext, rules }: DraftOptions,
+  nextNumber: () => number,
+): readonly Timer[] {
+  let timers = before;
+  for (const command of commands) {
+    if (command.type === 'cancelAll') {
+      timers = timers.filter(({ actor }) => actor !== command.actor);
+      continue;
+    }
+    if (command.type === 'cancel' || rules === 1) timers = cancelTimer(timers, command);
+    if (command.type === 'cancel') continue;
+    const { type: _, id, delayMs, ...fields } = command;
+    timers = timers.concat({
+      id,
+      dueMs: stepContext.at + delayMs,
+      number: nextNumber(),
+      ...fields,
+    });
+  }
+  return timers;
+}
+
+type TimerName = Pick<Timer, 'id' | 'actor'>;
+
+function hasSameName(timer: TimerName, other: TimerName): boolean {
+  return timer.id !== undefined && timer.id === other.id && timer.actor === other.actor;
+}
+
+/** Cancels the most recently armed timer with this id. */
+function cancelTimer(timers: readonly Timer[], name: TimerName): readonly Timer[] {
+  const latest = timers.findLast((timer) => hasSameName(timer, name));
+  return latest === undefined ? timers : removeTimer(timers, latest);
+}
+
+/** Removes a timer. As in XState, other timers with the same id can then no longer be cancelled. */
+export function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
+  const others = timers.filter((timer) => timer !== removed);
+  return others.map((timer) => (hasSameName(timer, removed) ? { ...timer, id: undefined } : timer));
+}
