@@ -14,7 +14,7 @@ export function toBytesStateMachine<C, R, Q, A>(
     query: (bytes) => machine.query?.(codec.decode(bytes) as Q),
     ...(machine.watch === undefined
       ? {}
-      : { watch: (bytes, answer) => machine.watch!(codec.decode(bytes) as Q, answer) }),
+      : { watch: (bytes, answer, fail) => machine.watch!(codec.decode(bytes) as Q, answer, fail) }),
     ...(machine.isNewer === undefined
       ? {}
       : { isNewer: (bytes) => machine.isNewer!(codec.decode(bytes) as C) }),

@@ -31,9 +31,9 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * result differs from what the client knows. That call happens at most once: synchronously, or
    * during a later apply or restore. Must not change the state. Returns an idempotent cancel
    * function. The server may also pass the same query to `query` at any time, to get the current
-   * result.
+   * result. Calling `fail` instead of `answer` ends the watch as if it had thrown the error.
    */
-  watch?(query: Q, answer: (answer: A) => void): () => void;
+  watch?(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void;
   /**
    * Whether earlier releases of this state machine would apply the command differently. Such a
    * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.

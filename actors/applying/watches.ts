@@ -110,12 +110,13 @@ export class Watches {
     if (stateMachine.watch === undefined) {
       return this.#finish(id, { type: 'threw', message: 'the state machine has no watches' });
     }
-    try {
-      watch.cancel = stateMachine.watch(watch.query, (value) =>
-        this.#finish(id, this.#toResponse(value)),
-      );
-    } catch (error) {
+    const answer = (value: unknown) => this.#finish(id, this.#toResponse(value));
+    const fail = (error: unknown) =>
       this.#finish(id, { type: 'threw', message: errorMessageOf(error) });
+    try {
+      watch.cancel = stateMachine.watch(watch.query, answer, fail);
+    } catch (error) {
+      fail(error);
     }
   }
 
