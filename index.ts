@@ -1,7 +1,4 @@
-/**
- * raftchart: Raft as statecharts. The main entry point; everything in it runs in Node and in
- * browsers.
- */
+/** raftchart: Raft as statecharts. Everything in this entry point runs in Node and in browsers. */
 
 export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';
 export type { LeaveOffice, Office } from './actors/applying/leaderContext.js';

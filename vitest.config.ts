@@ -33,10 +33,7 @@ class SlowFirstSequencer extends BaseSequencer {
   }
 }
 
-/**
- * Files that only `npm run test:all` runs. Each takes many seconds of processor time, and `npm
- * test` has other tests of the same kind.
- */
+/** Slow files that only `npm run test:all` runs. `npm test` has other tests of the same kind. */
 const onlyInAll = [
   'properties/{mapReduceMutants,roleModels.all,faultsCount.all}.test.ts',
   'properties/{mutants/mutants.all,search/campaign,search/coverage}.test.ts',
@@ -54,10 +51,7 @@ const onlyInAll = [
 ];
 const isPropertyTest = (file: string) => file.startsWith('properties/');
 
-/**
- * The timeout of each test. It is only meant to stop tests that hang, so it is longer than any test
- * takes on a very busy machine.
- */
+/** The timeout of each test only stops hangs, so it is generous even for a very busy machine. */
 const timeoutMs = 600_000;
 
 /** An explicit `--maxWorkers` applies to all projects, including those with their own default. */
@@ -99,10 +93,7 @@ function commonOptions(mode: string) {
             pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
           )
         : [...patterns],
-    /**
-     * `added` holds the extra files to run, and `left` the files to exclude. `test:all` adds the
-     * `onlyInAll` files, and other modes exclude them.
-     */
+    /** `test:all` adds the `onlyInAll` files (`added`), and other modes exclude them (`left`). */
     added: triesAll ? onlyInAll : [],
     left: triesAll ? [] : onlyInAll,
   };

@@ -68,10 +68,7 @@ export function joinServer(options: JoinOptions): Promise<void> {
 }
 
 interface StoreInitializer {
-  /**
-   * Whether the store was initialized in the way that is now requested. Called only for a store
-   * that already belongs to this server.
-   */
+  /** Whether this server's existing store was initialized in the way that is now requested. */
   readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }
@@ -111,10 +108,7 @@ export interface BootstrapSpec {
 
 /** The term of the first entry. The first leader is elected in a later term. */
 const bootstrapTerm = 1;
-/**
- * Maximum length of the bootstrap fingerprint. A longer one is truncated and checksummed, so that
- * it fits in a handshake.
- */
+/** A longer bootstrap fingerprint is truncated and checksummed, so that it fits a handshake. */
 const fingerprintLengthMax = 500;
 
 /** Writes a server's identity and the first entry to an open, empty store. */
@@ -139,10 +133,7 @@ export function firstEntry(servers: Readonly<Record<ServerId, string>>): Entry {
   return { ...proposal('configuration', bytes), index: 1, term: bootstrapTerm, stampMs: 0 };
 }
 
-/**
- * Returns the bootstrap fingerprint that servers compare in handshakes: the sorted ids of the
- * initial members. Membership changes do not affect it.
- */
+/** Returns the sorted ids of the initial members, which servers compare in handshakes. */
 export function bootstrapFingerprint(servers: readonly ServerId[]): string {
   const escapedIds = servers.map((id) => id.replaceAll('%', '%25').replaceAll(',', '%2C'));
   const joinedIds = escapedIds.sort().join(',');

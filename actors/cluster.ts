@@ -51,10 +51,7 @@ export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q,
   leader(): Server<C, R, Q, A> | undefined;
   /** The current servers. The map reflects membership changes. */
   readonly servers: ReadonlyMap<ServerId, Server<C, R, Q, A>>;
-  /**
-   * Changes the membership, for example `{ add: ['s4'], remove: ['s1'] }`. Resolves and rejects
-   * like `server.changeMembers`.
-   */
+  /** Like `server.changeMembers`. Example of a change: `{ add: ['s4'], remove: ['s1'] }`. */
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
 }
 
@@ -76,10 +73,7 @@ export async function createCluster<C, R, Q = never, A = never>(
   return cluster;
 }
 
-/**
- * Creates a server. It is bootstrapped as an initial member if `initialMembers` is given; otherwise
- * it is prepared to join an existing cluster.
- */
+/** Creates a server: an initial member if `initialMembers` is given, else a joining server. */
 type ServerFactory<C, R, Q, A> = (
   id: ServerId,
   initialMembers?: readonly ServerId[],
@@ -140,10 +134,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly #port: RequestPort = {
     request: (request, done) => internalsOf(this.#pickServer()).port.request(request, done),
   };
-  /**
-   * A client that is not tied to one server, so that a request can be retried through another
-   * server.
-   */
+  /** A client that is tied to no server, so that it can retry a request through another one. */
   readonly #client: AsyncClient<C, R, Q, A>;
 
   constructor(factory: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {

@@ -4,10 +4,7 @@
 export interface FailedInstance {
   readonly machine: string;
   readonly key: string;
-  /**
-   * The error message. Either the instance's machine threw the error, or one of the instance's
-   * activities failed with it.
-   */
+  /** The message of the error that the instance's machine or one of its activities threw. */
   readonly error: string;
 }
 

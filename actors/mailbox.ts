@@ -58,18 +58,12 @@ export class Mailbox {
     this.drain();
   }
 
-  /**
-   * Queues a proposal, and returns the log index that it will get when the queued proposals are
-   * appended.
-   */
+  /** Queues a proposal, and returns the log index at which it will be appended. */
   propose(proposal: ProposedEntry): number {
     return this.#stepper!.snapshot.context.log.lastIndex + this.#pendingProposals.push(proposal);
   }
 
-  /**
-   * Schedules the queued proposals and reads to be passed to the statechart at the end of this
-   * event-loop tick.
-   */
+  /** Passes the queued proposals and reads to the statechart at the end of this tick. */
   flushSoon(): void {
     if (this.#isFlushDeferred) return;
     this.#isFlushDeferred = true;

@@ -1,14 +1,8 @@
-/**
- * Defines and encodes membership requests and reports. They use JSON, because they are rare and
- * small, and readable text helps with debugging.
- */
+/** Membership requests and reports. They are rare and small, so they use readable JSON. */
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus } from './observing/status.js';
 
-/**
- * A membership change, relative to the current members. Its additions, removals and address changes
- * are applied together.
- */
+/** Additions, removals and address changes that are applied together to the current members. */
 export interface MembersChange {
   /** Servers to add, with the addresses that their peers connect to. */
   readonly add?: Readonly<Record<ServerId, string>> | undefined;
@@ -23,10 +17,7 @@ export interface MembersChange {
 /** The cluster's membership according to one server's log, which may be stale. */
 export interface MembersReport {
   readonly cluster: string;
-  /**
-   * The bootstrap fingerprint, which identifies the cluster's initial members. Empty if the
-   * reporting server is still joining and has not learned it yet.
-   */
+  /** The bootstrap fingerprint. Empty while a joining server has not learned it yet. */
   readonly founding: string;
   /** The leader, if the server knows it. */
   readonly leaderId?: ServerId | undefined;
@@ -39,10 +30,7 @@ export interface MembersReport {
   readonly wanted: readonly ServerId[];
   /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
-  /**
-   * The address of the reporting server's Redis front end, if it has one, keyed by that server's
-   * id. Release 0.2.0 does not send this field.
-   */
+  /** The reporting server's Redis address, if any, by its id. Release 0.2.0 omits this field. */
   readonly fronts?: Readonly<Record<ServerId, string>>;
 }
 
@@ -62,10 +50,7 @@ export function encodeChange(change: MembersChange): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(change));
 }
 
-/**
- * Decodes and validates a membership change from an untrusted source. Returns a one-line error
- * message if it is invalid.
- */
+/** Decodes an untrusted membership change. Returns a one-line error message if it is invalid. */
 export function decodeChange(bytes: Uint8Array): MembersChange | string {
   const change = parseJson(bytes);
   if (change === undefined) return `a change of members is JSON, such as ${exampleChange}`;

@@ -9,10 +9,7 @@ export type EntryOutcome =
   | { readonly type: 'threw'; readonly index: number; readonly error: unknown }
   /** The encoded result of a session's command, whether just applied or cached. */
   | { readonly type: 'answered'; readonly answer: CachedResult }
-  /**
-   * The command was not applied, because its session expired. An earlier attempt may have been
-   * applied.
-   */
+  /** The session expired, so this attempt was not applied. An earlier one may have been. */
   | { readonly type: 'expired'; readonly reason: string }
   /** The entry will never take effect, so it is safe to retry on any server. */
   | { readonly type: 'notDone'; readonly reason: string }

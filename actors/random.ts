@@ -4,9 +4,7 @@
  */
 
 export interface Random {
-  /**
-   * Returns an integer from 0 to `below` - 1. `purpose` names the use, such as `timer.election`.
-   */
+  /** Returns an integer in [0, `below`). `purpose` names the use, such as `timer.election`. */
   integer(below: number, purpose: string): number;
 }
 

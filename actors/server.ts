@@ -1,7 +1,4 @@
-/**
- * The public server API, with typed commands and promises. It wraps the callback-based actor
- * (`serverActor.ts`) and the router (`routing/router.ts`).
- */
+/** The public server API with promises. It wraps `serverActor.ts` and `routing/router.ts`. */
 import { proposal, type ServerId } from '../machines/entry.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
 import { errorMessageOf } from './applying/applier.js';
@@ -41,10 +38,7 @@ export {
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 
-/**
- * The outcome of `Server.propose`. A `notDone` command never takes effect; an `unknown` one may or
- * may not take effect.
- */
+/** The outcome of `Server.propose`. A `notDone` command never takes effect; an `unknown` may. */
 export type Outcome<R> =
   | { readonly type: 'done'; readonly index: number; readonly value: R }
   /** The command was applied, and the state machine threw. Every server throws the same error. */
@@ -94,10 +88,7 @@ export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, 
   readonly id: ServerId;
   /** Recovers the store and starts listening. No file, socket or timer is opened before this. */
   start(): Promise<void>;
-  /**
-   * Appends one entry if this server is the leader, without forwarding or retries. Corresponds to
-   * `Start` in the MIT 6.824 Raft lab.
-   */
+  /** Appends an entry on the leader, without forwarding or retries (`Start` in the MIT lab). */
   propose(command: C): Proposal<R>;
   /**
    * Transfers leadership to `to`, or to the most up-to-date voter. Resolves once this server has
@@ -166,10 +157,7 @@ export function internalsOf(server: object): ServerInternals {
   return internalsByServer.get(server)!;
 }
 
-/**
- * The state of an operation: true if it succeeded, a reason or an error if it failed, and undefined
- * while it is in progress.
- */
+/** True if an operation succeeded, a reason or error if it failed, undefined while it runs. */
 type OperationResult = true | string | Error | undefined;
 
 class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {

@@ -296,29 +296,21 @@ export class ServerActor {
     this.#mailbox.flushNow();
   }
 
-  /**
-   * Calls `done` when a read of the local state is linearizable. Fails unless this is the leader.
-   */
+  /** Calls `done` when a read of the local state is linearizable. Fails on a non-leader. */
   read(done: ReadCallback): void {
     if (!this.isLeader) return done(`server ${this.id} does not lead`);
     this.#reads.queue.add(done);
     this.#mailbox.flushSoon();
   }
 
-  /**
-   * Calls `done` once `index` is applied, or with an error if the server stops. Returns a cancel
-   * function.
-   */
+  /** Calls `done` once `index` is applied or the server stops. Returns a cancel function. */
   whenApplied(index: number, done: ReadCallback): () => void {
     if (!this.#isStopped) return this.#applyWaiters.add(index, done);
     done('the server stopped');
     return () => {};
   }
 
-  /**
-   * Starts a leadership transfer, whose outcome is reported on `events$`. Returns a reason if it
-   * cannot start.
-   */
+  /** Starts a leadership transfer, or returns why it cannot. `events$` reports the outcome. */
   transferLeadership(to: ServerId | undefined): string | undefined {
     if (!this.isLeader) return `server ${this.id} does not lead`;
     const { transfer } = this.#context!.leadership!;
@@ -330,10 +322,7 @@ export class ServerActor {
       : `server ${to} is not another voter of this cluster, or ${this.id} was only just elected`;
   }
 
-  /**
-   * Starts a membership change, which then continues under any leader. `events$` and `status`
-   * report its progress.
-   */
+  /** Starts a membership change, which any leader continues. `events$` reports its progress. */
   changeMembers(change: MembersChange, done: ChangeStartCallback): void {
     // Defer the change, because `startChange` needs its event to be processed at once. During a
     // step of the statechart, the event would only be queued.
@@ -356,10 +345,7 @@ export class ServerActor {
     return () => {};
   }
 
-  /**
-   * Starts taking a snapshot, whose outcome is reported on `events$`. Returns a reason if it cannot
-   * start.
-   */
+  /** Starts taking a snapshot, or returns why it cannot. `events$` reports the outcome. */
   takeSnapshot(): string | undefined {
     if (this.snapshot === undefined || this.#isStopped) return `server ${this.id} does not run`;
     if (this.#snapshots.isBusy) return `server ${this.id} is already busy with a snapshot`;
@@ -416,10 +402,7 @@ export class ServerActor {
     return this.#options.stateMachine;
   }
 
-  /**
-   * Stops the server. Settles all pending requests, and releases all timers, files and sockets.
-   * Idempotent.
-   */
+  /** Settles all pending requests, and releases all timers, files and sockets. Idempotent. */
   stop(done: () => void): void {
     this.#stopComponents('the server stopped');
     const { transport, store } = this.#options;
@@ -510,10 +493,7 @@ export class ServerActor {
     this.#snapshots.onLeadershipLost();
   }
 
-  /**
-   * Returns the lowest feature level in the cluster. If the transport has no handshakes, all
-   * servers are assumed to run this release.
-   */
+  /** Returns the cluster's lowest feature level. Without handshakes, returns this release's. */
   #lowestFeatureLevel(): number {
     const { transport } = this.#options;
     const { featureLevel: ownLevel } = releaseFields;
@@ -683,10 +663,7 @@ class AdmissionControl {
     this.#uncommittedBytesMax = uncommittedBytesMax;
   }
 
-  /**
-   * Returns why a proposal must be rejected, or undefined if it can be accepted. `leadership` is
-   * undefined unless this server is the leader.
-   */
+  /** Returns why a proposal must be rejected, if it must. Only a leader has a `leadership`. */
   check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
     if (leadership === undefined) {
       return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };

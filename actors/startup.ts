@@ -39,10 +39,7 @@ export class Startup {
     this.#options = options;
   }
 
-  /**
-   * The bootstrap fingerprint, which identifies the cluster's initial members. The server sends it
-   * in handshakes.
-   */
+  /** The bootstrap fingerprint, which identifies the cluster's initial members in handshakes. */
   get fingerprint(): string {
     return this.#fingerprint;
   }

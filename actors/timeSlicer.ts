@@ -22,10 +22,7 @@ export class TimeSlicer {
     this.#clock = clock;
   }
 
-  /**
-   * Runs `task` now or in a later event-loop tick. The task returns the size of the response that
-   * it built, in bytes.
-   */
+  /** Runs `task` in this tick or a later one. The task returns its response's size in bytes. */
   run(task: () => number): void {
     if (this.#isBudgetSpent || this.#queueHead < this.#queue.length) this.#queue.push(task);
     else this.#chargeBudget(task());

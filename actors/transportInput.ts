@@ -55,10 +55,7 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
   ];
 }
 
-/**
- * Whether the message is a vote request. Those are deferred by a tick, so that a heartbeat that has
- * arrived on another socket is handled first.
- */
+/** Vote requests are deferred by a tick, so that a heartbeat on another socket goes first. */
 function isVoteRequest({ type }: Message): boolean {
   return type === 'PreVoteRequest' || type === 'RequestVoteRequest';
 }

@@ -1,7 +1,4 @@
-/**
- * Measures the CPU time that a follower's statechart needs to handle a one-entry AppendEntries. The
- * time includes the stepper that runs the statechart.
- */
+/** Measures the CPU time of a follower's statechart and stepper for a one-entry AppendEntries. */
 import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from '../machines/context.js';
 import type { Entry } from '../machines/entry.js';
@@ -26,10 +23,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return isMet;
 }
 
-/**
- * Measures with several short logs, like those of a server that compacts. With one huge log,
- * garbage collection would dominate the time.
- */
+/** Measures with short logs, as after compaction. With one huge log, GC would dominate. */
 function measureAppendMicros(): number {
   let micros = 0;
   for (let log = 0; log < logCount; log++) micros += timeAppends(newFollower());

@@ -10,10 +10,7 @@ export function processCpuSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + secondsOf(pid), 0);
 }
 
-/**
- * Parses user plus system time from /proc/<pid>/stat. The process name in that file may contain any
- * character.
- */
+/** Parses user plus system time from /proc/<pid>/stat, whose name field may hold any text. */
 export function parseCpuSeconds(stat: string): number {
   // Split the text after the process name, so that `fields[0]` is field 3 of the file (the state).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

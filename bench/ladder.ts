@@ -24,10 +24,7 @@ const noopStateMachine: MakeStateMachine<Command, Uint8Array> = () => ({
   restore: () => {},
 });
 
-/**
- * Runs the benchmark and prints the results. Always returns true, because missing a throughput goal
- * does not count as a failure.
- */
+/** Runs and prints the benchmark. Returns true, since a missed throughput goal is no failure. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print('Three servers in one process, in memory, empty commands, one core');
   for (const { outstanding, goal } of concurrencyLevels) {
@@ -47,10 +44,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return true;
 }
 
-/**
- * Keeps a fixed number of commands in flight to the leader for `durationMs`, and returns commands
- * per second.
- */
+/** Keeps a fixed number of commands in flight for `durationMs`. Returns commands per second. */
 async function measureRate(
   cluster: Cluster<Command, Uint8Array>,
   outstanding: number,

@@ -51,10 +51,7 @@ interface SimulatorSpeed {
   readonly timesRealTime: number;
 }
 
-/**
- * Simulates the schedule and returns the speed. The speed is based on CPU time, because other load
- * affects CPU time less than wall time.
- */
+/** Simulates the schedule and returns its speed in CPU time, which other load affects little. */
 function measureSpeed(schedule: Schedule<number>): SimulatorSpeed {
   const before = process.cpuUsage();
   const result = simulate({ schedule, seed: 1, stateMachine: sumStateMachine, laws: raftLaws });

@@ -20,10 +20,7 @@ import type { MergeOptions } from './simulator/merge.js';
 import type { ReplayOptions } from './simulator/replay.js';
 import type { SimulateOptions } from './simulator/simulate.js';
 
-/**
- * The implementations of the commands. They are injected into the parser, so that the parser can be
- * loaded and tested without them.
- */
+/** The commands' implementations. They are injected, so that the parser loads without them. */
 export interface Actions {
   start(options: StartOptions): Promise<void>;
   init(options: InitOptions): Promise<void>;

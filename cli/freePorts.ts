@@ -6,15 +6,11 @@ import { createSocket, type Socket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
-/**
- * The ports to choose from. They lie below the ephemeral ports, which start at 32,768 or higher.
- */
+/** The ports to choose from. They lie below the ephemeral ports, which start at 32,768. */
 const portRange = { first: 10_000, count: 22_000 } as const;
 const attemptsMax = 1_000;
 
-/**
- * Tests whether `port` is free by listening on it briefly. Returns the error if listening fails.
- */
+/** Tests whether `port` is free by listening on it briefly. Returns the error, if any. */
 export function probePort(port: number): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
     const server = createServer().once('error', resolve);
@@ -29,10 +25,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/**
- * Finds a base port such that `base + offset` is free for every offset. Reserves those ports, and
- * returns the base port.
- */
+/** Returns a base port for which every `base + offset` is free, and reserves those ports. */
 export async function freeBasePort(offsets: readonly number[]): Promise<number> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const base = portRange.first + Math.floor(Math.random() * portRange.count);

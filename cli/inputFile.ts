@@ -11,10 +11,7 @@ const chunkBytes = 1_048_576;
 /** Delay before a read from an empty non-blocking pipe is retried. */
 const pipeRetryMs = 10;
 
-/**
- * Returns the name under which a file appears in messages. The path `-` appears as "standard
- * input".
- */
+/** Returns a file's name for messages. The path `-` appears as "standard input". */
 export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }

@@ -42,10 +42,7 @@ const actions: Actions = {
   },
 };
 
-/**
- * Reads the version from package.json. The path is relative to this module's compiled file in
- * dist/cli.
- */
+/** Reads the version from package.json, relative to this module's build in dist/cli. */
 function readVersion(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   return (JSON.parse(text) as { version: string }).version;

@@ -3,18 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 export { sleep };
 
-/**
- * Tests a condition. Returns undefined as long as the condition is false. An exception ends the
- * polling.
- */
+/** Returns undefined as long as a condition is false. An exception ends the polling. */
 type ConditionCheck<T> = () => T | undefined | Promise<T | undefined>;
 
 const defaultIntervalMs = 20;
 
-/**
- * Calls `check` repeatedly until it returns a value. Returns undefined on timeout, but always calls
- * `check` at least once.
- */
+/** Calls `check` at least once, and until it returns a value. Returns undefined on timeout. */
 export async function poll<T>(
   timeoutMs: number,
   intervalMs: number,

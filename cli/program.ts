@@ -1,7 +1,4 @@
-/**
- * Defines the commands, options and help of `raftchart`. The implementations are injected as
- * `Actions`.
- */
+/** Defines the commands, options and help of `raftchart`. `Actions` implements the commands. */
 import { Command, Option } from 'commander';
 import type { Actions } from './actions.js';
 import type { InitOptions } from './cluster/init.js';
@@ -54,10 +51,7 @@ const exitCodesHelp =
 const defaultAddress = '127.0.0.1:7001';
 const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
-/**
- * Builds the command-line parser. The parser throws a CommanderError instead of exiting the
- * process.
- */
+/** Builds the command-line parser, which throws a CommanderError instead of exiting. */
 export function program(version: string, actions: Actions): Command {
   const raftchart = new Command('raftchart')
     .description(

@@ -45,10 +45,7 @@ export type { AnyStateMachine } from 'xstate';
 export interface ChartTransition {
   /** The transition's name in coverage data, for example `leader: persisted line 1`. */
   readonly line: string;
-  /**
-   * The event's name as written in the source. An eventless transition has the name `always`. A
-   * delayed transition has a name such as `after 100 ms`.
-   */
+  /** The event's name in the source; or `always`; or a delay, such as `after 100 ms`. */
   readonly event: string;
   readonly trigger: Trigger;
   /** XState's internal event type; empty for an eventless transition. */
@@ -60,30 +57,18 @@ export interface ChartTransition {
   readonly condition: GuardCondition | undefined;
   /** The names of the transition's actions, in the order in which they run. */
   readonly rules: readonly string[];
-  /**
-   * The ids of the target states. A transition has several targets only if they lie in different
-   * children (regions) of a parallel state.
-   */
+  /** The ids of the target states. Several targets lie in different parallel regions. */
   readonly targets: readonly string[];
-  /**
-   * True if no state is exited or entered. That is the case if the transition has no target, or
-   * targets its own state without `reenter`.
-   */
+  /** Whether no state is exited or entered: no target, or its own state without `reenter`. */
   readonly isInternal: boolean;
-  /**
-   * True if the transition has no target and no actions. Its only effect is to keep ancestor states
-   * from handling the event.
-   */
+  /** Whether it has no target or actions, and only keeps ancestors from handling the event. */
   readonly isForbidden: boolean;
   /** True if the transition exits and re-enters its own state to reach a target inside it. */
   readonly reenters: boolean;
   readonly description: string | undefined;
   /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
-  /**
-   * How often the transition was taken, or true if it was taken an unknown number of times. The
-   * field is absent if the chart has no coverage data.
-   */
+  /** How often the transition was taken, or true if uncounted. Absent without coverage data. */
   readonly taken?: number | true;
 }
 
@@ -113,10 +98,7 @@ export interface ChartState {
   /** The actors that run while the state is active. */
   readonly invokes: readonly Invocation[];
   readonly initial: ChartBeginning | undefined;
-  /**
-   * The state's transitions. Eventless transitions come first, and the rest are grouped by event.
-   * The first enabled transition is taken.
-   */
+  /** The transitions by priority: eventless ones first, and the rest grouped by event. */
   readonly transitions: readonly ChartTransition[];
   readonly states: readonly ChartState[];
   /** True if the state is marked as active. */
@@ -159,9 +141,7 @@ function stateOf(node: AnyStateNode): ChartState {
   };
 }
 
-/**
- * Converts a transition. `index` is its position among the state's transitions for the same event.
- */
+/** Converts a transition. `index` is its position among the state's transitions for its event. */
 function transitionOf(
   node: AnyStateNode,
   transition: TransitionDefinition,

@@ -1,6 +1,4 @@
-/**
- * Builds the text that all formats share: the properties of a state, and the labels of transitions.
- */
+/** Builds the text that all formats share: properties of states and labels of transitions. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
 /** A property of a state: its label, such as `entry`, and its values. */
@@ -50,10 +48,7 @@ export function stateLines(state: ChartState): readonly string[] {
   ];
 }
 
-/**
- * Formats transitions as `event [guard] / actions (notes)`. Transitions that differ only in their
- * event share one line.
- */
+/** Formats `event [guard] / actions (notes)`. Transitions that differ only by event are merged. */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {

@@ -20,10 +20,7 @@ export function triggerOf(type: string): Trigger {
   return parseBuiltInEvent(type)?.kind ?? 'event';
 }
 
-/**
- * Returns the display name for an XState event type in the state `stateId`. `actorName` maps an
- * actor's id to its display name.
- */
+/** Returns the display name of an event type in `stateId`. `actorName` names an actor by id. */
 export function eventName(
   type: string,
   stateId: string,
@@ -78,10 +75,7 @@ function operandText(part: GuardCondition): string {
 /** The placeholder for a value that is known only at run time. */
 const computedPlaceholder = '(computed)';
 
-/**
- * The names that JavaScript infers for anonymous functions from the properties that hold them. Such
- * a name says nothing about the function.
- */
+/** The uninformative names that anonymous functions get from the properties that hold them. */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',
@@ -109,9 +103,7 @@ export function formatValue(value: unknown): string {
 /** The placeholder for an anonymous inline guard, action or actor. */
 const unnamedPlaceholder = '(unnamed)';
 
-/**
- * For each type of built-in XState action, a function that formats the action as a list of words.
- */
+/** For each type of built-in XState action, a function that formats it as a list of words. */
 const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => readonly string[]>> =
   {
     [builtInActionTypes.assign]: ({ assignment }) => [assignName(assignment)],
@@ -143,10 +135,7 @@ const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => re
     [builtInActionTypes.enqueueActions]: () => ['enqueueActions'],
   };
 
-/**
- * Returns an action's display name, or undefined for an action that XState adds to implement
- * `after`.
- */
+/** Returns an action's display name, or undefined if XState added it to implement `after`. */
 export function actionName(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
   if (isInternalDelayAction(action as BuiltInFunction)) return undefined;
@@ -259,9 +248,7 @@ export interface Invocation {
   readonly id: string;
 }
 
-/**
- * Describes an invocation. `index` is its position among the invocations of the state `stateId`.
- */
+/** Describes the invocation at position `index` of the state `stateId`. */
 export function invocationOf(
   stateId: string,
   { id, src, input }: InvokeDefinition,

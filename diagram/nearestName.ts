@@ -13,10 +13,7 @@ export function nearestName(misspelled: string, names: readonly string[]): strin
   return nearest[1] <= Math.max(1, distanceRatioMax * nearest[0].length) ? nearest[0] : undefined;
 }
 
-/**
- * Returns the Levenshtein distance: the fewest insertions, deletions and substitutions that turn
- * `a` into `b`.
- */
+/** Returns the Levenshtein distance between `a` and `b`. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 0; i < a.length; i++) {

@@ -1,16 +1,10 @@
 /** Annotates a chart with transition coverage. Every output format shows the annotations. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
-/**
- * How often each transition was taken, keyed by a name such as `leader: persisted line 1`. A
- * transition that is not listed was never taken.
- */
+/** Counts of taken transitions, by a name such as `leader: persisted line 1`. Absent means 0. */
 export type Coverage = Readonly<Record<string, number>>;
 
-/**
- * Returns the chart with a count on each transition. Counts for transitions that are not in the
- * chart are ignored.
- */
+/** Returns the chart with a count on each transition. Counts for other charts are ignored. */
 export function withCoverage(chart: Chart, counts: Coverage): Chart {
   return withTaken(chart, ({ line }) => (Object.hasOwn(counts, line) ? counts[line]! : 0));
 }

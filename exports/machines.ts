@@ -1,7 +1,4 @@
-/**
- * `raftchart/machines`: the Raft protocol as XState statecharts, and `createStepper`, which runs a
- * server's statechart one event at a time.
- */
+/** `raftchart/machines`: Raft as XState statecharts, and `createStepper`, which runs them. */
 export { changeMachine, changeState } from '../machines/change.js';
 export { clientMachine } from '../machines/client/client.js';
 export * from '../machines/configuration.js';

@@ -1,7 +1,4 @@
-/**
- * The candidate role: runs an election in a new term until it wins, times out, or discovers a
- * leader (§5.2).
- */
+/** The candidate role: runs an election until it wins, times out, or finds a leader (§5.2). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
 export const candidate = raft.createStateConfig({

@@ -16,10 +16,7 @@ import {
 } from './configuration.js';
 import type { ServerId } from './entry.js';
 
-/**
- * The feature level (protocol version) that introduces membership changes. All servers must support
- * this level before the first change.
- */
+/** The feature level that all servers must support before the first membership change. */
 export const membersLevel = 3;
 
 /** Returns the phase of the membership change that a configuration describes. */
@@ -76,10 +73,7 @@ export function jointConfiguration(config: Configuration): Configuration {
   return nextConfiguration(config, members, voters);
 }
 
-/**
- * Returns the final configuration of a change. The ids of removed servers are recorded in
- * `retired`, so that they are never reused.
- */
+/** Returns a change's final configuration. Removed ids go to `retired`, never to be reused. */
 export function settledConfiguration(config: Configuration): Configuration {
   return nextConfiguration(config, config.members, [], { wanted: [] });
 }
@@ -99,10 +93,7 @@ export function singleServerConfiguration(
   });
 }
 
-/**
- * Builds the configuration that follows `config`. Servers of `config` that are in neither `members`
- * nor `outgoing` are added to `retired`.
- */
+/** Builds the configuration after `config`. Servers that are in neither list become `retired`. */
 function nextConfiguration(
   config: Configuration,
   members: readonly Member[],
@@ -170,10 +161,7 @@ const changeSetup = setup({
   },
 });
 
-/**
- * A membership change as a statechart. Its actions call `changeTo`, `jointConfiguration` and
- * `settledConfiguration`.
- */
+/** A membership change as a statechart. Its actions call the functions in this file. */
 export const changeMachine = changeSetup.createMachine({
   id: 'change',
   initial: 'settled',

@@ -18,20 +18,11 @@ export interface Member {
 
 /** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
-  /**
-   * The target voters of the change in progress, or empty if no change is in progress. The list is
-   * stored so that any leader can finish the change.
-   */
+  /** The target voters of the change in progress, if any, so that any leader can finish it. */
   readonly wanted: readonly ServerId[];
-  /**
-   * Every id that was ever removed. Ids are never reused, so an old server's votes and
-   * acknowledgements cannot be attributed to a new one.
-   */
+  /** All removed ids. None is reused, so an old server's votes never count for a new one. */
   readonly retired: readonly ServerId[];
-  /**
-   * The feature level (protocol version) that every member must support. It is 1 until the first
-   * membership change.
-   */
+  /** The feature level that every member must support; 1 until the first membership change. */
   readonly level: number;
   /**
    * The bootstrap fingerprint, which identifies the initial members. The fingerprint is stored for
@@ -73,10 +64,7 @@ export function serversOf(config: Configuration): readonly ServerId[] {
   return [...new Set([...config.members, ...config.outgoing].map((member) => member.id))];
 }
 
-/**
- * The serialized fields of a configuration. `index` is not serialized, because the log entry
- * supplies it.
- */
+/** The serialized fields of a configuration. The log entry supplies `index`. */
 export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
   Partial<ChangeRecord>;
 

@@ -33,21 +33,13 @@ export type DiskCondition =
   /** The disk is full, except for the space needed to save the term and vote. */
   | 'full';
 
-/**
- * Recently measured latencies, in ms. The server uses them to scale its election timeouts. A
- * negligible latency is recorded as 0.
- */
+/** Recent latencies, in ms, by which the server scales its election timeouts; 0 if negligible. */
 export interface Pace {
   /** Time from issuing a write until it is durable. */
   readonly syncMs: number;
-  /**
-   * The event-loop lag of this process. It also serves as an estimate of the other servers' lag.
-   */
+  /** The event-loop lag of this process, and thus the estimate of the other servers' lag. */
   readonly pauseMs: number;
-  /**
-   * How long a busy process may stall for lack of CPU time, estimated from the CPU contention on
-   * this host.
-   */
+  /** How long a busy process may stall for lack of CPU time, given this host's contention. */
   readonly crowdMs: number;
   /** Time from the start of a pre-vote until a quorum granted it. */
   readonly roundTripMs: number;
@@ -77,44 +69,26 @@ export interface ServerContext {
   /** The latest configuration in the log, committed or not (§6). */
   readonly configuration: Configuration;
   readonly leaderId: ServerId | undefined;
-  /**
-   * When the last message from the leader arrived, in ms on the monotonic clock.
-   * `leaderContactTerm` is that message's term.
-   */
+  /** When the leader's last message arrived (monotonic ms). `leaderContactTerm` is its term. */
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
 
-  /**
-   * The sequence number of the latest disk write. `voteNumber` identifies the latest write that
-   * changed the term or vote.
-   */
+  /** The number of the latest disk write. `voteNumber` is the latest to change term or vote. */
   readonly writeNumber: number;
   readonly voteNumber: number;
   /** The highest index up to which the current log is durable on the local disk. */
   readonly savedIndex: number;
-  /**
-   * The sequence number of the first disk write that may advance `savedIndex`. Earlier writes were
-   * issued before the log was last truncated.
-   */
+  /** The first disk write that may advance `savedIndex`. Earlier ones precede a truncation. */
   readonly savedSince: number;
 
   /** The servers that granted or rejected their vote in this election or pre-vote. */
   readonly votesGranted: readonly ServerId[];
   readonly votesRefused: readonly ServerId[];
-  /**
-   * The number of elections that this server has started since it last heard from a leader or voted
-   * for another server.
-   */
+  /** Elections started since this server last heard from a leader or voted for another. */
   readonly campaigns: number;
-  /**
-   * When the pre-vote phase began, in ms on the monotonic clock. Undefined if no pre-vote is in
-   * progress.
-   */
+  /** When the pre-vote in progress, if any, began, in ms on the monotonic clock. */
   readonly askingSinceMs: number | undefined;
-  /**
-   * Whether the server has deferred to another pre-candidate since it last heard from a leader or
-   * campaigned.
-   */
+  /** Whether the server has yielded to another pre-candidate since its last leader or campaign. */
   readonly hasYielded: boolean;
 
   readonly leadership: Leadership | undefined;
@@ -140,10 +114,7 @@ export interface ServerInput {
   readonly nowMs: number;
 }
 
-/**
- * An input to the server. `atMs` is the time at which the server processes the event, on its
- * monotonic clock.
- */
+/** An input to the server. `atMs` is when the server processes it, on its monotonic clock. */
 export type ServerEvent =
   | Message
   | { readonly type: 'timer.election'; readonly atMs: number }
@@ -157,20 +128,14 @@ export type ServerEvent =
       readonly lastIndex: number;
       readonly atMs: number;
     }
-  /**
-   * Asks the leader to append proposals to its log (raft.tla ClientRequest). `wallMs` becomes their
-   * timestamp.
-   */
+  /** Asks the leader to append proposals, stamped with `wallMs` (raft.tla ClientRequest). */
   | {
       readonly type: 'ClientRequest';
       readonly proposals: readonly ProposedEntry[];
       readonly wallMs: number;
       readonly atMs: number;
     }
-  /**
-   * Requests a read index for a batch of reads. `batch` is the id that the server's actor gave that
-   * batch.
-   */
+  /** Requests a read index for a batch of reads. The server's actor chose the id `batch`. */
   | { readonly type: 'ReadRequest'; readonly batch: number; readonly atMs: number }
   /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is undefined. */
   | {
@@ -230,19 +195,13 @@ export type ServerEvent =
 
 export type EventOf<T extends ServerEvent['type']> = Extract<ServerEvent, { type: T }>;
 
-/**
- * The result of a server rule (the pure function behind a statechart action): a context patch and
- * the effects to perform.
- */
+/** The result of a rule (the pure function behind an action): a context patch and effects. */
 export interface RuleResult {
   readonly patch: Partial<ServerContext>;
   readonly effects: readonly Effect[];
 }
 
-/**
- * Builds the context of a starting server (raft.tla Restart). Term, vote and log survive a restart;
- * all other state is reset.
- */
+/** Builds a starting server's context. Only term, vote and log survive (raft.tla Restart). */
 export function initialContext({ input }: { input: ServerInput }): ServerContext {
   const log = Log.empty(input.base).append(input.entries);
   return {
@@ -275,10 +234,7 @@ export function initialContext({ input }: { input: ServerInput }): ServerContext
   };
 }
 
-/**
- * Returns the last configuration in the log, or else the snapshot's (§6: "a server always uses the
- * latest configuration in its log").
- */
+/** Returns the last configuration in the log, committed or not, or else the snapshot's (§6). */
 export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration {
   for (let index = log.lastIndex; index >= log.firstIndex; index--) {
     const entry = log.entryAt(index)!;

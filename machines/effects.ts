@@ -1,7 +1,4 @@
-/**
- * Effects: the server's outputs, as plain data. The statechart returns them, and the actor or the
- * simulator performs them.
- */
+/** Effects: the statechart's outputs, as plain data. The actor or the simulator performs them. */
 import type { Entry, ServerId } from './entry.js';
 import type { LogBase } from './log.js';
 import type { InstallSnapshotRequest, Message } from './messages.js';
@@ -65,10 +62,7 @@ export interface ConfirmReads {
   readonly readIndex: number;
 }
 
-/**
- * Sends a chunk of the snapshot that ends at `message.base`. The actor reads the bytes at
- * `message.offset` and fills in `bytes` and `isLast`.
- */
+/** Sends a snapshot chunk. The actor reads at `message.offset`, and sets `bytes` and `isLast`. */
 export interface SendChunk {
   readonly type: 'sendChunk';
   readonly to: ServerId;

@@ -29,10 +29,7 @@ export interface ProposedEntry {
   readonly sessionId: number;
   /** The request's sequence number in its session. Ignored if there is no session. */
   readonly sequence: number;
-  /**
-   * The lowest sequence number whose result the client still awaits. Cached results with lower
-   * numbers may be discarded.
-   */
+  /** The lowest sequence number whose result the client awaits. Lower ones may be discarded. */
   readonly firstUnacknowledged: number;
   readonly bytes: Uint8Array;
 }
@@ -43,10 +40,7 @@ export interface Entry extends ProposedEntry {
   readonly index: number;
   /** The term of the leader that appended the entry. */
   readonly term: number;
-  /**
-   * The entry's timestamp ("log time"), in ms. This is the leader's wall-clock time at the append,
-   * or the previous entry's timestamp if that is later.
-   */
+  /** Log time, in ms: the leader's wall clock at the append, but never before the last stamp. */
   readonly stampMs: number;
 }
 

@@ -32,20 +32,14 @@ export interface Installation {
 
 type Chunk = Pick<InstallSnapshotRequest, 'from' | 'term' | 'base' | 'offset' | 'bytes' | 'isLast'>;
 
-/**
- * Whether to accept a chunk. True for the next expected chunk, and for the first chunk of a newer
- * snapshot.
- */
+/** Whether a chunk is the next expected one, or the first of a newer snapshot. */
 export function isChunkWanted(installation: Installation | undefined, chunk: Chunk): boolean {
   if (installation === undefined || isNewerSnapshot(installation, chunk)) return chunk.offset === 0;
   if (!isSameSnapshot(installation, chunk)) return false;
   return installation.state === 'waiting' && chunk.offset === installation.offset;
 }
 
-/**
- * Returns the offset at which the sender should continue: 0 for an unknown snapshot, and undefined
- * while a write is in progress.
- */
+/** Returns where the sender should continue: 0 for an unknown snapshot, undefined during I/O. */
 export function expectedOffset(
   installation: Installation | undefined,
   chunk: Chunk,
@@ -89,10 +83,7 @@ export function isWritingSnapshot(
   return installation.base.index === base.index && installation.base.term === base.term;
 }
 
-/**
- * Returns the installation state after a chunk has been written. In that state, the next chunk is
- * expected.
- */
+/** Returns the installation state after a chunk is written, which expects the next chunk. */
 export function afterChunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }
@@ -143,9 +134,7 @@ const chunkTransitions = [
   { guard: 'isWanted', target: 'storing', actions: 'chunkTaken' },
 ] as const;
 
-/**
- * Snapshot installation as a statechart. Its guards and actions call the functions in this file.
- */
+/** Snapshot installation as a statechart. It calls the functions in this file. */
 export const installationMachine = installationSetup.createMachine({
   id: 'installation',
   initial: 'idle',

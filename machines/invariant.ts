@@ -1,12 +1,6 @@
-/**
- * Named runtime assertions. A violation indicates a bug or lost durable state. The server stops,
- * because continuing could spread the damage.
- */
+/** Named assertions. A violation means a bug or lost data, so the server stops at once. */
 
-/**
- * A violated protocol invariant. `law` is the invariant's name in the paper (Figure 3) or in
- * `properties/`.
- */
+/** A violated protocol invariant. `law` is its name in Figure 3 or in `properties/`. */
 export class InvariantBroken extends Error {
   readonly law: string;
   constructor(law: string, detail: string) {

@@ -1,10 +1,7 @@
 /** The leader role: appends entries, replicates them and advances the commit index (§5.3, §5.4). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
-/**
- * Makes the leader step down if a quorum has stopped responding, since another leader may then
- * exist (thesis §6.2).
- */
+/** The leader steps down without a responsive quorum, since another may exist (thesis §6.2). */
 const checkQuorum = {
   guard: 'hasLostQuorum',
   target: '#raft.follower',

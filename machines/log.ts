@@ -30,10 +30,7 @@ export class Log {
   readonly lastIndex: number;
   readonly lastTerm: number;
   readonly #chunks: Entry[][];
-  /**
-   * The log index of the first entry in the first chunk. It is lower than `firstIndex` if that
-   * chunk still holds compacted entries.
-   */
+  /** The index at which the first chunk starts. Entries before `firstIndex` are compacted. */
   readonly #firstChunkIndex: number;
 
   private constructor(
@@ -70,10 +67,7 @@ export class Log {
     return this.#chunks[Math.floor(position / chunkLength)]![position % chunkLength];
   }
 
-  /**
-   * Returns the term of the entry at `index`, or undefined if `index` is out of range. Unlike
-   * `entryAt`, this method also accepts `base.index`.
-   */
+  /** Returns the term at `index`, if in range. Unlike `entryAt`, it accepts `base.index`. */
   termAt(index: number): number | undefined {
     if (index === this.lastIndex) return this.lastTerm;
     return index === this.base.index ? this.base.term : this.entryAt(index)?.term;
@@ -168,10 +162,7 @@ export class Log {
     return first;
   }
 
-  /**
-   * Returns the last index at or before `index` whose term is at most `term`: the last point where
-   * two logs may match (§5.3).
-   */
+  /** Returns the last index up to `index` with a term up to `term`, where logs may match (§5.3). */
   lastIndexUpToTerm(index: number, term: number): number {
     let last = Math.min(index, this.lastIndex);
     while (last > this.base.index && this.termAt(last)! > term) last--;

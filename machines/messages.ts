@@ -7,10 +7,7 @@ import type { LogBase } from './log.js';
 
 interface Envelope {
   readonly from: ServerId;
-  /**
-   * When the receiver processes the message, in ms on the receiver's monotonic clock. The field is
-   * set on delivery and is not transmitted.
-   */
+  /** When the receiver processes the message, on its monotonic clock. Set on delivery. */
   atMs: number;
 }
 
@@ -37,10 +34,7 @@ export interface RequestVoteRequest extends Envelope {
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
-  /**
-   * True if a leadership transfer started this election. Voters then respond even if they have
-   * recently heard from a leader (thesis §4.2.3).
-   */
+  /** Whether a transfer began this election. Voters then ignore a live leader (thesis §4.2.3). */
   readonly isTransfer: boolean;
 }
 
@@ -67,10 +61,7 @@ export interface AppendEntriesResponse extends Envelope {
   readonly type: 'AppendEntriesResponse';
   readonly term: number;
   readonly success: boolean;
-  /**
-   * On success: the last index that matches the leader's log and is durable on the follower. On
-   * rejection: the rejected `prevLogIndex`.
-   */
+  /** On success, the last durable index that matches. On rejection, the `prevLogIndex` sent. */
   readonly matchIndex: number;
   /** On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). */
   readonly conflictTerm: number;
@@ -83,10 +74,7 @@ export interface AppendEntriesResponse extends Envelope {
   readonly configurationIndex: number;
 }
 
-/**
- * A chunk of a snapshot. The leader sends it to a follower that needs entries which the leader has
- * already compacted (§7, Figure 13).
- */
+/** A snapshot chunk, for a follower that needs entries which are compacted (§7, Figure 13). */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;

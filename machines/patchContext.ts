@@ -1,7 +1,4 @@
-/**
- * Copies the server context with some fields changed. This happens for every event that the server
- * processes, so it must be fast. See `patch.ts`.
- */
+/** Copies the server context with some fields changed. Every event needs this; see `patch.ts`. */
 import type { ServerContext } from './context.js';
 import { createPatcher } from './patch.js';
 

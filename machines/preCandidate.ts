@@ -1,7 +1,4 @@
-/**
- * The pre-candidate role: the server checks whether it could win an election before incrementing
- * its term (thesis §9.6).
- */
+/** The pre-candidate role: checks whether it could win before it raises its term (thesis §9.6). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
 export const preCandidate = raft.createStateConfig({

@@ -52,10 +52,7 @@ export interface Progress {
   readonly round: number;
   /** When the follower last responded, in ms on the leader's monotonic clock. */
   readonly contactMs: number;
-  /**
-   * When the leader sent the latest request that the follower has acknowledged. Leases are measured
-   * from this time.
-   */
+  /** When the leader sent the latest request that the follower acknowledged. Leases start here. */
   readonly answeredSentMs: number;
 }
 
@@ -217,10 +214,7 @@ interface ChartArgs {
   readonly event: ProgressEvent;
 }
 
-/**
- * Wraps a function that updates a `Progress`, so that it can serve as an `assign` action for events
- * of type `T`.
- */
+/** Wraps an update of a `Progress` as an `assign` action for events of type `T`. */
 function updateOn<T extends ProgressEvent['type']>(
   update: (progress: Progress, event: ProgressEventOf<T>) => Progress,
 ) {
@@ -268,10 +262,7 @@ const progressSetup = setup({
   },
 });
 
-/**
- * A follower's replication progress as a statechart. Its guards and actions call the functions in
- * this file.
- */
+/** A follower's replication progress as a statechart. It calls the functions in this file. */
 export const progressMachine = progressSetup.createMachine({
   id: 'progress',
   initial: 'probing',

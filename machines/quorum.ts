@@ -4,16 +4,10 @@
  */
 import type { ServerId } from './entry.js';
 
-/**
- * The voter ids of a configuration: normally one list, or two (the new and the old voters) during a
- * joint membership change.
- */
+/** A configuration's voter ids: one list, or the new and the old one during joint consensus. */
 export type Halves = readonly (readonly ServerId[])[];
 
-/**
- * Whether the voters that satisfy `agrees` are a majority of every voter list in `halves`. Returns
- * false if there are no voters.
- */
+/** Whether the voters that satisfy `agrees` are a majority of each list. False without voters. */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {
     let agreeingCount = 0;
@@ -28,10 +22,7 @@ export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): bool
   return !isQuorum(halves, (id) => !refuses(id));
 }
 
-/**
- * Returns the largest value that a quorum has reached. Applied to `matchIndex`, this is the highest
- * index that could be committed.
- */
+/** Returns the largest value that a quorum has reached, such as the index that can commit. */
 export function quorumValue(halves: Halves, valueOfVoter: (id: ServerId) => number): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const voters of halves) {

@@ -22,10 +22,7 @@ interface GuardArguments {
   readonly event: ServerEvent;
 }
 
-/**
- * Wraps a predicate as an XState guard. The event is cast to type `T`, so the guard may be used
- * only on transitions for that event type.
- */
+/** Wraps a predicate as an XState guard, for use only on transitions for the event type `T`. */
 function guardFor<T extends ServerEvent['type']>(
   predicate: (context: ServerContext, event: EventOf<T>) => boolean,
 ) {
@@ -102,10 +99,7 @@ export const raft = setup({
     hasCommittedNoOp: ({ context }) => context.commitIndex >= context.leadership!.noOpIndex,
   },
   actions: {
-    /**
-     * Receives the effects that the other actions produce, as parameters. This default
-     * implementation does nothing. `createStepper` collects the effects.
-     */
+    /** Receives the other actions' effects. It does nothing here; `createStepper` collects them. */
     perform: (_args, _params: { effects: readonly Effect[] }) => {},
     /** Raises the event again, so that the target state handles it. */
     readAgain: raise(({ event }: GuardArguments) => event),
@@ -167,10 +161,7 @@ export const raft = setup({
   },
 });
 
-/**
- * The transition for a message with a newer term: the server becomes a follower, and then handles
- * the message again (raft.tla UpdateTerm).
- */
+/** On a newer term, become a follower and handle the message again (raft.tla UpdateTerm). */
 export const updateTerm = {
   guard: 'isNewerTerm',
   target: 'follower',

@@ -21,9 +21,7 @@ interface ResolveArguments<C> {
   readonly event: never;
 }
 
-/**
- * A server action created by `rule()`. Its `rule` property exposes the underlying pure function.
- */
+/** A server action created by `rule()`. Its `rule` property is the underlying pure function. */
 export interface RuleAction {
   readonly rule: (context: ServerContext, event: ServerEvent) => RuleResult;
 }

@@ -24,10 +24,7 @@ export interface ResolvedTransition {
 
 export type RuleTable = ReadonlyMap<string, readonly ResolvedTransition[]>;
 
-/**
- * An optional hook on a machine. The stepper calls the hook for each transition that it runs
- * without XState.
- */
+/** A machine's optional hook, called for each transition that the stepper runs without XState. */
 export interface TransitionListener {
   readonly onTransition?: (transition: TransitionDefinition) => void;
 }
@@ -77,10 +74,7 @@ function resolveTransition(
   };
 }
 
-/**
- * Whether a guard can be called directly. `and`, `or`, `not` and `stateIn` cannot, because only
- * XState can evaluate them.
- */
+/** Whether a guard is directly callable. `and`, `or`, `not` and `stateIn` need XState. */
 function isPlainGuard(guard: unknown): boolean {
   if (typeof guard !== 'function') return false;
   const { guards, stateValue } = guard as BuiltInFunction;

@@ -52,10 +52,7 @@ const localTransitions = {
   paceMeasured: { actions: 'notePace' },
 } as const;
 
-/**
- * The server statechart. Its events are `ServerEvent`s, and its effects are the parameters of the
- * action `perform`.
- */
+/** The server statechart. It takes `ServerEvent`s, and passes effects to the action `perform`. */
 export const server = raft.createMachine({
   id: 'raft',
   initial: 'follower',
@@ -72,10 +69,7 @@ export function roleOf(snapshot: ServerSnapshot): Role {
   return (typeof value === 'string' ? value : Object.keys(value)[0]) as Role;
 }
 
-/**
- * Returns one role as a standalone chart, with the other roles as final states. Used for diagrams
- * and model-based tests.
- */
+/** Returns one role as a chart for diagrams and tests, with the other roles as final states. */
 export function roleMachine(role: Role): AnyStateMachine {
   const finalStates = Object.fromEntries(
     Object.keys(roles).map((name) => [name, { type: 'final' }]),

@@ -30,10 +30,7 @@ export interface Settings {
    * `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
-  /**
-   * The limit on uncommitted bytes. A command that would exceed the limit is rejected, unless
-   * nothing else is uncommitted.
-   */
+  /** The limit on uncommitted bytes. A command may exceed it only as the sole uncommitted one. */
   readonly uncommittedBytesMax: number;
   /**
    * A snapshot is taken once this many bytes have been applied since the last snapshot. If the last

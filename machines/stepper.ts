@@ -29,10 +29,7 @@ export interface Stepper {
   resume(from: ServerSnapshot): void;
 }
 
-/**
- * Creates a stepper and returns it with the initial effects. Tests may pass a deliberately altered
- * `machine`, created with `provide`.
- */
+/** Creates a stepper and its initial effects. Tests may pass a `machine` altered by `provide`. */
 export function createStepper(
   input: ServerInput,
   machine: typeof server = server,

@@ -1,7 +1,4 @@
-/**
- * Declares the only platform APIs that pure code may use: `TextEncoder` and `TextDecoder`. Both are
- * deterministic and do no I/O.
- */
+/** The only platform APIs that pure code may use. Both are deterministic and do no I/O. */
 declare class TextEncoder {
   encode(text?: string): Uint8Array;
   /** Encodes as much as fits. Returns the code units read and the bytes written. */

@@ -176,10 +176,7 @@ export interface BuiltInActionParams {
   readonly input: unknown;
 }
 
-/**
- * A built-in action or guard. It is a function whose properties hold the arguments with which it
- * was created.
- */
+/** A built-in action or guard: a function whose properties hold the arguments of its creation. */
 export interface BuiltInFunction {
   readonly type?: unknown;
   readonly name?: unknown;
@@ -266,10 +263,7 @@ export function isPromiseLogic(logic: unknown): boolean {
   }
 }
 
-/**
- * Returns an actor's observers. XState throws an actor's error globally if any observer has no
- * error handler.
- */
+/** Returns an actor's observers. If one lacks an error handler, XState throws errors globally. */
 export function observersOf(actor: object): Iterable<{ error?: (error: unknown) => void }> {
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }

@@ -1,7 +1,4 @@
-/**
- * Reads the resource limits that Linux control groups (cgroups) impose on this process, typically
- * in a container.
- */
+/** Reads the resource limits that Linux control groups (cgroups) impose on this process. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { minOf } from '../machines/arrays.js';

@@ -1,23 +1,12 @@
-/**
- * Counts which statechart transitions a model-based test has taken. The public API calls a
- * transition a "line".
- */
+/** Counts the transitions that a model-based test took. The public API calls them "lines". */
 
 export interface Coverage {
-  /**
-   * The number of paths (or random runs) tested. `events` is the total number of events in them.
-   */
+  /** The number of paths (or random runs) tested. `events` is their total number of events. */
   readonly paths: number;
   readonly events: number;
-  /**
-   * The number of distinct states. States are compared by the `abstract` option if it is given, and
-   * otherwise as JSON.
-   */
+  /** The number of distinct states, compared by the `abstract` option or else as JSON. */
   readonly states: number;
-  /**
-   * Whether every reachable state was explored. False if the machine has more states than the
-   * `limit` option allows.
-   */
+  /** Whether every reachable state was explored, within the `limit` option. */
   readonly isWhole: boolean;
   /** How often each transition ("line") was taken, by transition name. */
   readonly lines: Readonly<Record<string, number>>;
@@ -35,10 +24,7 @@ export class CoverageCounter {
     this.#transitionCounts = new Map(transitionNames.map((name) => [name, 0]));
   }
 
-  /**
-   * Adds one test path to the counts. Each element lists the transitions that one step took;
-   * `path[0]` is the initial state.
-   */
+  /** Counts one test path. Each element lists a step's transitions; `path[0]` is the start. */
   addPath(path: readonly { readonly lines: readonly string[] }[]): void {
     this.#pathCount++;
     this.#eventCount += path.length - 1;

@@ -32,10 +32,7 @@ import { TimeKeeper } from './virtualTimeDriver.js';
 export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
-  /**
-   * Number of spare servers that can join later, 0 to 7 (default 0). Their ids follow those of the
-   * initial servers.
-   */
+  /** Spare servers that can join later, 0 to 7 (default 0). Their ids follow the others'. */
   readonly newcomers?: number;
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
@@ -71,9 +68,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   eventually<T>(condition: () => T, withinMs?: number): Promise<NonNullable<T>>;
   /** Advances virtual time until `promise` settles, as in `settled(cluster.execute(1))`. */
   settled<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
-  /**
-   * Returns the leader. If several servers claim to lead, returns the one with the highest term.
-   */
+  /** Returns the leader, or the one with the highest term if several claim to lead. */
   leader(): ServerId | undefined;
   /** Throws `LawBrokenInTest` if the servers have violated a Raft invariant. */
   check(): void;
@@ -83,9 +78,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   readonly digest: string;
 }
 
-/**
- * The virtual time that the servers need to initialize their stores and begin their startup, in ms.
- */
+/** The virtual time that the servers need to initialize their stores and start, in ms. */
 const bootstrapMs = 10;
 const defaultTimeoutMs = 10_000;
 
@@ -351,10 +344,7 @@ function describeServer({ actor, isPaused }: SimulatedServer): string {
 
 /** Timeout for a server's response, in virtual ms. */
 const responseTimeoutMs = 250;
-/**
- * Limits how long a server holds a watch request open, in virtual ms. The limit is needed because
- * that server may have crashed.
- */
+/** A watch is held open only briefly, in virtual ms, because its server may have crashed. */
 const watchOptions = { holdMs: 100 };
 
 const noServerRunning = { type: 'notDone', reason: 'no server is running' } as const;

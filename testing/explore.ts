@@ -24,10 +24,7 @@ export interface ModelPath {
 
 export interface ExploredPaths {
   readonly states: number;
-  /**
-   * Paths that together send every event in every state. A path that is a prefix of another is
-   * omitted.
-   */
+  /** Paths that together send every event in every state. None is a prefix of another. */
   readonly paths: readonly ModelPath[];
   /** Whether some states were left unexplored because `limit` was reached. */
   readonly isTruncated: boolean;
@@ -100,10 +97,7 @@ function possibleMoves(
   return clock.timers.length === 0 ? moves : [...moves, fireTimerMove];
 }
 
-/**
- * The maximum number of times that `repeatUntilNewState` repeats a move while it waits for a
- * different timer to become the next one due.
- */
+/** How often `repeatUntilNewState` repeats a move, at most, until another timer is next due. */
 const repeatsMax = 10_000;
 
 /**

@@ -127,10 +127,7 @@ export class MachineModel {
     };
   }
 
-  /**
-   * Returns the timers that run in a starting state given by the `from` option. All are armed at
-   * time 0.
-   */
+  /** Returns the timers of a starting state from the `from` option, all armed at time 0. */
   #timersOf(snapshot: AnyMachineSnapshot): readonly ModelTimer[] {
     const { delays } = implementationsOf(this.#machine);
     const { context } = snapshot;

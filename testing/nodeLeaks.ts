@@ -11,9 +11,7 @@ import type { AsyncHook } from 'node:async_hooks';
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /**
-   * Whether an open resource may finish within a few event-loop ticks, and is worth waiting for.
-   */
+  /** Whether the resource may finish within a few event-loop ticks, and is worth waiting for. */
   readonly isDueSoon: boolean;
   stop(): void;
 }
@@ -39,15 +37,9 @@ const platformFrame = /\(?node:|(at |\()<anonymous>|\bnodeLeaks\.[jt]s/u;
 
 interface OpenResource {
   readonly type: string;
-  /**
-   * Node's object for the resource. If it is a timer, it has the internal fields `_destroyed` and
-   * `_repeat`.
-   */
+  /** Node's object for the resource. A timer has the internals `_destroyed` and `_repeat`. */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
-  /**
-   * An error whose stack records where the resource was opened. The stack is formatted only when
-   * needed, because that is slow.
-   */
+  /** Its stack records where the resource was opened. Formatting is slow, so it is deferred. */
   readonly origin: Error;
   location?: string;
 }

@@ -1,7 +1,4 @@
-/**
- * Tests a system against its machine with random event sequences from fast-check. A failing
- * sequence is shrunk to a minimal one.
- */
+/** Tests a system against its machine with random event sequences, and shrinks a failing one. */
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCounter } from './coverage.js';
@@ -71,10 +68,7 @@ function stepsOf(model: MachineModel, initial: ModelState, events: readonly Even
   return steps;
 }
 
-/**
- * Thrown if the system under test diverges from its machine. `events` is a minimal sequence that
- * causes the divergence.
- */
+/** Thrown if the system diverges from its machine. `events` is a minimal failing sequence. */
 export class PropertyFailed extends Error {
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown, seed: number, shrinks: number) {

@@ -1,10 +1,7 @@
 /** The system under test (SUT) of a model-based test. */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
 
-/**
- * The system under test, created anew for each test path. The results of its methods are awaited.
- * An error or a rejection fails the path.
- */
+/** The system under test, created for each path. Its methods are awaited; an error fails it. */
 export interface Sut<M extends AnyStateMachine> {
   /**
    * Performs `event` on the system. A timer arrives as its event, such as

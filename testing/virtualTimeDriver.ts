@@ -89,10 +89,7 @@ export class TimeKeeper {
   }
 }
 
-/**
- * Thrown if a real timer or socket is pending, because it would make a run in virtual time
- * nondeterministic.
- */
+/** Thrown if a real timer or socket is pending, which would make the run nondeterministic. */
 export class RealTimePending extends Error {
   /** Each pending resource, with the source location that opened it. */
   readonly pending: readonly string[];

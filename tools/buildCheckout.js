@@ -19,10 +19,7 @@ const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 const lockWaitMs = 600_000;
 const ignoredFolders = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
 
-/**
- * Builds if needed. If `dist` cannot be brought up to date, prints the errors to stderr and returns
- * false.
- */
+/** Builds if needed. If the build fails, prints the errors to stderr and returns false. */
 export function buildCheckout() {
   if (isUpToDate()) return true;
   if (!hasCompiler()) {

@@ -51,10 +51,7 @@ import type { PackedLayout } from './packedLayout.js';
 
 export const ownLayouts: Readonly<Record<string, PackedLayout>> = {`;
 
-/**
- * Generates the formatted source of `ownLayouts.ts`. `layouts` maps each chart's name to its lookup
- * key and its layout.
- */
+/** Generates the source of `ownLayouts.ts` from each chart's name, lookup key and layout. */
 function layoutsText(layouts: ReadonlyMap<string, readonly [string, PackedLayout]>): string {
   const entries = [...layouts].flatMap(([name, [key, numbers]]) => {
     const line = `  ${key}: [${numbers.join(', ')}],`;

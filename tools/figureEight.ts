@@ -41,9 +41,7 @@ export function figureEight(): { readonly svg: string; readonly runs: number } {
   return { svg: pictureOf(found!, runs), runs };
 }
 
-/**
- * Draws the failing run that the search found. The committed entry that gets lost is marked in red.
- */
+/** Draws the failing run that the search found, with the lost committed entry in red. */
 function pictureOf(found: Found, runs: number): string {
   const { violation, case: testCase } = found;
   const [, index, term] = /without entry (\d+) of term (\d+)/u.exec(violation.detail)!;

@@ -1,7 +1,4 @@
-/**
- * Tries to detect ("kill") one injected bug (a "mutant"), by a search in a child process or by the
- * mutant's unit test.
- */
+/** Tries to detect ("kill") one injected bug ("mutant"), by a search or by its unit test. */
 import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -22,10 +19,7 @@ import type { MutantSearchRequest } from './mutantProcess.js';
 
 /** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
-  /**
-   * Killed by random search. Of the `seeds` seeds that were tried, `caught` found the bug. `runs`
-   * and `seconds` are medians.
-   */
+  /** Killed by random search, by `caught` of `seeds` seeds. `runs` and `seconds` are medians. */
   | {
       readonly by: 'search';
       readonly laws: readonly string[];
@@ -50,10 +44,7 @@ export interface ScheduleSize {
 
 const distFolder = fileURLToPath(new URL('..', import.meta.url));
 const projectFolder = path.dirname(path.resolve(distFolder));
-/**
- * The time that a search process gets for shrinking a failing schedule, in addition to its search
- * budget.
- */
+/** The time that a search process gets for shrinking, in addition to its search budget. */
 const shrinkTimeMs = 120_000;
 const testTimeoutMs = 600_000;
 
@@ -78,10 +69,7 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
 /** The search budget for one mutant. */
 export type SearchLimits = Omit<MutantSearchOptions, 'nowMs'>;
 
-/**
- * Tries to detect a mutant's bug by random search, then by the schedule stored with the mutant,
- * then by its unit test.
- */
+/** Tries to detect a mutant by random search, then by its stored schedule, then by unit test. */
 export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
   const verdict = await searchVerdict(mutant, limits);
   const { unitTest } = mutant;
@@ -90,16 +78,10 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
     : testVerdict(unitTest, mutant);
 }
 
-/**
- * The limits of a quick search. It is bounded by the number of runs, so that CPU contention cannot
- * change the result. `msMax` only catches hangs.
- */
+/** A quick search is bounded by runs, so that load cannot change it. `msMax` catches hangs. */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
-/**
- * A fast version of `judgeMutant`. It uses the mutant's pinned schedule or unit test if it has one,
- * and otherwise runs a short search.
- */
+/** A fast `judgeMutant`: uses the pinned schedule or unit test, or else a short search. */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
   if (pinned !== undefined) return searchVerdict(mutant, { ...quickLimits, seeds: [] });
@@ -161,10 +143,7 @@ function median(numbers: readonly number[]): number {
   return sorted[Math.floor((sorted.length - 1) / 2)]!;
 }
 
-/**
- * Runs the search in a child process. Resolves with an error message if the process ends without a
- * result.
- */
+/** Runs the search in a child process. Resolves with an error message if it gives no result. */
 function searchInChildProcess(
   request: MutantSearchRequest,
   timeoutMs: number,
@@ -188,20 +167,14 @@ function searchInChildProcess(
   });
 }
 
-/**
- * The test files that remove each part of each statechart in turn, and check that some test notices
- * the removal.
- */
+/** The tests that remove each part of each statechart in turn, and expect a test to notice. */
 export const removalTests = [
   'properties/removal.all.test.ts',
   'machines/progress.test.ts',
   'machines/installation.test.ts',
 ];
 
-/**
- * Runs the files in `removalTests`. Returns a description of the failure, or undefined if they
- * pass.
- */
+/** Runs the files in `removalTests`. Returns a description of the failure, if they fail. */
 export async function runRemovalTests(): Promise<string | undefined> {
   const failedCount = await countFailedTests(removalTests, []);
   if (failedCount === 0) return undefined;
@@ -220,10 +193,7 @@ async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantV
     : { by: undefined, why: `missed, and ${file} passes` };
 }
 
-/**
- * Runs these test files against the mutated sources, and returns how many tests fail. Returns
- * undefined if no test ran.
- */
+/** Returns how many of these tests fail on the mutated sources, or undefined if none ran. */
 async function countFailedTests(
   files: readonly string[],
   changes: readonly TextChange[],

@@ -1,9 +1,6 @@
 /** Formats one page of the API reference: an entry point's exports, with their doc comments. */
 
-/**
- * An export or a member, as API Extractor describes it. Only the fields that this file uses are
- * declared.
- */
+/** The fields that this file uses of an export or member, as API Extractor describes it. */
 export interface ApiItem {
   readonly kind: string;
   readonly name?: string;
@@ -67,10 +64,7 @@ function excerptOf({ excerptTokens }: ApiItem): string {
   return excerptTokens.map(({ text }) => text).join('');
 }
 
-/**
- * Formats an item's doc comment as it would appear in source code. A comment with one line of text
- * stays on one line.
- */
+/** Formats an item's doc comment as in source code. One line of text stays on one line. */
 function formatComment({ docComment = '' }: ApiItem): string {
   const lines = docComment
     .split('\n')

@@ -140,9 +140,7 @@ export function transactionPicture(): string {
   ].join('\n');
 }
 
-/**
- * Draws a bar on a group's lane for the time during which the transaction holds that group's locks.
- */
+/** Draws a bar on a group's lane for as long as the transaction holds that group's locks. */
 function lockBar(
   events: readonly TimelineEvent[],
   group: string,

@@ -55,10 +55,7 @@ export function writeReference(): ReadonlyMap<string, string> {
 const intro = `The exports of each entry point of the package, with their doc comments.
 \`npm run reference\` generates these pages, so every change to the public API shows here.`;
 
-/**
- * Returns the opening doc comment of an entry point's source file, with the entry point's name
- * removed.
- */
+/** Returns the opening doc comment of an entry point's source, without the entry point's name. */
 function purposeOf(types: string): string {
   const source = types.replace(path.join(root, 'dist'), root).replace('.d.ts', '.ts');
   const [, text = ''] = /\/\*\*([^]*?)\*\//u.exec(readFileSync(source, 'utf8')) ?? [];

@@ -25,9 +25,7 @@ export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ]),
 ]);
 
-/**
- * A JSON object or array that does not fit within this many characters is split over several lines.
- */
+/** A JSON object or array that is longer than this is split over several lines. */
 const lineLengthMax = 100;
 
 /** Returns each schema as formatted JSON, by file name. */

@@ -22,10 +22,7 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
-/**
- * Time limit for one call of `apply`, in ms. The elapsed time is checked after every
- * `entriesPerClockCheck` entries.
- */
+/** Time limit for one call of `apply`, in ms; checked every `entriesPerClockCheck` entries. */
 const sliceMsMax = 4;
 const entriesPerClockCheck = 64;
 
@@ -57,10 +54,7 @@ export class Applier {
   #sessions: SessionTable;
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
-  /**
-   * Set while the log recovered at startup is being replayed. `last` is that log's last entry, and
-   * `end` tells the state machine that the replay is over.
-   */
+  /** Set during the replay at startup, which stops at entry `last` and then calls `end`. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
 
   constructor(options: ApplierOptions) {
@@ -96,18 +90,13 @@ export class Applier {
     this.#bytesSinceSnapshot = Math.max(0, this.#bytesSinceSnapshot - bytes);
   }
 
-  /**
-   * Tells the state machine that the recovered log, up to entry `last`, is about to be replayed.
-   */
+  /** Tells the state machine that the recovered log will be replayed up to entry `last`. */
   beginReplay(last: LogBase): void {
     const end = this.#options.stateMachine.replay?.();
     if (end !== undefined) this.#replay = { last, end };
   }
 
-  /**
-   * Applies entries up to `commitIndex`, stopping early at a time or count limit. Returns whether
-   * committed entries remain to be applied.
-   */
+  /** Applies entries up to `commitIndex`, within a time limit. Returns whether any remain. */
   apply(log: Log, commitIndex: number): boolean {
     const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = turnLimits.entriesPerTurnMax, monotonicMs } = this.#options;
@@ -152,10 +141,7 @@ export class Applier {
     this.#bytesSinceSnapshot = 0;
   }
 
-  /**
-   * Ends the startup replay if this entry has a higher index or term than the last entry that was
-   * recovered from disk.
-   */
+  /** Ends the startup replay if this entry is newer than the last one recovered from disk. */
   #endReplayIfPast({ index, term }: Entry): void {
     const { last, end } = this.#replay!;
     if (index <= last.index && term <= last.term) return;
@@ -184,10 +170,7 @@ export class Applier {
     return { type: 'done', index: entry.index, value: undefined };
   }
 
-  /**
-   * Applies a command. If the state machine throws, the error becomes the command's outcome and the
-   * server keeps running.
-   */
+  /** Applies a command. An error thrown by the state machine becomes the command's outcome. */
   #applyCommand(entry: Entry): EntryOutcome {
     const { index } = entry;
     try {
@@ -224,9 +207,7 @@ export class Applier {
     return outcome;
   }
 
-  /**
-   * Encodes an outcome for the session table. If encoding fails, the client receives that error.
-   */
+  /** Encodes an outcome for the session table. The client receives any encoding error. */
   #encodeOutcome(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
     const { index, value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
     let error = outcome.type === 'threw' ? outcome.error : undefined;

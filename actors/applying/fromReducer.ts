@@ -45,18 +45,12 @@ function concatChunks(chunks: Iterable<Uint8Array>): Uint8Array {
   return result;
 }
 
-/**
- * Deeply copies plain objects, arrays, maps and sets. Functions and instances of other classes are
- * not copied.
- */
+/** Deeply copies plain objects, arrays, maps and sets, but not functions or class instances. */
 export function deepCopy<T>(value: T): T {
   return copyValue(value, new Map()) as T;
 }
 
-/**
- * Deeply copies a value. `copies` maps each object seen so far to its copy, which preserves shared
- * references and cycles.
- */
+/** `copies` maps each visited object to its copy, to preserve shared references and cycles. */
 function copyValue(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const existingCopy = copies.get(value);

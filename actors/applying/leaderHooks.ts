@@ -1,6 +1,4 @@
-/**
- * Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup that `lead` returns.
- */
+/** Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup of `lead`. */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
@@ -32,10 +30,7 @@ export class LeaderHooks {
     if (command !== undefined) propose(proposal('command', command), () => {});
   }
 
-  /**
-   * Calls the state machine's `lead` hook, once per term. Call this only after the leader has
-   * applied an entry of its own term.
-   */
+  /** Calls the `lead` hook once per term. The leader must have applied an entry of its term. */
   startLeading(term: number): void {
     const { stateMachine, clock, level } = this.#options;
     if (this.#isLeading || stateMachine.lead === undefined) return;

@@ -70,9 +70,7 @@ export type DedupDecision =
   | { readonly type: 'answered'; readonly answer: CachedResult }
   /** The session does not exist, so it is unknown whether the command was applied earlier. */
   | { readonly type: 'expired' }
-  /**
-   * The client has already acknowledged this command's result, so the result is no longer cached.
-   */
+  /** The client has acknowledged this command's result, so the server has discarded it. */
   | { readonly type: 'forgotten' }
   /** The sequence number is too far ahead (see `requestsInFlightMax`). The entry has no effect. */
   | { readonly type: 'tooFar' };

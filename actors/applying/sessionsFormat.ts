@@ -24,18 +24,12 @@ import {
   sessionLimits,
 } from './sessions.js';
 
-/**
- * Target size of each chunk of encoded output. A larger cached result is emitted as a chunk of its
- * own.
- */
+/** Target size of each output chunk. A larger cached result gets a chunk of its own. */
 const sliceBytes = 64 * 1024;
 const sessionHeaderBytes = 3 * 8 + 4;
 const resultHeaderBytes = 2 * 8 + 1 + 4;
 
-/**
- * Lazily encodes a snapshot of the session table as chunks of bytes. Callers must not modify the
- * chunks.
- */
+/** Lazily encodes a snapshot of the session table. Callers must not modify the chunks. */
 export function encodeSessions(sessions: readonly SessionSnapshot[]): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => encodeSlices(sessions) };
 }

@@ -1,7 +1,4 @@
-/**
- * Defines the interfaces of the replicated state machine and of its codec. The state machine
- * applies committed commands in order (§2).
- */
+/** The interfaces of a state machine, which applies committed commands (§2), and its codec. */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failures.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
@@ -53,10 +50,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
   snapshot(): Iterable<Uint8Array>;
   /** Replaces the state with the output of `snapshot`. Chunk boundaries may differ. */
   restore(chunks: Iterable<Uint8Array>): void;
-  /**
-   * Starts an incremental restore. Implement it if the state is so large that a single `restore`
-   * call would block the event loop.
-   */
+  /** Starts an incremental restore, for a state so large that `restore` would block too long. */
   beginRestore?(): IncrementalRestore;
   /**
    * Called at startup before the recovered log is replayed. Returns a function that is called when
@@ -85,10 +79,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
   lead?(office: Office<C>): LeaveOffice;
 }
 
-/**
- * Thrown by a state machine that would diverge from the other servers if it continued. The entry is
- * not applied, and the server stops.
- */
+/** A state machine throws this to stop its server when applying an entry would make it diverge. */
 export class CannotApply extends RaftError {
   constructor(code: RaftErrorCode, message: string) {
     super(code, 'unknown', message);

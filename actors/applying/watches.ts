@@ -13,10 +13,7 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 
 /** Limits on the watches of one server. */
 export interface WatchLimits {
-  /**
-   * How long a watch waits for a change before it returns the unchanged result, in ms (default
-   * 25,000).
-   */
+  /** How long a watch waits before it returns an unchanged result, in ms (default 25,000). */
   readonly holdMs: number;
   /** Maximum number of pending watches (default 65,536). More are rejected as `notDone`. */
   readonly watchesMax: number;

@@ -35,10 +35,7 @@ export class DiskMonitor {
   #waitingSinceMs = 0;
   /** The sequence number and size of the largest pending write. */
   #largestWrite = { number: 0, bytes: 0 };
-  /**
-   * The sequence number and start time of the write whose latency is being measured. `number` is 0
-   * if there is none.
-   */
+  /** The write whose latency is being measured, and its start time. `number` is 0 if none. */
   #sampledWrite = { number: 0, atMs: 0 };
   #isStalled = false;
   #hasFreeSpace = true;

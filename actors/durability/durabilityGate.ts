@@ -24,19 +24,13 @@ export class DurabilityGate {
     this.#pendingWrites.push({ number: write.number, lastIndex: write.lastIndex });
   }
 
-  /**
-   * Sends a message now, or holds it until the disk write that it depends on is durable. Held
-   * messages keep their order.
-   */
+  /** Sends a message once the write that it depends on is durable. Held messages keep order. */
   send(send: Send): void {
     if (send.awaits <= this.#durableWrite) this.#release(send);
     else this.#heldMessages.push(send);
   }
 
-  /**
-   * Marks all writes up to and including the given one as durable. Returns the last log index as of
-   * that write.
-   */
+  /** Marks all writes up to the given one as durable. Returns the last index as of that write. */
   onPersisted(writeNumber: number): number {
     this.#durableWrite = Math.max(this.#durableWrite, writeNumber);
     const firstPending = this.#pendingWrites.findIndex((write) => write.number > writeNumber);

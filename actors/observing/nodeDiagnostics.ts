@@ -1,7 +1,4 @@
-/**
- * Publishes server events on a Node diagnostics channel, so that monitoring tools can subscribe by
- * name without access to the application's code.
- */
+/** Publishes server events on a Node diagnostics channel, for monitoring tools to subscribe to. */
 import diagnosticsChannel from 'node:diagnostics_channel';
 import type { ServerId } from '../../machines/entry.js';
 import type { RaftEvent } from './raftEvents.js';

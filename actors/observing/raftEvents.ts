@@ -1,7 +1,4 @@
-/**
- * The events that a server reports to operators and applications: elections and their reasons,
- * snapshots, leadership transfers, stalls and disk health.
- */
+/** The events that a server reports: elections, snapshots, transfers, stalls and disk health. */
 import type { DiskCondition, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
@@ -19,10 +16,7 @@ export type RaftEvent =
   | { readonly type: 'transferStarted'; readonly to: ServerId }
   /** The target of a leadership transfer did not take over within an election timeout. */
   | { readonly type: 'transferAborted'; readonly to: ServerId }
-  /**
-   * A membership change advanced or ended, because a new configuration was committed. `status`
-   * shows that configuration.
-   */
+  /** A committed configuration advanced or ended a membership change. `status` shows it. */
   | { readonly type: 'membersChanged'; readonly status: Status }
   /** The server was removed from its cluster, and has stopped permanently. */
   | { readonly type: 'removed' }
@@ -32,10 +26,7 @@ export type RaftEvent =
   | { readonly type: 'snapshotSent'; readonly to: ServerId; readonly index: number }
   /** The server's state was replaced by a snapshot from the leader. */
   | { readonly type: 'snapshotInstalled'; readonly index: number; readonly bytes: number }
-  /**
-   * Taking, sending or receiving a snapshot failed and will be retried. The previous snapshot is
-   * kept.
-   */
+  /** Taking or transferring a snapshot failed and will be retried. The previous one is kept. */
   | {
       readonly type: 'snapshotFailed';
       readonly during: 'taking' | 'sending' | 'receiving';
@@ -56,23 +47,15 @@ export type RaftEvent =
   | { readonly type: 'stalled'; readonly ms: number }
   /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */
   | { readonly type: 'clockJumped'; readonly ms: number }
-  /**
-   * The host's clock is `ms` milliseconds ahead of the time that the cluster uses. The server
-   * follows the cluster's time instead of the host's.
-   */
+  /** The host's clock is `ms` ahead of the cluster's time. The server follows the cluster. */
   | { readonly type: 'clockApart'; readonly ms: number }
-  /**
-   * An instance of a replicated machine failed, and is frozen until an operator or the application
-   * intervenes. Every server emits this event.
-   */
+  /** A replicated instance failed, and is frozen until repaired. Every server emits this. */
   | ({ readonly type: 'instanceFailed' } & FailedInstance)
   /** The server stopped itself because its store failed or an invariant was violated. */
   | { readonly type: 'failed'; readonly error: Error };
 
 export type ElectionReason =
-  /**
-   * No message arrived from a leader for an election timeout, and the server then won a pre-vote.
-   */
+  /** The leader was silent for an election timeout, and the server then won a pre-vote. */
   | 'leaderSilent'
   /** The leader requested a leadership transfer. */
   | 'transfer';

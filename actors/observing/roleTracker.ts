@@ -1,7 +1,4 @@
-/**
- * Tracks a server's role, leader and term. On a change it first notifies the leader-only
- * components, and then emits the resulting events.
- */
+/** Tracks role, leader and term. Notifies leader-only components before it emits any event. */
 import type { ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js';

@@ -21,10 +21,7 @@ export interface Status {
   readonly snapshotIndex: number;
   /** Log time: the timestamp of the last applied entry, in ms since 1970; initially 0. */
   readonly logTimeMs: number;
-  /**
-   * How far the host's clock is ahead of the time that this server uses, in ms. Present only if the
-   * difference exceeds one second.
-   */
+  /** How far the host's clock is ahead of this server's time, in ms; absent up to one second. */
   readonly clockAheadMs?: number;
   /** Number of open client sessions. */
   readonly sessions: number;
@@ -43,9 +40,7 @@ export interface Status {
   readonly failures?: Failures;
 }
 
-/**
- * A cluster member. A *learner* does not vote yet; a *leaving* member votes until it is removed.
- */
+/** A cluster member. A learner does not vote yet; a leaving member votes until it is removed. */
 export interface MemberStatus {
   readonly id: ServerId;
   readonly address: string;
@@ -61,10 +56,7 @@ export interface FollowerStatus {
   readonly matchIndex: number;
   /** Number of the leader's entries that the follower lacks. */
   readonly lagEntries: number;
-  /**
-   * Approximate size of the entries that the follower lacks, in bytes, extrapolated from the first
-   * 4,096 of them.
-   */
+  /** Bytes of the entries that the follower lacks, extrapolated from the first 4,096 entries. */
   readonly lagBytes: number;
   /** Age of the oldest entry that the follower lacks, in ms. */
   readonly lagMs: number;
@@ -145,10 +137,7 @@ function followersOf(
   return Object.fromEntries(followers);
 }
 
-/**
- * Returns the timestamp of the first timestamped entry after `index`. Entries that precede the
- * log's first command have no timestamp.
- */
+/** Returns the first timestamp after `index`. Entries before the first command have none. */
 function stampAfter(log: Log, index: number): number | undefined {
   const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
   if (oldest.stampMs > 0) return oldest.stampMs;

@@ -1,7 +1,4 @@
-/**
- * The public stream type: supports `subscribe`, observable interop and `for await`. It is built on
- * RxJS, which does not appear in its types.
- */
+/** The public stream type, built on RxJS. It supports `subscribe`, interop and `for await`. */
 import type { Observable } from 'rxjs';
 import { RaftError } from '../raftError.js';
 
@@ -19,10 +16,7 @@ export interface Stream<T> extends AsyncIterable<T> {
   subscribe(observer: Observer<T> | ((value: T) => void)): Subscription;
 }
 
-/**
- * Maximum number of values buffered for a slow `for await` loop. Beyond that, the loop fails with
- * RAFT_SLOW_CONSUMER.
- */
+/** A `for await` loop that falls behind by more values than this fails with RAFT_SLOW_CONSUMER. */
 const bufferedValuesMax = 1_024;
 
 export function toStream<T>(source: Observable<T>): Stream<T> {
@@ -60,10 +54,7 @@ class ValueQueue<T> {
   #failure: RaftError | undefined;
   #isEnded = false;
 
-  /**
-   * Adds a value, or returns false if the queue is full. After such an overflow, the loop receives
-   * the buffered values and then an error.
-   */
+  /** Adds a value. Returns false if the queue is full; the loop then fails after draining it. */
   put(value: T): boolean {
     const reader = this.#waitingReaders.shift();
     if (reader !== undefined) reader({ done: false, value });

@@ -39,10 +39,7 @@ export class LeaderReads {
     else for (const read of readyReads) read(undefined);
   }
 
-  /**
-   * Schedules a `tick` entry for when the state machine's next timer is due, so that the timer
-   * fires even if no other entries are appended.
-   */
+  /** Schedules a `tick` entry for the state machine's next timer, in case the log stays idle. */
   scheduleTick(): void {
     const { stateMachine, clock, isLeader, runGuarded, propose } = this.#options;
     const dueMs = stateMachine.dueMs?.();

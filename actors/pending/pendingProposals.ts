@@ -59,9 +59,7 @@ export class PendingProposals {
     }
   }
 
-  /**
-   * Settles the proposals up to `index` as `unknown`, because a snapshot replaced their entries.
-   */
+  /** Settles the proposals up to `index` as `unknown`: a snapshot replaced their entries. */
   onSnapshotInstalled(index: number): void {
     const coveredProposals = this.#removeWhere((pending) => pending.index <= index);
     for (const { settle } of coveredProposals)

@@ -20,10 +20,7 @@ export class SequenceMap<T extends object> {
   #first = 0;
   #end = 0;
   #occupiedSlotCount = 0;
-  /**
-   * Entries with keys below `#first`. They are kept outside the ring buffer, so that a long-lived
-   * entry does not force the buffer to grow.
-   */
+  /** Entries with keys below `#first`. In the ring buffer, they would force it to grow. */
   #stragglers = new ChurnMap<number, T>();
 
   get size(): number {
@@ -74,10 +71,7 @@ export class SequenceMap<T extends object> {
     return values;
   }
 
-  /**
-   * Makes room in the ring buffer for a new highest key, by growing the buffer or by moving its
-   * oldest entries to `#stragglers`.
-   */
+  /** Fits a new highest key, by growing the ring or moving its oldest entries to `#stragglers`. */
   #extendTo(key: number): void {
     while (this.#occupiedSlotCount > 0 && key - this.#first >= this.#slots.length) {
       if (2 * this.#occupiedSlotCount >= this.#slots.length) this.#grow();

@@ -1,7 +1,4 @@
-/**
- * Evaluates queries once the leader has confirmed their read index. Applies backpressure, so that
- * results do not pile up for a slow client.
- */
+/** Evaluates queries whose read index is confirmed, with backpressure for slow clients. */
 
 import { errorMessageOf } from '../applying/applier.js';
 import type { ReadCallback } from '../pending/readQueue.js';
@@ -17,10 +14,7 @@ export interface QueryEvaluatorOptions {
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/**
- * Maximum size of a result that the leader sends back for a forwarded request. The forwarding
- * server computes a larger result from its own state.
- */
+/** The largest forwarded result. The forwarding server computes larger ones from its own state. */
 export const forwardedResultBytesMax = 64 * 1024;
 
 /** Backpressure: calls `run` when the client can accept a response. */
@@ -73,10 +67,7 @@ export class QueryEvaluator {
     });
   }
 
-  /**
-   * Evaluates a query, usually at once. Waits if the time budget of this event-loop tick is spent,
-   * or if the client cannot accept a response yet.
-   */
+  /** Evaluates a query once this tick has time left and the client can accept a response. */
   #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
     this.#timeSlicer.run(() => {
       let resultByteCount = 0;
@@ -101,10 +92,7 @@ export class QueryEvaluator {
   }
 }
 
-/**
- * Returns a request's backpressure hook. If the request has none, returns a hook that runs its
- * callback immediately.
- */
+/** Returns a request's backpressure hook, or else a hook that calls back immediately. */
 export function backpressureOf(request: Forwarded): Backpressure {
   return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
 }

@@ -36,17 +36,11 @@ import {
  * the leader's response decides which of the captured results is the right one.
  */
 export class ForwardedResults {
-  /**
-   * For each tagged command, the encoded results of the applied entries that carry its tag, by log
-   * index.
-   */
+  /** For each command tag, the encoded results of the entries with that tag, by log index. */
   readonly #resultsByTag = new SequenceMap<Map<number, Uint8Array>>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
-  /**
-   * The subscription to applied entries. It exists only while a forwarded command is waiting for
-   * its result.
-   */
+  /** The subscription to applied entries, while a forwarded command awaits its result. */
   #subscription: Subscription | undefined;
 
   constructor(actor: ServerActor, encodeValue: (value: unknown) => Uint8Array) {
@@ -103,10 +97,7 @@ export class ForwardedResults {
   }
 }
 
-/**
- * Omits a large result from the leader's response if the forwarding server captures the result from
- * its own state machine.
- */
+/** Omits a large result from the response if the forwarding server computes it too. */
 function omitLargeResult(
   request: ForwardRequest,
   response: ForwardAnswer,
@@ -205,10 +196,7 @@ export class RequestHandler {
     return () => {};
   }
 
-  /**
-   * Starts a membership change, and responds as soon as it has started. Callers follow its further
-   * progress in the log.
-   */
+  /** Responds as soon as the membership change has started. Callers follow it in the log. */
   #changeMembers(bytes: Uint8Array, respond: Respond): void {
     const change = decodeChange(bytes);
     if (typeof change === 'string') return respond({ type: 'threw', message: change });
@@ -264,10 +252,7 @@ export class RequestHandler {
     }
   }
 
-  /**
-   * Confirms leadership, and responds with the log index that must be applied before the query is
-   * evaluated.
-   */
+  /** Confirms leadership, and responds with the index that must be applied before the query. */
   #confirmRead(respond: Respond): void {
     const { actor } = this.#options;
     actor.read((rejection) => {

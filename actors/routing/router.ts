@@ -50,10 +50,7 @@ interface Route {
   readonly term: number;
   readonly stream: ForwardStream | undefined;
   readonly inFlight: SequenceMap<RoutedRequest>;
-  /**
-   * Requests that the leader rejected. To preserve their order, they are retried only once the
-   * route has no requests in flight.
-   */
+  /** Requests that the leader rejected. To keep order, they wait until none are in flight. */
   readonly rejected: RoutedRequest[];
   /** Whether the route is closing: it accepts no new requests, and waits for those in flight. */
   isDraining: boolean;
@@ -120,10 +117,7 @@ export class Router {
     this.#drainQueue();
   }
 
-  /**
-   * Fails unsent requests as `notDone`. Requests that were already sent are settled when their
-   * stream closes or the server stops.
-   */
+  /** Fails unsent requests as `notDone`. Sent ones settle when their stream or server stops. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelExpiryCheck?.();
@@ -246,9 +240,7 @@ export class Router {
     if (route.isDraining && route.inFlight.size === 0) this.#drainQueue();
   }
 
-  /**
-   * Produces a request's result from the local state, after the leader returned only a log index.
-   */
+  /** Computes a request's result locally, after the leader returned only a log index. */
   #completeLocally(index: number, request: RoutedRequest): void {
     const { actor, clock } = this.#options;
     const { id: requestId, payload, done, deadlineMs } = request;
@@ -256,10 +248,7 @@ export class Router {
     else this.#results.respondWhenApplied(index, requestId, { actor, clock, deadlineMs }, done);
   }
 
-  /**
-   * Handles a rejected request: stops sending new requests on its route, and schedules a retry
-   * ahead of later requests.
-   */
+  /** Pauses the route of a rejected request, and schedules a retry ahead of later requests. */
   #onRejected(route: Route, request: RoutedRequest, reason: string): void {
     request.lastRejection = reason;
     route.rejected.push(request);

@@ -1,7 +1,4 @@
-/**
- * Restores the state machine from a stored snapshot, chunk by chunk: at startup, and after a
- * follower has received a snapshot (§7).
- */
+/** Restores the state machine from a stored or received snapshot, chunk by chunk (§7). */
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';

@@ -30,10 +30,7 @@ export class SnapshotTaker {
     return this.#isInProgress;
   }
 
-  /**
-   * Starts writing `content`, a point-in-time view of the state. Must not be called while
-   * `isInProgress`.
-   */
+  /** Starts writing `content`, a frozen view of the state. `isInProgress` must be false. */
   take(content: SnapshotContent): void {
     this.#isInProgress = true;
     this.#options.store.createSnapshot(content.base, (error, writer) => {

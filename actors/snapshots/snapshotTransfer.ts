@@ -8,10 +8,7 @@ import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore
 import { turnLimits } from '../turnLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
-/**
- * Returns a decoder that checks a snapshot's integrity. The decoder also checks that the snapshot's
- * last included entry is `expected`.
- */
+/** Returns a decoder that checks a snapshot's integrity, and that it ends at `expected`. */
 function createVerifier(expected: LogBase, onHead?: (snapshot: Snapshot) => void): SnapshotDecoder {
   return new SnapshotDecoder({
     head: ({ base, configuration }) => {
@@ -29,19 +26,14 @@ export interface SnapshotSenderOptions {
   /** Maximum size of a chunk, in bytes. */
   readonly chunkBytesMax: number;
   readonly send: (to: ServerId, message: InstallSnapshotRequest) => void;
-  /**
-   * Called if the snapshot is missing, unreadable or damaged. Nothing is sent, and the statechart
-   * requests the chunk again.
-   */
+  /** Called if the snapshot cannot be read. The statechart then requests the chunk again. */
   readonly failed: (error: Error, to: ServerId, base: LogBase) => void;
 }
 
 interface OutgoingTransfer {
   readonly base: LogBase;
   reader: SnapshotReader | undefined;
-  /**
-   * A decoder that verifies the snapshot. It has consumed the first `verifiedBytes` bytes so far.
-   */
+  /** The decoder that verifies the snapshot. It has consumed `verifiedBytes` bytes. */
   verifier: SnapshotDecoder;
   verifiedBytes: number;
   /** The next chunk request to serve. A newer request replaces it. */
@@ -72,10 +64,7 @@ export class SnapshotSender {
     this.#serveNextRequest(to, transfer);
   }
 
-  /**
-   * Ends the transfer to this follower, so that the next chunk request opens the snapshot file
-   * again. Does nothing while I/O is pending.
-   */
+  /** Makes this follower's next chunk request reopen the snapshot file, unless I/O is pending. */
   reopen(to: ServerId): void {
     if (this.#transfers.get(to)?.isBusy === false) this.end(to);
   }
@@ -169,10 +158,7 @@ export class SnapshotSender {
   }
 }
 
-/**
- * Verifies the bytes read at `offset`, unless they were verified before. Returns an error if they
- * are damaged.
- */
+/** Verifies the bytes read at `offset`, at most once. Returns an error if they are damaged. */
 function verifyChunk(
   transfer: OutgoingTransfer,
   { length }: SnapshotReader,

@@ -68,10 +68,7 @@ export interface SnapshotsOptions {
   readonly covered: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
   readonly restored: () => void;
-  /**
-   * Called when restoring the state or taking a point-in-time view of it fails. The server must
-   * stop.
-   */
+  /** Called when restoring or freezing the state fails. The server must then stop. */
   readonly failed: (error: Error) => void;
 }
 
@@ -89,21 +86,13 @@ export class Snapshots {
   #snapshotIndex = 0;
   /** Whether the newest snapshot could not be read, and must be replaced. */
   #isDamaged = false;
-  /**
-   * Cancels the timer for the next attempt to replace a damaged snapshot; undefined if no timer is
-   * set.
-   */
+  /** Cancels the timer, if any, for the next attempt to replace a damaged snapshot. */
   #cancelReplacement: (() => void) | undefined;
-  /**
-   * The value of `appliedSinceSnapshot` at the moment when the snapshot in progress was started.
-   */
+  /** The value of `appliedSinceSnapshot` when the snapshot in progress was started. */
   #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The last included entry of the newest snapshot that is to be restored. No entries are applied
-   * while this is set.
-   */
+  /** The last entry of the newest snapshot to restore. No entries are applied while it is set. */
   #restoreTarget: LogBase | undefined;
   #isStopped = false;
 
@@ -218,10 +207,7 @@ export class Snapshots {
     this.#sender.send(effect);
   }
 
-  /**
-   * Ends the transfer to a follower if the follower's response shows that the snapshot is no longer
-   * needed.
-   */
+  /** Ends a transfer if the follower's response shows that it does not need the snapshot. */
   checkTransferDone(from: ServerId, before: ServerSnapshot, after: ServerSnapshot): void {
     const installing = before.context.leadership?.progress[from]?.installing;
     const { leadership } = after.context;
@@ -278,10 +264,7 @@ export class Snapshots {
     });
   }
 
-  /**
-   * Restores a received snapshot. If another restore is in progress, waits for that restore to end
-   * first.
-   */
+  /** Restores a received snapshot, after any restore that is already in progress. */
   restore(base: LogBase): void {
     this.#options.covered(base.index);
     this.#onNewSnapshot(base);

@@ -4,10 +4,7 @@
  * never thrown.
  */
 
-/**
- * Completion callback. Called exactly once, synchronously or later. If `error` is set, the
- * operation failed and `result` must be ignored.
- */
+/** Called exactly once, synchronously or later. If `error` is set, ignore `result`. */
 export type Done<T = void> = (error: Error | undefined, result: T) => void;
 
 /** Releases the folder lock. Idempotent. */
@@ -29,10 +26,7 @@ export interface DiskFile {
   close(done: Done): void;
 }
 
-/**
- * An append-only temporary file that is atomically renamed once it is complete. Calls must not
- * overlap.
- */
+/** An append-only temporary file, renamed atomically when complete. Calls must not overlap. */
 export interface GrowingFile {
   /** Appends all of `bytes`. The caller must not modify them until `done` is called. */
   write(bytes: Uint8Array, done: Done): void;
@@ -41,10 +35,7 @@ export interface GrowingFile {
    * on failure, the file is closed and its temporary name is removed.
    */
   commit(name: string, done: Done): void;
-  /**
-   * Closes and removes the file, ignoring errors. If the file is left behind, it is removed when a
-   * store next opens the folder.
-   */
+  /** Closes and removes the file, ignoring errors. Opening the store removes any leftover. */
   abandon(done: () => void): void;
 }
 
@@ -52,9 +43,7 @@ export interface GrowingFile {
 export interface ReadableFile {
   /** File size in bytes at the time of opening. */
   readonly length: number;
-  /**
-   * Reads `length` bytes at `offset`, or fewer at the end of the file. The caller owns the result.
-   */
+  /** Reads `length` bytes at `offset` (fewer at the file's end). The caller owns the result. */
   read(offset: number, length: number, done: Done<Uint8Array>): void;
   /** Closes the file. */
   close(done: () => void): void;

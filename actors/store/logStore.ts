@@ -41,9 +41,7 @@ export interface Identity {
   readonly clusterId: string;
   /** Name of the server, unique in its cluster. */
   readonly serverId: ServerId;
-  /**
-   * Random id of this folder. Lets peers detect a known server whose folder was wiped or swapped.
-   */
+  /** Random id of this folder. Peers use it to detect a wiped or swapped folder. */
   readonly storeId: string;
   /**
    * Bootstrap fingerprint: the initial members, as one string. Servers with different values belong
@@ -77,17 +75,11 @@ export interface Recovered {
 
 /** One write to the store. `entries` overwrite the log from the index of the first entry on. */
 export interface Write {
-  /**
-   * The write's sequence number. Writes are numbered consecutively from 1, and become durable in
-   * that order.
-   */
+  /** The write's sequence number, counted from 1. Writes become durable in this order. */
   readonly number: number;
   /** The current term. It is persisted only if `isVote` is true. */
   readonly currentTerm: number;
-  /**
-   * The candidate voted for in `currentTerm`, persisted only if `isVote` is true. Undefined clears
-   * the stored vote.
-   */
+  /** The vote in `currentTerm`, persisted only if `isVote`. Undefined clears the stored vote. */
   readonly votedFor: ServerId | undefined;
   /** Whether the term or the vote changed. If false, the stored term and vote are kept. */
   readonly isVote: boolean;
@@ -125,15 +117,9 @@ export interface SnapshotReader {
 
 /** Notifications from a store to its server. */
 export interface StoreListener {
-  /**
-   * Reports that all writes up to the given sequence number are durable. The reported numbers
-   * increase, and may skip values.
-   */
+  /** Reports that all writes up to `number` are durable. Numbers increase, and may skip. */
   persisted(number: number): void;
-  /**
-   * Reports that the store has failed permanently, so the server must stop. A failed sync is not
-   * retried.
-   */
+  /** Reports a permanent failure, so the server must stop. A failed sync is not retried. */
   failed(error: Error): void;
   /**
    * Reports whether the disk has free space for another segment. Without free space, the store
@@ -189,10 +175,7 @@ export interface LogStore {
    * repeatedly.
    */
   membersChanged?(): void;
-  /**
-   * Starts writing a snapshot that covers the log up to `base`. Several snapshots may be written
-   * concurrently, even for the same base.
-   */
+  /** Starts writing a snapshot up to `base`. Snapshots may overlap, even for the same base. */
   createSnapshot(base: LogBase, done: Done<SnapshotWriter>): void;
   /** Opens the committed snapshot for `base`. Fails if there is none. */
   openSnapshot(base: LogBase, done: Done<SnapshotReader>): void;
@@ -221,10 +204,7 @@ export class StoreDamaged extends Error {
   readonly file: string;
   /** Byte offset at which the damage starts. */
   readonly offset: number;
-  /**
-   * `problem` describes the damage. `remedy` tells the operator what to do, as a sentence without a
-   * final period.
-   */
+  /** `problem` describes the damage. `remedy` is advice to the operator, without a period. */
   constructor(file: string, offset: number, problem: string, remedy: string) {
     super(`${file}, byte ${offset}: ${problem}. ${remedy}`);
     this.name = 'StoreDamaged';

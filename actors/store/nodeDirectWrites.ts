@@ -10,22 +10,13 @@ import * as fs from 'node:fs';
 const blockBytes = 4096;
 /** Maximum size of the cached part of the file (the window). Larger writes use buffered I/O. */
 const windowBytesMax = 1024 * 1024;
-/**
- * Minimum number of bytes to read from disk when the cached window moves and its new content must
- * be loaded.
- */
+/** The minimum number of bytes to read from disk when the cached window moves. */
 const readAheadBytes = 256 * 1024;
 
-/**
- * The `statfs` types of ext4 and XFS. On other file systems, direct I/O is slower or behaves
- * differently.
- */
+/** The `statfs` types of ext4 and XFS. Elsewhere, direct I/O is slower or behaves differently. */
 const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
-/**
- * The constructor of a resizable ArrayBuffer. Such a buffer is page-aligned, and its pages are
- * allocated on first use.
- */
+/** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */
 const ResizableArrayBuffer = ArrayBuffer as unknown as new (
   length: number,
   options: { readonly maxByteLength: number },
@@ -77,10 +68,7 @@ export class DirectWrites {
     this.#blankFrom = isBlank ? 0 : size;
   }
 
-  /**
-   * Writes `bytes` durably and calls `done`. If direct I/O cannot be used, calls `fallback`
-   * instead, which must perform the whole write.
-   */
+  /** Writes `bytes` durably. If direct I/O cannot be used, `fallback` does the whole write. */
   write(offset: number, bytes: Uint8Array, done: fs.NoParamCallback, fallback: () => void): void {
     const start = offset - (offset % blockBytes);
     const end = Math.ceil((offset + bytes.length) / blockBytes) * blockBytes;
@@ -116,10 +104,7 @@ export class DirectWrites {
     fs.close(this.#descriptor, () => done());
   }
 
-  /**
-   * Moves the cached window to cover the blocks from `start` to `end`, and reports whether that
-   * succeeded.
-   */
+  /** Moves the cached window to the blocks from `start` to `end`, and reports success. */
   #moveWindow(
     start: number,
     end: number,

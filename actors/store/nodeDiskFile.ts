@@ -20,10 +20,7 @@ import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
 import { trackWrite } from './nodeThreadPool.js';
 
-/**
- * Whether to use O_DSYNC. The flag is used only on Linux. On other systems O_DSYNC does not flush
- * the drive's own cache, whereas Node's fdatasync does.
- */
+/** Only on Linux does O_DSYNC flush the drive's own cache, as Node's fdatasync does. */
 const usesWriteThrough = process.platform === 'linux';
 /** Flags for opening the descriptor of a {@link NodeDiskFile}. */
 export const writeThroughFlags =
@@ -130,10 +127,7 @@ class NodeReadableFile implements ReadableFile {
     fs.close(this.#descriptor, () => done());
   }
 
-  /**
-   * Reads into `bytes` until it is full, continuing after short reads. Stops early if a read
-   * returns no data, which means that the file was truncated.
-   */
+  /** Reads until `bytes` is full, or until a read returns no data because of truncation. */
   #readUntilFull(
     bytes: Uint8Array,
     filledBytes: number,
@@ -185,10 +179,7 @@ export function fillWithZeros(
   fillFrom(0);
 }
 
-/**
- * A `GrowingFile` is synced after this many bytes. Syncs are kept small because they delay writes
- * to the log.
- */
+/** A `GrowingFile` is synced after this many bytes, because large syncs delay the log. */
 const unsyncedBytesMax = 1024 * 1024;
 
 export interface GrowingFileOptions {

@@ -24,10 +24,7 @@ export const lockFileName = 'lock';
 /** Placeholder result, passed to a callback together with an error. */
 const noRelease: Release = (done) => done();
 
-/**
- * Receives the result of locking a folder. `hasLockSocket` is false if processes in other
- * containers cannot see the lock.
- */
+/** Receives a lock's result. Without a lock socket, other containers cannot see the lock. */
 type LockCallback = (error: Error | undefined, release: Release, hasLockSocket: boolean) => void;
 
 /** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */
@@ -74,10 +71,7 @@ function addLockSocket(path: string, release: Release, done: LockCallback): void
   );
 }
 
-/**
- * The folders that this process has locked with a PID file. In any other folder, a lock file with
- * this process's PID is stale.
- */
+/** The folders locked by this process. Any other lock file with its PID is stale. */
 const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */

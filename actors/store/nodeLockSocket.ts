@@ -13,10 +13,7 @@ import * as fs from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
-/**
- * State of another process's lock socket. Its owner holds the lock (`held`), is trying to acquire
- * it (`wanted`), or is gone (`silent`).
- */
+/** Another process holds the lock (`held`), is acquiring it (`wanted`), or is gone (`silent`). */
 type SocketState = 'held' | 'wanted' | 'silent';
 
 /** Removes the lock socket, which releases the lock. */
@@ -24,10 +21,7 @@ export type RemoveLockSocket = () => Promise<void>;
 
 const socketPrefix = 'lock.';
 const isLockSocket = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name);
-/**
- * Timeout for probing another lock socket, in ms. It is needed because a paused process accepts
- * connections but never responds.
- */
+/** Probes need a timeout, because a paused process accepts connections but never responds. */
 const probeTimeoutMs = 2_000;
 const retryIntervalMs = 20;
 
@@ -72,10 +66,7 @@ function listen(server: Server, path: string): Promise<void> {
   });
 }
 
-/**
- * Resolves to whether this process wins the lock against the others that want it. The winner
- * removes the stale sockets.
- */
+/** Resolves to whether this process wins the lock. The winner removes the stale sockets. */
 async function contendForLock(
   path: string,
   ownName: string,
@@ -97,10 +88,7 @@ async function contendForLock(
   }
 }
 
-/**
- * Connects to another lock socket to learn its state. If the connection is accepted, the socket's
- * owner counts as alive.
- */
+/** Asks another lock socket for its state. An owner that accepts the connection is alive. */
 function probe(path: string): Promise<SocketState> {
   return new Promise((resolve) => {
     const socket = connect(path);

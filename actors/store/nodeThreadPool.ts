@@ -8,10 +8,7 @@
  */
 import { randomFill } from 'node:crypto';
 
-/**
- * Interval between probe jobs, in ms. A probe that has not finished after this time is assumed to
- * be waiting for a thread.
- */
+/** Interval between probe jobs, in ms. A probe that takes longer is waiting for a thread. */
 const probeIntervalMs = 40;
 const threadCount = Number(process.env['UV_THREADPOOL_SIZE']) || 4;
 const probeBuffer = new Uint8Array(1);

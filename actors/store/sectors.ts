@@ -8,10 +8,7 @@ export function sectorEnd(offset: number): number {
   return (Math.floor(offset / sectorBytes) + 1) * sectorBytes;
 }
 
-/**
- * Splits `bytes[start..end)` at sector boundaries, and counts the parts that hold only zeros.
- * `offset` is the file offset of `bytes[start]`.
- */
+/** Counts the all-zero sectors of `bytes[start..end)`, which begins at file offset `offset`. */
 export function countZeroSectors(
   bytes: Uint8Array,
   start: number,
@@ -39,15 +36,10 @@ export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
 }
 
 const wordBytes = Int32Array.BYTES_PER_ELEMENT;
-/**
- * Number of leading bytes that are checked one at a time before scanning whole words. Most nonzero
- * data is detected within them.
- */
+/** Leading bytes that are checked singly before whole words. Most nonzero data shows there. */
 const bytewiseScanBytes = 16;
 
-/**
- * Returns the index of the first nonzero byte in `bytes[start..end)`, or `end` if there is none.
- */
+/** Returns the index of the first nonzero byte in `bytes[start..end)`, or else `end`. */
 function findNonZero(bytes: Uint8Array, start: number, end: number): number {
   const { buffer, byteOffset } = bytes;
   const wordsStart = Math.ceil((byteOffset + start + bytewiseScanBytes) / wordBytes) * wordBytes;

@@ -38,10 +38,7 @@ export class ClusterTime {
     this.#onSkew = onSkew;
   }
 
-  /**
-   * Corrects this server's clock if the message has a recently timestamped entry that shows the
-   * clock to be behind or far ahead.
-   */
+  /** Corrects this server's clock if a recent entry's timestamp shows it to be wrong. */
   onAppendEntries(message: AppendEntriesRequest): void {
     const entry = message.entries.at(-1);
     if (entry === undefined || !isFreshlyStamped(entry, message)) return;

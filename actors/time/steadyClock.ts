@@ -5,10 +5,7 @@
  */
 import type { Clock } from './clock.js';
 
-/**
- * If this clock differs from the wall clock by up to this many ms (as after an NTP adjustment), it
- * is corrected at once.
- */
+/** A difference from the wall clock of up to this many ms is corrected at once (NTP steps). */
 const instantCorrectionMsMax = 20;
 /** A difference from the wall clock of more than this many ms is reported as a jump. */
 export const jumpMinMs = 1_000;
@@ -17,19 +14,13 @@ export const jumpMinMs = 1_000;
  * `instantCorrectionMsMax`. At this rate, correcting a 30-minute difference takes ten hours.
  */
 const slewRate = 0.05;
-/**
- * Each call of `wallMs` corrects the clock in proportion to the time since the previous call. That
- * time is capped at this many ms.
- */
+/** `wallMs` corrects in proportion to the time since its last call, capped at this many ms. */
 const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {
   /** How far the underlying wall clock is ahead of this clock, in ms. */
   readonly aheadMs: number;
-  /**
-   * Sets this clock to `wallMs`, a more trustworthy time from the cluster. Does nothing if the
-   * difference is at most `jumpMinMs`.
-   */
+  /** Sets this clock to the cluster's time `wallMs`, if they differ by more than `jumpMinMs`. */
   setWallTime(wallMs: number): void;
 }
 

@@ -18,10 +18,7 @@ interface Timer {
   deadlineMs: number;
   /** The duration that the timer was last set to, in ms. */
   periodMs: number;
-  /**
-   * When the underlying clock callback is next due, which may be before the deadline; Infinity if
-   * none is scheduled.
-   */
+  /** When the clock callback is due, which may be before the deadline; Infinity if never. */
   wakeMs: number;
   cancel: Cancel;
 }

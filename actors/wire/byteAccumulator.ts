@@ -9,15 +9,9 @@ import { ByteWriter } from './bytes.js';
 
 /** Chunks below this size are copied at once, since retaining a chunk has a memory overhead. */
 const retainedChunkBytesMin = 4096;
-/**
- * The minimum total size for which the final buffer is allocated early. For less data, joining the
- * chunks at the end is fast enough.
- */
+/** From this total size, the final buffer is allocated early. Below it, chunks are joined. */
 const preallocateBytesMin = 1024 * 1024;
-/**
- * The final buffer is allocated early only if its size is at most this multiple of the bytes
- * received so far.
- */
+/** The final buffer is allocated early only up to this multiple of the bytes received. */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {

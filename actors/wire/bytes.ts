@@ -16,10 +16,7 @@ const retainedBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
 
 const encoder = new TextEncoder();
-/**
- * With these options, the decoder rejects invalid UTF-8 and keeps a leading U+FEFF. By default, it
- * would drop that character.
- */
+/** Makes the decoder reject invalid UTF-8, and keep a leading U+FEFF instead of dropping it. */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 const decoder = new TextDecoder('utf-8', decoderOptions);
 
@@ -122,10 +119,7 @@ export class ByteWriter {
     return start;
   }
 
-  /**
-   * Grows the buffer to at least `lengthMin` plus some headroom. Without the headroom, a small
-   * write after a large one would double the buffer.
-   */
+  /** Grows to `lengthMin` plus headroom, so that a following small write needs no doubling. */
   #grow(lengthMin: number): void {
     const withHeadroom = lengthMin + (lengthMin >>> 3);
     const largerBuffer = new Uint8Array(Math.max(withHeadroom, this.#bytes.length * 2));

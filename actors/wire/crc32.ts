@@ -8,9 +8,7 @@
 
 const tableCount = 8;
 
-/**
- * Builds the lookup tables. Table k holds the CRC contribution of a byte followed by k more bytes.
- */
+/** Builds the lookup tables. Table k holds the CRC of a byte followed by k more bytes. */
 function makeTables(): Int32Array[] {
   const baseTable = new Int32Array(256).map((_, byte) => {
     let crc = byte;

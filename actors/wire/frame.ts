@@ -25,10 +25,7 @@ export const frameParts = [
 
 export type FramePart = (typeof frameParts)[number];
 
-/**
- * Receives a frame body. If only part of a fragment has arrived, that part is delivered as a
- * fragment of its own.
- */
+/** Receives a frame body. A partly received fragment is delivered as a fragment of its own. */
 export type FrameHandler = (body: Uint8Array, part: FramePart) => void;
 
 /** The header word holds the length in its low 24 bits and the frame kind above them. */

@@ -1,7 +1,4 @@
-/**
- * Reassembles a fragmented message. Memory use grows with the bytes that have actually arrived, not
- * with the length that the sender announces.
- */
+/** Reassembles a fragmented message. Memory grows with the bytes received, not those announced. */
 
 import { ByteAccumulator } from './byteAccumulator.js';
 import { loadU32 } from './bytes.js';

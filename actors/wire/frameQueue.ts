@@ -1,7 +1,4 @@
-/**
- * A connection's send queue. Long messages leave it one fragment at a time, so that urgent frames
- * can be sent in between.
- */
+/** A connection's send queue. Urgent frames can pass between the fragments of long messages. */
 import { ByteWriter, storeU32 } from './bytes.js';
 import {
   beginFrame,
@@ -59,9 +56,7 @@ export class FrameQueue {
     return this.#tailWriter;
   }
 
-  /**
-   * Completes the frame and returns its body size. Drops the frame if its body exceeds `bytesMax`.
-   */
+  /** Completes the frame and returns its body size. Drops a body larger than `bytesMax`. */
   endFrame(bytesMax: number): number {
     const bodyBytes = endFrame(this.#tailWriter, this.#frameStart);
     if (bodyBytes > frameBytesMax || bodyBytes > bytesMax) {

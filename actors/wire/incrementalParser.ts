@@ -7,9 +7,7 @@
  */
 export type ByteParser<T> = Generator<number, T, Uint8Array>;
 
-/**
- * Feeds input to one parser. If the parser throws, `push` rethrows and must not be called again.
- */
+/** Feeds input to one parser. After the parser has thrown, `push` must not be called again. */
 export class ByteFeed<T> {
   readonly #parser: ByteParser<T>;
   #parserStep: IteratorResult<number, T>;

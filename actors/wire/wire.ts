@@ -33,10 +33,7 @@ export const typeCodes: Readonly<Record<MessageType, number>> = {
   TimeoutNowRequest: 9,
 };
 
-/**
- * Size of an AppendEntriesRequest with one empty entry. Among messages without entries, only
- * snapshot chunks can reach this size.
- */
+/** Size of an AppendEntries with one empty entry. Other messages are smaller, except chunks. */
 export const entryMessageBytesMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
 
 /** Whether `body` is long enough to contain an entry. */
@@ -50,9 +47,7 @@ export function mayCarryEntries(body: Uint8Array): boolean {
  */
 export const largePayloadBytesMin = 64 * 1024;
 
-/**
- * Returns the payload of a single-entry message if it is large enough to be sent without a copy.
- */
+/** Returns the payload of a single-entry message that is large enough to send without a copy. */
 export function largePayloadOf(message: Message): Uint8Array | undefined {
   if (message.type !== 'AppendEntriesRequest' || message.entries.length !== 1) return undefined;
   const { bytes } = message.entries[0]!;

@@ -50,10 +50,7 @@ export function runAndClose(load: Load, stop: StopCondition): Promise<LoadResult
 export interface LoadProtocol {
   /** Bytes to send before the first request. */
   readonly preface?: Uint8Array;
-  /**
-   * Encodes up to `count` requests that start now, and returns how many it encoded. The bytes must
-   * not be modified afterwards.
-   */
+  /** Encodes up to `count` requests and returns how many. The bytes must then stay unchanged. */
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
   /**
    * Parses a received chunk. For each response that the chunk completes, calls `onResponse` with
@@ -63,9 +60,7 @@ export interface LoadProtocol {
   receive(chunk: Uint8Array, onResponse: (startMs: number) => void): Uint8Array | undefined;
 }
 
-/**
- * Opens connections to a loopback port, and divides the `outstanding` operations evenly among them.
- */
+/** Opens loopback connections, and divides the `outstanding` operations evenly among them. */
 export async function openClosedLoop(
   port: number,
   connections: number,

@@ -44,10 +44,7 @@ const idleMegabytesMax = 120;
 /** If other processes use more cores than this, the comparison of the two systems is unreliable. */
 const otherCoresMax = 0.3;
 
-/**
- * Runs the benchmark, and returns whether all targets were met. Throws if a system is not durable
- * or a request fails.
- */
+/** Returns whether all targets were met. Throws if a system is not durable or a request fails. */
 export async function run(print: Print): Promise<boolean> {
   if (process.platform !== 'linux') {
     print(`skipped: processor time is read from /proc, which ${process.platform} does not have`);
@@ -66,10 +63,7 @@ export async function run(print: Print): Promise<boolean> {
   return missedTargets.length === 0;
 }
 
-/**
- * Runs all workloads on both systems. Returns a message for each target that `subject` misses,
- * relative to `baseline`.
- */
+/** Runs all workloads on both systems. Returns a message for each target that `subject` misses. */
 async function compareContenders(
   subject: Contender,
   baseline: Contender,
@@ -99,10 +93,7 @@ async function compareContenders(
   }
 }
 
-/**
- * Starts a system, checks its durability and writes every key. Returns the memory use of an idle
- * server, in MB.
- */
+/** Starts a system, checks its durability and writes every key. Returns its idle memory in MB. */
 async function prepareContender(contender: Contender, folder: string, print: Print) {
   await contender.cluster.startAll({ bootstrap: true });
   const { pids } = contender.cluster;

@@ -22,10 +22,7 @@ const ackFlag = 0x1;
 const endHeadersFlag = 0x4;
 
 const http2HeaderBytes = 9;
-/**
- * The largest frame payload, in bytes. This client does not change HTTP/2's default for
- * SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2).
- */
+/** The largest frame payload: the default of SETTINGS_MAX_FRAME_SIZE (RFC 9113 §6.5.2). */
 const frameBytesMax = 16_384;
 const encoder = new TextEncoder();
 
@@ -67,10 +64,7 @@ function connectionPreface(): Uint8Array {
   ]);
 }
 
-/**
- * Encodes the headers of a connection's first call. Four of these headers are added to the HPACK
- * dynamic table.
- */
+/** Encodes the headers of a connection's first call. Four of them enter the HPACK table. */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,
@@ -84,10 +78,7 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   ]);
 }
 
-/**
- * Encodes the headers of later calls as references to the HPACK dynamic table, whose newest entry
- * has index 62.
- */
+/** Encodes later calls' headers as references to the HPACK table, whose newest index is 62. */
 export function repeatedHeaderBlock(): Uint8Array {
   const references = Uint8Array.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62);
   return concatenate([methodPost, schemeHttp, references]);
@@ -107,10 +98,7 @@ export type OnFrame = (
 export class FrameScanner {
   #partialFrame = new Uint8Array(0);
 
-  /**
-   * Reports each frame that `chunk` completes. The caller may overwrite `chunk` afterwards. Throws
-   * if a frame exceeds the maximum size.
-   */
+  /** Reports each frame that `chunk` completes, without retaining it. Throws for a huge frame. */
   scan(chunk: Uint8Array, onFrame: OnFrame): void {
     const bytes =
       this.#partialFrame.length === 0 ? chunk : concatenate([this.#partialFrame, chunk]);
@@ -200,10 +188,7 @@ export function openGrpcLoad(
 const receiveWindowBytes = 2 ** 30;
 /** The initial send window (RFC 9113, section 6.9.2). */
 const sendWindowBytes = 65_535;
-/**
- * Slots in the ring buffers that track calls. The oldest and the newest call in flight must be
- * fewer than this many calls apart.
- */
+/** Size of the ring buffers that track calls. The calls in flight must span fewer slots. */
 const callSlotCount = 2 ** 16;
 const openingStreamId = 1;
 const headerBlockBytes = repeatedHeaderBlock().length;

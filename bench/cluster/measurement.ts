@@ -103,10 +103,7 @@ export interface Measurement {
   readonly generatorMicroseconds: number;
 }
 
-/**
- * Warms up, then measures one round of the workload against the leader. Rejects if an operation
- * fails.
- */
+/** Warms up, then measures one round against the leader. Rejects if an operation fails. */
 async function measureRound(contender: Contender, workload: Workload): Promise<Measurement> {
   const { kind, connections, outstanding } = workload;
   const port = await contender.cluster.leaderPort();
@@ -173,10 +170,7 @@ export function compareWithTarget(
   return { target, throughputRatio, cpuEfficiencyRatio, missed: isMet ? undefined : message };
 }
 
-/**
- * Alternates the contenders (A, B, A, B...), so that noise affects them equally. Prints a table,
- * and returns the medians in the order of `contenders`.
- */
+/** Alternates the contenders to spread noise. Prints a table, and returns each one's median. */
 export async function measureAlternately(
   contenders: readonly Contender[],
   workload: Workload,

@@ -73,10 +73,7 @@ export interface RespOperation {
   readonly replyBytes: number;
 }
 
-/**
- * Returns a generator that pipelines the outstanding requests over up to `connections` TCP
- * connections. `keys` defaults to all benchmark keys.
- */
+/** Returns a generator that pipelines over up to `connections` sockets. Default `keys`: all. */
 export function respGenerator(connections: number, keys?: readonly string[]): LoadGenerator {
   return {
     open: (port, kind, outstanding) =>

@@ -32,10 +32,7 @@ function isWithin(inner: Interval, outer: Interval): boolean {
   return inner.startMs >= outer.startMs - toleranceMs && inner.endMs <= outer.endMs + toleranceMs;
 }
 
-/**
- * Number of `Date.now()` ticks to sample. A single sample is not enough, because the process may be
- * preempted and notice the tick late.
- */
+/** Ticks of `Date.now()` to sample. The process may be preempted and see any one tick late. */
 const clockSampleCount = 10;
 
 /**

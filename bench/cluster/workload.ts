@@ -46,8 +46,5 @@ export class RequestBlock {
   }
 }
 
-/**
- * The step between consecutive key indexes. It is a prime, and so coprime to every key count used
- * here, which ensures that each key is visited.
- */
+/** The step between key indexes. It is coprime to every key count, so each key is visited. */
 const keyStride = 7919;

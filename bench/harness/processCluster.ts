@@ -1,7 +1,4 @@
-/**
- * Base class of the benchmarks' clusters. It runs one process per server, and can start, kill and
- * suspend these processes.
- */
+/** Base class of the benchmarks' clusters: starts, kills and suspends one process per server. */
 import {
   ClusterPoller,
   type ClusterStatus,
@@ -38,10 +35,7 @@ export abstract class ProcessCluster {
 
   protected abstract spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess;
 
-  /**
-   * Fetches the status of each member. This implementation queries raftchart servers; other systems
-   * override it.
-   */
+  /** Fetches the status of each raftchart member. Other systems override this method. */
   protected fetchStatuses(): Promise<ClusterStatus> {
     return Promise.all(this.memberPorts.map(fetchStatus));
   }

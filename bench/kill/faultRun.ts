@@ -14,10 +14,7 @@ import { summaryLines } from './summary.js';
 import { runTrial } from './trial.js';
 import { verifyOutages, verifyReadings } from './verify.js';
 
-/**
- * Runs the scenario, and returns a message for each violated guarantee. Data and logs go under
- * `folder`.
- */
+/** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runFaults(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const cluster = await RaftchartCluster.create(folder);

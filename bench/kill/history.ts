@@ -3,10 +3,7 @@ import type { AppendOutcome } from './appending/appender.js';
 
 /** One append of a tag to a key. */
 export interface SentTag {
-  /**
-   * The appended string. It is unique and ends in a semicolon, so a value can be split into its
-   * tags.
-   */
+  /** The appended string. It is unique and ends in a semicolon, which separates the tags. */
   readonly tag: string;
   readonly key: string;
   readonly sentMs: number;
@@ -62,10 +59,7 @@ export class AppendHistory {
     return this.#lastAcknowledgedMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
-  /**
-   * Counts the outcomes for workers whose names start with `prefix`. Appends still in flight count
-   * as `unknown`.
-   */
+  /** Counts outcomes for the workers named `prefix`*. Appends in flight count as `unknown`. */
   countOutcomes(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;

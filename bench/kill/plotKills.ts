@@ -57,10 +57,7 @@ export function parseRows(text: string): readonly KillRow[] {
   return lines.map((line) => JSON.parse(line) as KillRow);
 }
 
-/**
- * Returns the number of histogram bins in a row. The row is cut short if the next round begins
- * within its time window.
- */
+/** Returns the number of histogram bins in a row. The next round may cut a row short. */
 function binCount(endedMs: number): number {
   return Math.floor((beforeMs + Math.min(endedMs, afterMs)) / binMs);
 }
@@ -144,10 +141,7 @@ function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
   ];
 }
 
-/**
- * Returns the SVG path of the histogram, clipped at `countMax`. The coordinates are in bins and
- * counts, since integers keep the path string short.
- */
+/** Returns the histogram's SVG path, clipped at `countMax`. Its units are bins and counts. */
 function histogramPath(counts: readonly number[], countMax: number): string {
   let path = 'M0 0';
   let [previousHeight, runLength] = [0, 0];

@@ -1,7 +1,4 @@
-/**
- * Ids that give each kind of random choice in the kill test its own sequence of numbers from
- * `draw`. They differ from the ids in sim/random.ts.
- */
+/** Ids of the kill test's random streams for `draw`. They differ from those in sim/random.ts. */
 export const randomStreams = {
   quiet: 100,
   follower: 101,

@@ -1,7 +1,4 @@
-/**
- * Runs an administrative `raftchart` command, and retries it on failure, since servers are being
- * killed at the same time.
- */
+/** Runs a `raftchart` command with retries, because servers are being killed meanwhile. */
 import { join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
 import { spawnRaftchart } from '../harness/processes.js';

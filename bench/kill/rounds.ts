@@ -45,10 +45,7 @@ export interface PlannedRound {
   readonly follower: number;
 }
 
-/**
- * A completed round. A round lasts from its own fault until the next round's fault. Times come from
- * the clock of the append history.
- */
+/** A round, which lasts from its fault to the next one. Times are those of the append history. */
 export interface Round extends PlannedRound {
   /** The time just before the fault's first signal was sent. */
   readonly beganMs: number;
@@ -61,10 +58,7 @@ export interface Round extends PlannedRound {
   readonly outage?: Outage;
   /** When all servers had caught up. */
   readonly recoveredMs: number;
-  /**
-   * The load generator's longest event-loop stall, which may explain part of a pause in
-   * acknowledgements.
-   */
+  /** The load generator's longest event-loop stall, which may explain part of a gap. */
   readonly stallMs: number;
 }
 
@@ -98,18 +92,11 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
   }));
 }
 
-/**
- * The minimum length of a reported gap in acknowledgements. A shorter gap is reported only if it is
- * the longest of its round.
- */
+/** A shorter gap in acknowledgements is reported only if it is the longest of its round. */
 export const reportedMsMin = 100;
-/**
- * Limit for the median gap in acknowledgements, over the rounds that kill or suspend the leader.
- */
+/** Limit for the median gap in acknowledgements, over rounds that kill or suspend the leader. */
 export const medianMsMax = 500;
-/**
- * Limit for a single gap in acknowledgements: twice the maximum election timeout, plus a margin.
- */
+/** Limit for one gap in acknowledgements: twice the maximum election timeout, plus a margin. */
 export const longestMsMax = 2 * defaultSettings.electionTimeoutMaxMs + 200;
 
 export interface RoundGaps {
@@ -126,10 +113,7 @@ export interface RoundGaps {
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 
-/**
- * Returns, for each round, the gaps in acknowledgements that end during that round.
- * `acknowledgedMs` must be ascending.
- */
+/** Returns the gaps that end in each round. `acknowledgedMs` must be ascending. */
 export function gapsOfRounds(
   rounds: readonly Round[],
   acknowledgedMs: readonly number[],
@@ -141,10 +125,7 @@ export function gapsOfRounds(
   }));
 }
 
-/**
- * Returns the median gap in acknowledgements over the rounds that killed or suspended the leader,
- * if there were any.
- */
+/** Returns the median gap over the rounds that killed or suspended the leader, if any did. */
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const gapsMs = gaps
     .filter(({ round }) => leaderFaults.has(round.fault))

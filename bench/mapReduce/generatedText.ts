@@ -18,10 +18,7 @@ export class GeneratedText {
     writeFileSync(path, '');
   }
 
-  /**
-   * Appends text until the file has at least `bytes` bytes. It may grow larger by up to about 100
-   * kB.
-   */
+  /** Appends text until the file has at least `bytes` bytes, and at most about 100 kB more. */
   growTo(bytes: number): void {
     while (this.#byteCount < bytes) {
       const block = this.#randomBlock();

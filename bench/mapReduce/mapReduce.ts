@@ -17,16 +17,10 @@ import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
 const roundCount = 3;
-/**
- * Returns the speedup that a second worker must achieve. The required speedup is lower for small
- * inputs, where startup time dominates.
- */
+/** The required speedup from a second worker. It is lower when startup time dominates. */
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 
-/**
- * Runs the benchmark, prints its results, and returns whether every target was met. Throws if the
- * runs produce different word counts.
- */
+/** Prints results, and returns whether all targets were met. Throws if word counts differ. */
 export async function run(print: Print, megabytes = defaultMegabytes) {
   const folder = makeBenchFolder();
   const inputPath = join(folder, 'text.txt');
@@ -62,10 +56,7 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   );
 }
 
-/**
- * Runs each contender several times, and returns its fastest run. Throws if the runs produce
- * different word counts.
- */
+/** Returns each contender's fastest of several runs. Throws if their word counts differ. */
 function fastestRuns(contenders: readonly (() => TimedRun)[]): TimedRun[] {
   const results = Array.from({ length: roundCount }, () => contenders.map((run) => run()));
   const [{ counts }] = results[0] as [TimedRun];

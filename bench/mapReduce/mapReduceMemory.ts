@@ -18,10 +18,7 @@ import { type MemoryPoint, plotMemory } from './plotMemory.js';
 const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 const picturePath = 'docs/pictures/mapreduce-memory.svg';
 
-/**
- * A worker's memory limit: the default of --memory-bytes plus the overhead that docs/mapreduce.md
- * states.
- */
+/** A worker's limit: the default of --memory-bytes plus the overhead in docs/mapreduce.md. */
 const limitMb = 67 + 160;
 
 const apps = [
@@ -96,10 +93,7 @@ async function measureJob(app: string, inputPath: string, megabytes: number, fol
   return { megabytes, worker: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
 }
 
-/**
- * The interval between memory samples. It is short because the kernel forgets a process's peak
- * memory when the process exits.
- */
+/** Samples are frequent, because the kernel forgets the peak memory of a process that exits. */
 const sampleIntervalMs = 20;
 
 /** Tracks the peak resident memory (VmHWM) of a process and its direct children. */

@@ -1,7 +1,4 @@
-/**
- * Baseline word count in one process. It streams the file named by its argument, and counts the
- * words in a Map.
- */
+/** The baseline: one process streams the file in its argument and counts words in a Map. */
 import { createReadStream } from 'node:fs';
 import process from 'node:process';
 import { createInterface } from 'node:readline';

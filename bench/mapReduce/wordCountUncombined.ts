@@ -1,6 +1,4 @@
-/**
- * Word count without `combine`. It emits a pair per word, which maximizes the data spilled to disk.
- */
+/** Word count without `combine`. A pair for each word maximizes the data spilled to disk. */
 import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 
 export const wordCountUncombined: MapReduceApp<number> = {

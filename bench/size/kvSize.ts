@@ -16,10 +16,7 @@ const pauseMsMax = 100;
 /** The chunk size in which a snapshot is installed or read from disk. */
 const chunkBytes = 64 * 1024;
 
-/**
- * Runs the benchmark, prints its results, and returns whether all event-loop pauses were within the
- * limit.
- */
+/** Runs and prints the benchmark. Returns whether all event-loop pauses were within the limit. */
 export async function run(print: Print, keys = defaultKeyCount): Promise<boolean> {
   print(
     `Key-value store: ${formatNumber(keys)} keys of 16 bytes, values of ${valueBytes}, one core`,

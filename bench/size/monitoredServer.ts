@@ -52,10 +52,7 @@ export class MonitoredServer {
     return parseReports(this.#process?.output() ?? '');
   }
 
-  /**
-   * Calls `check` on the process's reports until `check` returns a value. Throws if the process
-   * exits first.
-   */
+  /** Polls the process's reports until `check` returns a value. Throws if the process exits. */
   waitForReport<T>(
     description: string,
     check: (reports: readonly ServerReport[]) => T | undefined,
@@ -71,10 +68,7 @@ export class MonitoredServer {
     return this.waitForReport(description, (reports) => firstTimeWhen(reports, matches));
   }
 
-  /**
-   * Returns a server with the same id and ports as this one, but with the given folder and
-   * settings.
-   */
+  /** Returns a server with this id and these ports, but the given folder and settings. */
   withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
     return new MonitoredServer({ ...this.options, folder, settings });
   }
@@ -86,10 +80,7 @@ export class MonitoredServer {
     return this.waitForStatus('a snapshot', ({ snapshotIndex }) => snapshotIndex >= targetIndex);
   }
 
-  /**
-   * Waits until at least `entries` log entries are applied, takes a snapshot, and waits until the
-   * log is compacted.
-   */
+  /** Takes a snapshot once `entries` entries are applied, and waits for log compaction. */
   async compact(entries: number): Promise<void> {
     await this.waitForStatus(
       'all entries to be applied',
@@ -119,9 +110,7 @@ export class MonitoredServer {
   }
 }
 
-/**
- * Waits until there is a leader and the servers have applied the leader's log. Returns the leader.
- */
+/** Returns the leader, once there is one and all servers have applied its log. */
 export async function findLeader(servers: readonly MonitoredServer[]): Promise<MonitoredServer> {
   const statuses = async () =>
     servers.map((server) => {

@@ -129,10 +129,7 @@ async function fillLog(folder: string, count: number): Promise<void> {
   await new Promise<void>((resolve) => store.close(resolve));
 }
 
-/**
- * Builds the log entry that sets key number `key`. Index 1 holds the bootstrap configuration, so
- * the SETs start at index 2.
- */
+/** Builds the entry that sets key number `key`. SETs start at index 2, after the configuration. */
 function setEntry(term: number, key: number): Entry {
   const command = encodeCommand(operation.set, 0, encoder.encode(keyName(key)), encodedValue);
   return { ...proposal('command', command), index: key + 2, term, stampMs: 1_700_000_000_000 };

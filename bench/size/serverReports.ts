@@ -79,10 +79,7 @@ export function peakMemoryWithin(reports: Reports, fromMs: number, toMs: number)
   return maxOf([0, ...inRange.map(({ rssBytes }) => rssBytes)]);
 }
 
-/**
- * Returns the time at which a follower first applied its leader's last reported commit index, or
- * undefined if it never did.
- */
+/** Returns when a follower first applied its leader's last reported commit index, if it did. */
 export function caughtUpMs(follower: Reports, leader: Reports): number | undefined {
   let nextLeaderIndex = 0;
   const caughtUpReport = follower.find(({ atMs, status }) => {

@@ -26,10 +26,7 @@ const defaultKeyCount = 1_000_000;
 const fillOutstanding = 512;
 const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
 
-/**
- * Runs the benchmark, prints its results, and returns true if no server's event loop paused for too
- * long and no election took place.
- */
+/** Runs and prints the benchmark. Returns false after a long event-loop pause or an election. */
 export async function run(print: Print, keys = defaultKeyCount): Promise<boolean> {
   print(`Three servers, ${formatNumber(keys)} keys of 16 bytes, values of 100`);
   const servers = await createMonitoredServers(join(makeBenchFolder(), 'filled'), 3);
@@ -203,10 +200,7 @@ export class JoinTrial {
     return this.#printPauses(print, this.#servers, statsDuring);
   }
 
-  /**
-   * Starts the joining server and injects the fault. Returns the Unix time in ms at which the
-   * server caught up.
-   */
+  /** Starts the joining server and injects the fault. Returns when it caught up, in Unix ms. */
   async #startJoiner(): Promise<number> {
     const joiner = this.#joiner;
     joiner.start();

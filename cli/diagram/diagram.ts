@@ -98,10 +98,7 @@ function transformedChart(
     : withOptionErrors('--active', () => withActive(selectedPart, active));
 }
 
-/**
- * Calls `transform`. If the call fails on an unknown state name, reports the failure as bad input
- * for `option`.
- */
+/** Calls `transform`, and reports an unknown state name as bad input for `option`. */
 function withOptionErrors(option: string, transform: () => Chart): Chart {
   try {
     return transform();
@@ -161,10 +158,7 @@ function parseCounts(text: string, fileName: string): Coverage {
   }
 }
 
-/**
- * Throws if `counts` has entries but none of them names a transition of this chart. Additional
- * entries for other charts are allowed.
- */
+/** Throws if `counts` has entries, but none that names a transition of this chart. */
 function assertCountsMatch(chart: Chart, counts: Coverage, fileName: string): void {
   const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
     transitions.map(({ line }) => line),

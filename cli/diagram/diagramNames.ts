@@ -1,7 +1,4 @@
-/**
- * Lists the names of the formats and built-in charts, so that the CLI can show them without loading
- * the diagram code.
- */
+/** The names of formats and built-in charts. The CLI shows them without loading diagram code. */
 
 export const diagramFormats = ['svg', 'mermaid', 'dot', 'json', 'scxml', 'plantuml'] as const;
 

@@ -74,10 +74,7 @@ async function loadExports(file: string): Promise<Readonly<Record<string, unknow
   }
 }
 
-/**
- * Returns the exported machine with the given name. Without a name, returns the default export, or
- * else the only machine that the module exports.
- */
+/** Returns the named export, or else the default export, or else the module's only machine. */
 function selectMachine(
   exported: Readonly<Record<string, unknown>>,
   file: string,

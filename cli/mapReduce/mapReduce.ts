@@ -22,10 +22,7 @@ export async function mapReduce(invocation: MapReduceInvocation): Promise<void> 
   }
 }
 
-/**
- * Runs a job. The worker processes start first, so that they boot while the coordinator's modules
- * load.
- */
+/** Runs a job. The workers start first, so that they boot while the coordinator loads. */
 async function runJob({
   files,
   options,

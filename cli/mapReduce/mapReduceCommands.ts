@@ -161,10 +161,7 @@ function addAppOptions(command: Command): Command {
     .option('--set <name=value>', 'parameter of the app; may be repeated', parameterValue, {});
 }
 
-/**
- * Parses one `--set name=value` option. Returns a copy of `previous` that includes the new
- * parameter.
- */
+/** Parses one `--set name=value`, and returns a copy of `previous` with that parameter. */
 function parameterValue(text: string, previous: Parameters): Parameters {
   const [name = '', value] = text.split(/=(.*)/su);
   if (name === '' || value === undefined) {

@@ -1,7 +1,4 @@
-/**
- * Displays the progress of `mapreduce run`. On a terminal, the display is redrawn in place. Without
- * a terminal, one line is printed per stage.
- */
+/** Shows the progress of `mapreduce run`: redrawn on a terminal, else one line per stage. */
 
 import { oneLine } from '../../actors/sanitizeText.js';
 import { formatLocation, type JobPlan } from '../../services/mapReduce/job/jobPlan.js';
@@ -33,10 +30,7 @@ function rateText(bytes: number, seconds: number): string {
   return `${sizeText(seconds > 0 ? bytes / seconds : 0)}/s`;
 }
 
-/**
- * Describes a part of the input that the job skipped. The reason for skipping is reduced to a
- * single line, because user code may supply several lines.
- */
+/** Describes skipped input in one line, even if user code gave a reason of several lines. */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
 }
@@ -65,10 +59,7 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
 }
 
-/**
- * Estimates the time left, assuming that all tasks take equally long. Returns an empty list once
- * the job has ended.
- */
+/** Estimates the time left as if all tasks took equally long. Empty once the job has ended. */
 function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);

@@ -85,10 +85,7 @@ function jobOptionsOf(
   };
 }
 
-/**
- * Waits for the job to end. A stop signal cancels a local job. If the job runs on a cluster, the
- * signal ends only the wait, and the job continues.
- */
+/** Waits for the job. A stop signal cancels a local job, but lets a job on a cluster continue. */
 async function waitForJob(
   run: MapReduceRun,
   { cluster }: MapReduceRunOptions,

@@ -47,10 +47,7 @@ export async function mapReduceServe(options: MapReduceServeOptions): Promise<vo
   await server.stop();
 }
 
-/**
- * Creates the server's TCP transport. The transport does not read its TLS files until it opens, so
- * errors in those files are reported only then.
- */
+/** Creates the server's TCP transport, which reads its TLS files only when it opens. */
 function transportOf(options: MapReduceServeOptions) {
   const { listen } = options;
   const token = readTokenFile(options.clientTokenFile);

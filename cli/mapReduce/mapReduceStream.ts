@@ -16,10 +16,7 @@ import type { StreamOptions } from './mapReduceOptions.js';
 /** The exit code that a shell reports for SIGPIPE. */
 const brokenPipeExitCode = 128 + 13;
 
-/**
- * Runs the app's map or reduce function on standard input, and writes the result to standard
- * output. Rejects with a `CliError` on failure.
- */
+/** Runs map or reduce from standard input to standard output. Rejects with a `CliError`. */
 export async function mapReduceStream(
   type: 'map' | 'reduce',
   { app: name, set, separator, encoding }: StreamOptions,

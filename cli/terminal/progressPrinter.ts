@@ -1,14 +1,8 @@
-/**
- * Prints the progress of a long operation. On a terminal, the progress line is updated in place.
- * Without a terminal, one line is printed per stage.
- */
+/** Prints an operation's progress: updated in place on a terminal, else one line per stage. */
 import process from 'node:process';
 import { LinesInPlace } from './redrawLines.js';
 
-/**
- * Returns a function that prints progress. Without a terminal, the function skips any line that
- * differs from the previous line only in its numbers.
- */
+/** Returns a progress printer. Without a terminal, it skips lines that differ only in numbers. */
 export function createProgressPrinter(): (text: string) => void {
   const { stdout } = process;
   const liveLines = stdout.isTTY ? new LinesInPlace(stdout) : undefined;

@@ -3,10 +3,7 @@ import process from 'node:process';
 
 const signalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/**
- * Catches SIGINT, SIGTERM and SIGHUP. Until this object is disposed, these signals do not terminate
- * the process.
- */
+/** Keeps SIGINT, SIGTERM and SIGHUP from terminating the process, until it is disposed. */
 export class StopSignals {
   readonly #onSignal = (): void => this.#controller.abort();
   readonly #controller = new AbortController();

@@ -1,7 +1,4 @@
-/**
- * Draws a chart next to its source code. The name of a state, event, guard or action has the same
- * colour in the source as in the picture.
- */
+/** Draws a chart next to its source code, with each name in the same colour in both. */
 
 import { maxOf } from '../../machines/arrays.js';
 import { type Chart, statesOf } from '../chart.js';

@@ -56,10 +56,7 @@ export interface PlacedEdge {
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly TextLine[];
-  /**
-   * Whether the edge is part of the main path. The main path leads from each state to its next
-   * sibling, and is drawn with emphasis.
-   */
+  /** Whether the edge is on the emphasized main path, from each state to its next sibling. */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;

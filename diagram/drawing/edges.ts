@@ -13,10 +13,7 @@ export interface Edge {
   readonly transitions: readonly ChartTransition[];
 }
 
-/**
- * The maximum number of events with the same guard that an edge label lists by name. If there are
- * more, the label shows only their count.
- */
+/** An edge label names up to this many events with one guard. It shows only a count of more. */
 export const eventsNamedMax = 2;
 
 /** Returns one edge per pair of source and target state, in source order. */
@@ -29,10 +26,7 @@ export function edgesOf(chart: Chart): readonly Edge[] {
   return mergeEdges(unmerged);
 }
 
-/**
- * Returns the edges between top-level states. Leaves out the edges inside a top-level state, and
- * the edges of the root state.
- */
+/** Returns the edges between top-level states, without those of the root state. */
 export function outerEdgesOf(chart: Chart): readonly Edge[] {
   const topLevelIdById = new Map(
     chart.states.flatMap((outer) => statesOf(outer).map(({ id }) => [id, outer.id] as const)),
@@ -69,10 +63,7 @@ export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edg
   return new Set(mainEdgeBySource.values());
 }
 
-/**
- * Returns a pair of ids for each history state: the id of the history state, and the id of its
- * default target.
- */
+/** Returns the id of each history state, paired with the id of its default target. */
 export function historyDefaults(chart: Chart): readonly (readonly [from: string, to: string])[] {
   return statesOf(chart)
     .filter(({ type }) => type === 'history')

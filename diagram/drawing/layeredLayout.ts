@@ -56,10 +56,7 @@ const compactOptions = {
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
 };
 
-/**
- * An edge to lay out, with its label. `from` is the id of a state, or of a dot that marks an
- * initial state.
- */
+/** An edge to lay out, with its label. `from` is the id of a state or of an initial dot. */
 interface EdgeToPlace {
   readonly from: string;
   readonly to: string;
@@ -79,10 +76,7 @@ export async function layeredLayout(chart: Chart, hasTables = true): Promise<Dra
   return drawingOf(chart, input, graph, ownLayouts[layoutKey(graph)] ?? (await runElk(graph)));
 }
 
-/**
- * Computes a chart's layout with `elkjs`, even if a precomputed layout exists. Returns the layout's
- * storage key and the layout.
- */
+/** Lays out a chart with `elkjs`, ignoring precomputed layouts. Also returns its storage key. */
 export async function computeLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
   const graph = graphOf(chart, layoutInputOf(chart));
   return [layoutKey(graph), await runElk(graph)];
@@ -223,10 +217,7 @@ function startBelowCard(
   return isDown ? [{ x: start!.x, y: cardBottom }, next!, ...rest] : route;
 }
 
-/**
- * Returns the children (regions) of a parallel state, except history states. Returns an empty list
- * for any other state.
- */
+/** Returns the regions of a parallel state, without history states; empty for other states. */
 function regionsOf({ type, states }: ChartState): readonly ChartState[] {
   return type === 'parallel' ? states.filter((child) => child.type !== 'history') : [];
 }
@@ -244,10 +235,7 @@ function initialDotId(id: string): string {
   return dotIdPrefix + id;
 }
 
-/**
- * Returns all edges, sorted by where their targets appear in the source. The layout keeps this
- * order.
- */
+/** Returns all edges in the source order of their targets. The layout keeps this order. */
 function edgesToPlace(
   chart: Chart,
   linesOf: (edge: Edge) => readonly TextLine[],
@@ -268,10 +256,7 @@ function edgesToPlace(
   return [...statesOf(chart).flatMap(initialEdgesOf), ...edges];
 }
 
-/**
- * Returns the edges from the dot that marks a state's initial child, or from a history state to its
- * default target.
- */
+/** Returns the edges from an initial dot, or from a history state to its default target. */
 function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
   const { id, initial, type } = state;
   if (initial === undefined) return [];
@@ -294,17 +279,12 @@ function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number
   return { id: String(index), sources: [from], targets: [to], labels, ...straightnessOptions };
 }
 
-/**
- * The maximum length of a kink that `straightenRoute` removes. A kink is a short sideways segment
- * of a route.
- */
+/** The longest kink (a short sideways segment of a route) that `straightenRoute` removes. */
 const kinkLengthMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
 const cornerClearance = 10;
 
-/**
- * The boxes at both ends of a route, and the box of its label. The route must not cross the label.
- */
+/** The boxes at both ends of a route, and the box of its label, which it must not cross. */
 interface RouteContext {
   readonly from: Box;
   readonly to: Box;

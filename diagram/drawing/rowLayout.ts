@@ -88,19 +88,13 @@ function rootBoxOf(chart: Chart, y: number): readonly PlacedState[] {
   return [{ state, kind: 'around', box, card }];
 }
 
-/**
- * Returns the label of an arrow between neighbouring states. Each event and each guard gets its own
- * line, so that the states can stay close together.
- */
+/** Labels an arrow between neighbours, with a line for each event and guard to save width. */
 function straightEdgeLabel(edge: Edge): readonly TextLine[] {
   const parts = labelOf(edge).flatMap((line) => line.map((span) => [span]));
   return parts.flatMap((part) => wrap(part, straightLabelLengthMax));
 }
 
-/**
- * Wraps the label of a self-transition to the width of its state, to leave space for the labels of
- * neighbouring states.
- */
+/** Wraps the label of a self-transition to its state's width, to stay clear of its neighbours. */
 function loopLabel(edge: Edge, width: number): readonly TextLine[] {
   return labelOf(edge).flatMap((line) => wrap(line, charactersIn(width, textFontSize)));
 }
@@ -152,10 +146,7 @@ const laneLabelGap = 5;
 const laneGap = 12;
 const sidePadding = 8;
 
-/**
- * An edge that is routed below the row of states, with the indexes of the states at its left and
- * right ends.
- */
+/** An edge routed below the row, with the indexes of the states at its left and right ends. */
 interface Lane {
   readonly edge: Edge;
   readonly left: number;
@@ -221,10 +212,7 @@ function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   };
 }
 
-/**
- * Returns the widest part of an edge's horizontal segment that no lower edge crosses. The edge's
- * label goes there.
- */
+/** Returns the place for an edge's label: the widest stretch that no lower edge crosses. */
 function widestGap(ends: readonly [number, number], crossingXs: readonly number[]) {
   const [from, to] = ends;
   const bounds = [from, ...crossingXs.filter((x) => from < x && x < to), to].sort((a, b) => a - b);

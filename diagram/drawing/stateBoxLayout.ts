@@ -1,6 +1,4 @@
-/**
- * Lays out a state's card, which is the content of its box: name, properties and transition table.
- */
+/** Lays out a state's card: the name, properties and transition table inside its box. */
 
 import { maxOf } from '../../machines/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';
@@ -29,19 +27,13 @@ const takenWidth = charactersWidth(takenLengthMax, textFontSize);
 
 /** One transition in the table. */
 interface TransitionRow {
-  /**
-   * The five cells of the row: coverage count, event, guard, actions and target. A cell may wrap
-   * over several lines.
-   */
+  /** The row's cells: coverage count, event, guard, actions and target. A cell may wrap. */
   readonly cells: readonly (readonly TextLine[])[];
   readonly isFirstOfEvent: boolean;
   readonly isNeverTaken: boolean;
 }
 
-/**
- * Lays out the content of a state's box: its name, properties and transition table. `nameOf` maps a
- * state id to its name.
- */
+/** Lays out a state's name, properties and transitions. `nameOf` maps a state id to its name. */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
   const typeLabel: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
   const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
@@ -70,10 +62,7 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], neverTaken };
 }
 
-/**
- * Places the table rows downwards from the y offset `top`. Adds a horizontal line above each
- * event's rows, and padding after the last row.
- */
+/** Places the rows downwards from `top`, with a rule above each event and padding at the end. */
 function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];
@@ -97,10 +86,7 @@ function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[]
   return { texts, rulers, neverTaken, end: rows.length > 0 ? y + groupGap : y };
 }
 
-/**
- * Lays out a state's box with only its name and entry actions, both centred. The box is at least
- * `width` wide.
- */
+/** Lays out a box at least `width` wide, with only the centred name and entry actions. */
 export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
   const nameLine: TextLine = [{ text: name, tone: 'name' }];
   const actionLines = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));

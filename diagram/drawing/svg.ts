@@ -1,7 +1,4 @@
-/**
- * Writes a drawing as SVG, with one element per line. Numbers are rounded to a tenth, so that the
- * same chart gives the same bytes.
- */
+/** Writes a drawing as SVG. Numbers are rounded to a tenth, so that the bytes are reproducible. */
 
 import { escapeXml as escapeText } from '../escaping.js';
 import {
@@ -56,10 +53,7 @@ function hasChildren({ kind }: PlacedState): boolean {
   return kind === 'around';
 }
 
-/**
- * Draws the header of a state with children. The header has a translucent background, and covers
- * the edges that enter the state.
- */
+/** Draws a compound state's header. Its translucent background covers the entering edges. */
 function svgOfHeader({ box, card }: PlacedState): readonly string[] {
   const { x, y, width } = box;
   const backgroundRect = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
@@ -86,10 +80,7 @@ function svgOfState(placed: PlacedState): readonly string[] {
     : [frame, ...svgOfTable(box, card), ...svgOfTexts(box, card)];
 }
 
-/**
- * Draws the background of a transition table: its horizontal separator lines, and a highlight on
- * each transition that was never taken.
- */
+/** Draws a transition table's separator lines, and highlights transitions never taken. */
 function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonly string[] {
   return [
     ...neverTaken.map(

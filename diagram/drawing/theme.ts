@@ -26,10 +26,7 @@ export interface ChartPalette {
   readonly mainEdge: string;
   /** The fill of an active state. */
   readonly active: string;
-  /**
-   * The background of a table row whose transition was never taken. `neverEdge` is the colour of
-   * that transition's arrow.
-   */
+  /** The row background of a transition that was never taken. `neverEdge` colours its arrow. */
   readonly neverTaken: string;
   readonly neverEdge: string;
   readonly tones: Readonly<Record<Tone, string>>;

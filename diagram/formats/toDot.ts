@@ -62,10 +62,7 @@ function linesOf(state: ChartState): readonly string[] {
   ];
 }
 
-/**
- * Returns the edges from the dot that marks a state's initial child, or from a history state to its
- * default target.
- */
+/** Returns the edges from an initial dot, or from a history state to its default target. */
 function initialEdgesOf(
   state: ChartState,
   statesById: ReadonlyMap<string, ChartState>,
@@ -101,10 +98,7 @@ function formatAttributes(items: readonly string[]): string {
   return items.length === 0 ? '' : `[${items.join(', ')}]`;
 }
 
-/**
- * Returns the name of a state's subgraph. Graphviz draws a subgraph as a box if its name starts
- * with `cluster`.
- */
+/** Names a state's subgraph. Graphviz draws a box only if the name starts with `cluster`. */
 function clusterOf({ id }: ChartState): string {
   return quoted(`cluster ${id}`);
 }
@@ -117,10 +111,7 @@ function headAttributes(state: ChartState): readonly string[] {
   return state.states.length > 0 ? [`lhead=${clusterOf(state)}`] : [];
 }
 
-/**
- * Returns the node that a state's arrows attach to. A leaf state is its own node. A state with
- * children uses the initial dot in its cluster.
- */
+/** Returns the node that a state's arrows attach to: its own, or its cluster's initial dot. */
 function anchorOf({ id, states }: ChartState): string {
   return states.length > 0 ? `start of ${id}` : id;
 }

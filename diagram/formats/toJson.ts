@@ -1,7 +1,4 @@
-/**
- * Writes a statechart as JSON. The document holds a format version and the `Chart`. Undefined
- * fields are omitted.
- */
+/** Writes a format version and the `Chart` as JSON. Undefined fields are omitted. */
 import type { Chart } from '../chart.js';
 
 /** The version of the JSON format. Increment it for any change that could break a reader. */

@@ -26,10 +26,7 @@ interface WriteContext {
   readonly names: ReadonlyMap<string, string>;
   readonly displayNames: ReadonlyMap<string, string>;
   readonly arrows: readonly Arrow[];
-  /**
-   * Maps each state id to the innermost region (child of a parallel state) that contains the state,
-   * if any.
-   */
+  /** Maps each state id to the innermost parallel region that contains the state, if any. */
   readonly regions: ReadonlyMap<string, string | undefined>;
 }
 
@@ -125,10 +122,7 @@ function arrowLines(region: string | undefined, context: WriteContext): readonly
     });
 }
 
-/**
- * Returns a line of text for each arrow from `state` that crosses the border of a parallel region,
- * since PlantUML cannot draw such an arrow.
- */
+/** Describes each arrow from `state` that crosses a region's border. PlantUML cannot draw it. */
 function undrawnArrowTexts(state: ChartState, context: WriteContext): readonly string[] {
   return context.arrows
     .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, context))

@@ -159,10 +159,7 @@ function delayAttributes(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }
 
-/**
- * Converts an action to XML. `raise` and `cancel` become standard SCXML elements, and any other
- * action becomes a `raftchart:action` element.
- */
+/** Converts `raise` and `cancel` to SCXML elements, and other actions to `raftchart:action`. */
 function actionElement(name: string): readonly string[] {
   const nameAttribute = { 'raftchart:name': name };
   const cancelledTimerId = parseCancel(name);
@@ -213,10 +210,7 @@ function scxmlId(id: string): string {
   return id.replace(invalidIdCharacters, '_').replace(/^(?=\d)/, '_');
 }
 
-/**
- * Returns the SCXML event of a transition, or undefined if it is eventless. A delay becomes an
- * event that the state sends to itself.
- */
+/** Returns a transition's SCXML event, if any. A delay is an event that the state sends itself. */
 function scxmlEvent(
   state: ChartState,
   { trigger, type, event, delay }: ChartTransition,

@@ -6,10 +6,7 @@
 /** @typedef {Readonly<Record<string, number>>} Accounts */
 /** @typedef {{ readonly from?: string, readonly to: string, readonly amount: number }} Transfer */
 
-/**
- * The bank as a reducer. A transfer returns the new balance of the source account. A deposit
- * returns that of the target account.
- */
+/** The bank as a reducer. It returns the new balance of the source, or of a deposit's target. */
 export const bank = {
   /** @type {Accounts} */
   initial: {},

@@ -6,10 +6,7 @@
 import { createCluster, replicate, systemClock } from 'raftchart';
 import { acquire, lock } from 'raftchart/recipes';
 
-/**
- * The protected resource. It knows nothing about locks or clusters. It only remembers the highest
- * token that it has seen.
- */
+/** The protected resource. It knows no locks, and only remembers the highest token it has seen. */
 class Printer {
   #highestToken = 0;
 

@@ -28,10 +28,7 @@ interface GuardArguments {
   readonly event: ClientEvent;
 }
 
-/**
- * Wraps a predicate as an XState guard. The event is cast to type `T`, so the guard may be used
- * only on transitions for that event type.
- */
+/** Wraps a predicate as an XState guard, for use only on transitions for the event type `T`. */
 function guardFor<T extends ClientEvent['type']>(
   predicate: (client: ClientContext, event: ClientEventOf<T>) => boolean,
 ) {
@@ -129,10 +126,7 @@ export const clientMachine = clientSetup.createMachine({
         stop: { target: 'closing', actions: 'settleAll' },
       },
     },
-    /**
-     * The client asks the servers to close its session, so that they can free the session early.
-     * The request is not retried.
-     */
+    /** The client asks the servers once, without retries, to free its session early. */
     closing: {
       entry: 'closeSession',
       on: {

@@ -2,10 +2,7 @@
 
 export type CallKind = 'command' | 'query' | 'openSession' | 'closeSession';
 
-/**
- * A request in the form in which it is sent to a server. The session fields are copied into the log
- * entry.
- */
+/** A request as it is sent to a server. The session fields are copied into the log entry. */
 export interface Call {
   readonly kind: CallKind;
   readonly sessionId: number;
@@ -20,10 +17,7 @@ export type CallResponse =
   | { readonly type: 'threw'; readonly message: string }
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
-/**
- * The final outcome of a request. A `notDone` request never takes effect. An `unknown` request may
- * take effect.
- */
+/** A request's final outcome. A `notDone` request never takes effect; an `unknown` one may. */
 export type CallOutcome =
   | Extract<CallResponse, { type: 'done' | 'threw' }>
   | {
@@ -35,19 +29,13 @@ export type CallOutcome =
 export type CallFailureCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
 
 export interface ClientSettings {
-  /**
-   * The maximum number of commands in flight (default 256). It must not exceed the corresponding
-   * limit of the servers' session table.
-   */
+  /** Maximum commands in flight (default 256). It must not exceed the servers' own limit. */
   readonly requestsInFlightMax: number;
   /** Maximum outstanding requests, queued or sent (default 4,096). More are rejected at once. */
   readonly unansweredMax: number;
   /** Maximum total size of outstanding requests, in bytes (default 64 MiB). */
   readonly unansweredBytesMax: number;
-  /**
-   * The timeout of one attempt, in ms (default 2,000). When an attempt times out, the request is
-   * sent again.
-   */
+  /** The timeout of one attempt, in ms (default 2,000). The request is then sent again. */
   readonly patienceMs: number;
   /** Initial backoff after a failed attempt, in ms (default 20). Doubles with each attempt. */
   readonly retryMinMs: number;
@@ -78,22 +66,13 @@ export interface ClientRequest {
   readonly timeoutMs: number;
   /** When the request times out, in ms on the monotonic clock. */
   readonly deadlineMs: number;
-  /**
-   * Whether the request is queued (`waiting`), in flight (`sent`), or backing off before a retry
-   * (`resting`).
-   */
+  /** Whether the request is queued (`waiting`), in flight (`sent`) or in backoff (`resting`). */
   readonly state: 'waiting' | 'sent' | 'resting';
-  /**
-   * The request's sequence number in the session, assigned on the first send. 0 means that the
-   * request has no sequence number.
-   */
+  /** The request's sequence number in the session, assigned on the first send; 0 if none. */
   readonly sequence: number;
   /** Number of times the request has been sent. */
   readonly attempts: number;
-  /**
-   * When the next retry is due, in ms. While an attempt is in flight, this is the time at which
-   * that attempt times out.
-   */
+  /** When the next retry is due or the attempt in flight times out, in ms. */
   readonly dueMs: number;
   /** Whether an earlier attempt may have taken effect. */
   readonly isUncertain: boolean;

@@ -1,7 +1,4 @@
-/**
- * Pure helpers that create, send and remove a client's requests. The statechart actions in `rules/`
- * use these helpers.
- */
+/** Pure helpers that create, send and remove a client's requests, for the actions in `rules/`. */
 import type {
   Call,
   CallFailureCause,
@@ -165,18 +162,12 @@ export function sendEffects(
   ];
 }
 
-/**
- * Whether the request may take effect. That is the case if an attempt is in flight, or if an
- * earlier attempt was not definitely rejected.
- */
+/** Whether an attempt is in flight, or an earlier attempt was not definitely rejected. */
 export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
   return state === 'sent' || isUncertain;
 }
 
-/**
- * Returns the outcome of a request that the client gives up on. It is `unknown` for a command that
- * may have taken effect, and `notDone` otherwise.
- */
+/** Returns `unknown` for an abandoned command that may have taken effect, else `notDone`. */
 export function abandonedOutcome(
   request: ClientRequest,
   cause: CallFailureCause,
@@ -211,10 +202,7 @@ export function withoutRequests(
   };
 }
 
-/**
- * Removes one in-flight request. This is a faster special case of `withoutRequests`, because the
- * removal happens on every response.
- */
+/** Removes one in-flight request. Every response does this, so it is a fast `withoutRequests`. */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

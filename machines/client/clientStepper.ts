@@ -1,7 +1,4 @@
-/**
- * Runs the client statechart synchronously, one event at a time, and returns the effects of each
- * event.
- */
+/** Runs the client statechart synchronously, and returns the effects of each event. */
 import { createActor } from 'xstate';
 import { pushAll } from '../arrays.js';
 import { clientMachine } from './client.js';

@@ -1,7 +1,4 @@
-/**
- * Election rules for candidates and voters (§5.2, §5.4.1), with pre-vote (thesis §9.6) and leader
- * stickiness (thesis §4.2.3).
- */
+/** Election rules (§5.2, §5.4.1), with pre-vote and leader stickiness (thesis §9.6, §4.2.3). */
 import { serversOf } from '../configuration.js';
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Send } from '../effects.js';
@@ -34,10 +31,7 @@ export function startPreVote(
   };
 }
 
-/**
- * Starts an election: the server increments its term and votes for itself. The vote requests wait
- * until the term and the vote are durable (§5.2).
- */
+/** Increments the term and votes for this server. Requests wait until both are durable (§5.2). */
 export function startElection(
   context: ServerContext,
   event: { readonly type: string; readonly atMs: number },
@@ -78,10 +72,7 @@ export function startElection(
   };
 }
 
-/**
- * Estimates the round-trip time from how long the pre-vote took. The estimate is capped, so that an
- * outage cannot inflate the result.
- */
+/** Estimates the round-trip time from the pre-vote, with a cap so that outages do not count. */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
   return Math.min(nowMs - askingSinceMs, settings.electionTimeoutMinMs);
@@ -93,10 +84,7 @@ export function countOwnVote(context: ServerContext, event: EventOf<'persisted'>
   return { patch: { ...savedIndexPatch(context, event), votesGranted }, effects: [] };
 }
 
-/**
- * Counts a granted vote. A second vote from the same server has no effect (raft.tla
- * HandleRequestVoteResponse).
- */
+/** Counts a granted vote, once for each voter (raft.tla HandleRequestVoteResponse). */
 export function countVote(context: ServerContext, event: Message): RuleResult {
   return { patch: { votesGranted: withId(context.votesGranted, event.from) }, effects: [] };
 }
@@ -120,10 +108,7 @@ export function retrySoon(context: ServerContext): RuleResult {
 
 // ---- voter side
 
-/**
- * Whether the candidate's log is at least as up-to-date as this server's, which is required for
- * granting a vote (§5.4.1).
- */
+/** Whether the candidate's log is at least as up-to-date as this server's (§5.4.1). */
 export function isUpToDate(
   { log }: ServerContext,
   event: { readonly lastLogIndex: number; readonly lastLogTerm: number },
@@ -134,10 +119,7 @@ export function isUpToDate(
   );
 }
 
-/**
- * Whether this server has not yet voted in this term, or has voted for this candidate (Figure 2,
- * RequestVote 2).
- */
+/** Whether this server has voted for no other candidate in this term (Figure 2, RequestVote 2). */
 export function canVoteFor(context: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
   if (event.term !== context.currentTerm) return false;
   return context.votedFor === undefined || context.votedFor === event.from;
@@ -223,10 +205,7 @@ export function hearsFromQuorum(context: ServerContext, event: { readonly atMs: 
   return hasQuorumRespondedSince(context, event.atMs - context.settings.electionTimeoutMinMs);
 }
 
-/**
- * Whether this leader has not heard from a quorum for the maximum election timeout. Another leader
- * may then exist (thesis §6.2).
- */
+/** Whether no quorum has responded to this leader for a maximum election timeout (thesis §6.2). */
 export function hasLostQuorum(context: ServerContext, event: { readonly atMs: number }): boolean {
   return !hasQuorumRespondedSince(context, event.atMs - followerTimer(context).maxMs);
 }

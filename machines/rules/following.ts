@@ -14,10 +14,7 @@ import { followerTimer, longestSilenceMs } from './timeouts.js';
 
 type AppendRequest = EventOf<'AppendEntriesRequest'>;
 
-/**
- * Whether the log matches the leader's at `prevLogIndex`. This is Raft's consistency check (Figure
- * 2, AppendEntries 2).
- */
+/** The consistency check: whether the log matches at `prevLogIndex` (Figure 2, AppendEntries 2). */
 export function logOk({ log }: ServerContext, event: AppendRequest): boolean {
   return (
     event.prevLogIndex < log.base.index || log.termAt(event.prevLogIndex) === event.prevLogTerm
@@ -30,10 +27,7 @@ export function rejectAppend(context: ServerContext, event: AppendRequest): Rule
   return { patch: {}, effects: [rejectionResponse(context, event)] };
 }
 
-/**
- * Rejects a request that does not match the log, and gives the conflicting term as a hint (Figure
- * 2, AppendEntries 2; §5.3).
- */
+/** Rejects a mismatch, with the conflicting term as a hint (Figure 2, AppendEntries 2; §5.3). */
 export function askForEarlierEntries(context: ServerContext, event: AppendRequest): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
@@ -108,10 +102,7 @@ function appendNewEntries(
   return write;
 }
 
-/**
- * Skips the leading entries that the log already has with the same term, and returns the rest
- * (Figure 2, AppendEntries 3 and 4).
- */
+/** Returns the entries from the first that the log lacks (Figure 2, AppendEntries 3 and 4). */
 function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
   const firstNewPosition = entries.findIndex((entry) => {
     if (entry.index <= log.base.index) return false;
@@ -124,18 +115,12 @@ function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]):
   return firstNewPosition === 0 ? entries : entries.slice(firstNewPosition);
 }
 
-/**
- * Handles AppendEntries on a full disk: records the leader contact, but drops the entries and sends
- * no response.
- */
+/** On a full disk, records the leader contact, but drops the entries and sends no response. */
 export function hearLeaderOnly(context: ServerContext, event: AppendRequest): RuleResult {
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
 
-/**
- * Restarts the election timer when a fragment of a large message arrives from the leader. The
- * fragment counts as a heartbeat.
- */
+/** Restarts the election timer: a fragment of the leader's large message counts as a heartbeat. */
 export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): RuleResult {
   const patch = recordLeaderContact(context, event);
   const { pace = context.pace } = patch;

@@ -1,6 +1,4 @@
-/**
- * Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). For reads see `reads.ts`.
- */
+/** Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). Reads: `reads.ts`. */
 
 import { serversOf } from '../configuration.js';
 import {
@@ -35,10 +33,7 @@ import {
 } from './thriftyReplication.js';
 import { sendTimeoutNowIfCaughtUp, timeoutNowEffect } from './transfer.js';
 
-/**
- * Initializes the leader state and appends a no-op entry. Committing the no-op also commits all
- * earlier entries (§5.4.2, §8).
- */
+/** Initializes the leader and appends a no-op, which commits all earlier entries (§5.4.2, §8). */
 export function becomeLeader(context: ServerContext, event: { readonly atMs: number }): RuleResult {
   const { id, log } = context;
   const { atMs } = event;
@@ -75,19 +70,13 @@ export function leaveOffice(): RuleResult {
   };
 }
 
-/**
- * Appends client proposals and replicates them in parallel with the local write (raft.tla
- * ClientRequest).
- */
+/** Appends proposals, and replicates them during the local write (raft.tla ClientRequest). */
 export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): RuleResult {
   if (event.proposals.length === 0) return { patch: {}, effects: [] };
   return appendAndReplicate(context, toEntries(context, event.proposals, event.wallMs), event.atMs);
 }
 
-/**
- * Sends every follower a heartbeat. Each heartbeat carries the commit index and the latest round
- * number for confirming reads (§5.2).
- */
+/** Sends every follower a heartbeat with the commit index and the latest read round (§5.2). */
 export function sendHeartbeats(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
@@ -197,10 +186,7 @@ function advanceCommitIndex(
   return { patch: { leadership: withNoticeScheduled, commitIndex: quorumIndex }, effects };
 }
 
-/**
- * The sender and timing of a response. `atMs` is when the response arrived. `sentMs` is when the
- * corresponding request was sent.
- */
+/** A response's sender, its arrival time `atMs`, and the time `sentMs` of its request. */
 interface ResponseTiming {
   readonly from: ServerId;
   readonly atMs: number;
@@ -261,10 +247,7 @@ function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): numb
     : event.conflictIndex;
 }
 
-/**
- * Turns proposals into log entries by giving each an index, a term and a timestamp. Timestamps
- * never decrease along the log.
- */
+/** Gives each proposal an index, a term and a timestamp. Timestamps never decrease. */
 export function toEntries(
   context: ServerContext,
   proposals: readonly ProposedEntry[],

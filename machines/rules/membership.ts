@@ -1,7 +1,4 @@
-/**
- * Leader rules for membership changes (§6): when a change may start, and when it advances.
- * `change.ts` computes the configurations.
- */
+/** Leader rules for when a membership change starts and advances (§6). See also `change.ts`. */
 import {
   changeState,
   changeTo,
@@ -96,10 +93,7 @@ function isSettledAndCommitted({ configuration: config, commitIndex }: ServerCon
   return changeState(config) === 'settled' && config.index <= commitIndex;
 }
 
-/**
- * Whether the request cancels the change in progress. A request does so by asking for the current
- * voters again while new servers are still catching up.
- */
+/** Whether the request asks for the current voters while learners catch up, which cancels. */
 function isCancellation(
   { configuration: config, commitIndex }: ServerContext,
   wanted: readonly ServerId[],

@@ -26,9 +26,7 @@ export function persistVote(
   };
 }
 
-/**
- * Builds the effect that saves entries, overwriting the stored log from the first entry's index.
- */
+/** Builds the effect that saves entries, overwriting the stored log from their first index. */
 export function persistEntries(context: ServerContext, entries: readonly Entry[]): Persist {
   return {
     type: 'persist',
@@ -41,10 +39,7 @@ export function persistEntries(context: ServerContext, entries: readonly Entry[]
   };
 }
 
-/**
- * Builds the effect that empties the stored log and restarts the log after `base`. `base` is the
- * last entry that a stored snapshot covers (§7).
- */
+/** Builds the effect that restarts the stored log after `base`, a snapshot's last entry (§7). */
 export function persistBase(context: ServerContext, base: LogBase): Persist {
   return {
     type: 'persist',
@@ -58,10 +53,7 @@ export function persistBase(context: ServerContext, base: LogBase): Persist {
   };
 }
 
-/**
- * Returns the patch that advances `savedIndex` when a write becomes durable. The patch is empty if
- * the log was truncated after that write.
- */
+/** Advances `savedIndex` for a durable write, unless the log was truncated after that write. */
 export function savedIndexPatch(
   context: ServerContext,
   event: EventOf<'persisted'>,

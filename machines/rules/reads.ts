@@ -1,7 +1,4 @@
-/**
- * Leader rules for linearizable reads that need no log entry. They use ReadIndex or a leader lease
- * (§8, thesis §6.4).
- */
+/** Leader rules for linearizable reads without log entries: ReadIndex and leases (thesis §6.4). */
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { type Leadership, patchLeadership } from '../leadership.js';

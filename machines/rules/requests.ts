@@ -41,10 +41,7 @@ export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'as
   );
 }
 
-/**
- * Whether a command can be sent immediately: no other command is queued, and the in-flight window
- * has space.
- */
+/** Whether a command can be sent at once: none is queued, and the in-flight window has space. */
 export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boolean {
   const isNext = event.kind === 'command' && client.waiting.length === 0;
   return isNext && freeWindowSlots(client) > 0;
@@ -119,10 +116,7 @@ export function restBeforeRetry(
   };
 }
 
-/**
- * Cancels a request. The outcome is `unknown` for a command that was already sent and not
- * definitely rejected.
- */
+/** Cancels a request. The outcome is `unknown` for a sent command that was not surely rejected. */
 export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientRuleResult {
   const isAborted = ({ number }: ClientRequest) => number === event.number;
   const request = client.inFlight.find(isAborted) ?? client.waiting.find(isAborted);

@@ -1,7 +1,4 @@
-/**
- * Client rules for the session. A session is opened on demand, replaced when it expires or is idle,
- * and closed when the client stops (thesis §6.3).
- */
+/** Client rules that open, replace and close the session (thesis §6.3). */
 import type {
   CallOutcome,
   ClientContext,

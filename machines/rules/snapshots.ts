@@ -95,10 +95,7 @@ export function recordInstall(context: ServerContext, event: SnapshotResponse): 
   );
 }
 
-/**
- * Sends the chunk that the follower requests. A duplicate response requests the chunk that is
- * already in flight. That chunk is not sent again.
- */
+/** Sends the chunk that the follower requests, unless that chunk is already in flight. */
 export function sendNextChunk(context: ServerContext, event: SnapshotResponse): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
@@ -151,10 +148,7 @@ export function isWantedChunk(context: ServerContext, event: SnapshotRequest): b
   return installation.isChunkWanted(context.installation, event);
 }
 
-/**
- * Writes a snapshot chunk to disk (Figure 13, steps 2 and 3). The response is sent later, on the
- * `chunkStored` event.
- */
+/** Writes a snapshot chunk (Figure 13, steps 2 and 3). The response follows on `chunkStored`. */
 export function takeChunk(context: ServerContext, event: SnapshotRequest): RuleResult {
   const { base, offset, bytes, isLast } = event;
   const { patch, effects } = withLeaderContact(context, event, [
@@ -163,10 +157,7 @@ export function takeChunk(context: ServerContext, event: SnapshotRequest): RuleR
   return { patch: { ...patch, installation: installation.afterChunkAccepted(event) }, effects };
 }
 
-/**
- * Responds to an unexpected chunk with the expected offset. Sends no response while a chunk is
- * being written.
- */
+/** Responds to an unexpected chunk with the expected offset, unless a chunk is being written. */
 export function askForChunk(context: ServerContext, event: SnapshotRequest): RuleResult {
   const offset = installation.expectedOffset(context.installation, event);
   if (offset === undefined) return withLeaderContact(context, event, []);
@@ -235,10 +226,7 @@ export function installSnapshot(
   return { patch: { ...patch, writeNumber: number, savedIndex: 0, savedSince: number }, effects };
 }
 
-/**
- * Abandons a snapshot transfer that failed on the leader or on the follower. The leader restarts
- * from the first chunk.
- */
+/** Abandons a failed snapshot transfer. The leader restarts from the first chunk. */
 export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,

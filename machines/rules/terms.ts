@@ -6,9 +6,7 @@ import { isQuorum } from '../quorum.js';
 import { persistVote } from './persistence.js';
 import { electionResultTimer, followerTimer } from './timeouts.js';
 
-/**
- * Adopts a message's newer term, and clears the vote and the known leader (raft.tla UpdateTerm).
- */
+/** Adopts a message's newer term, and clears the vote and the leader (raft.tla UpdateTerm). */
 export function updateTerm(context: ServerContext, event: Message): RuleResult {
   invariant(event.term > context.currentTerm, 'Monotonic Term');
   const write = persistVote(context, event.term, undefined);
@@ -37,10 +35,7 @@ export function restartElectionTimer(context: ServerContext): RuleResult {
   return { patch: { askingSinceMs: undefined }, effects };
 }
 
-/**
- * Drops a message that is stale or that would disrupt a working leader (raft.tla
- * DropStaleResponse).
- */
+/** Drops a message that is stale or would disrupt a live leader (raft.tla DropStaleResponse). */
 export function ignore(_context: ServerContext, _event: EventOf<Message['type']>): RuleResult {
   return noChange;
 }

@@ -15,17 +15,11 @@ import { type Leadership, patchLeadership, progressWith } from '../leadership.js
 import type { Progress } from '../progress.js';
 import { sendEntries } from './sending.js';
 
-/**
- * The thresholds for a batch. Held-back entries are sent once their count or their total size
- * reaches its threshold.
- */
+/** Held-back entries are sent once their count or their total size reaches its threshold. */
 const batchEntriesMin = 256;
 const batchBytesMin = 32 * 1024;
 
-/**
- * Marks the followers that were not needed to commit `index` as deferred, so that they get entries
- * in batches.
- */
+/** Defers the followers that were not needed to commit `index`. They get entries in batches. */
 export function deferUnneededFollowers(
   { settings }: ServerContext,
   leadership: Leadership,
@@ -37,10 +31,7 @@ export function deferUnneededFollowers(
   return patchLeadership(leadership, { spared: unneeded });
 }
 
-/**
- * Sends entries to a follower, as `sendEntries` does. If the last commit did not need that
- * follower, the entries are held back until they fill a batch.
- */
+/** Like `sendEntries`, but holds entries for a deferred follower back until they fill a batch. */
 export function sendUnlessDeferred(
   context: ServerContext,
   to: ServerId,
@@ -58,10 +49,7 @@ export function sendUnlessDeferred(
   return mayWait ? progress : sendEntries(context, to, progress, effects, nowMs);
 }
 
-/**
- * Sends all entries that were held back for batching. No more entries are held back until the next
- * commit.
- */
+/** Sends all held-back entries. No more are held back until the next commit. */
 export function flushDeferredFollowers(
   context: ServerContext,
   leadership: Leadership,

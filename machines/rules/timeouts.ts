@@ -55,10 +55,7 @@ export function retryTimer({ settings }: ServerContext): SetTimer {
   return { type: 'setTimer', timer: 'election', minMs, maxMs };
 }
 
-/**
- * Estimates the duration of an election: one round trip, plus an fsync and event-loop lag on both
- * the candidate and the voter.
- */
+/** Estimates an election: a round trip, plus an fsync and event-loop lag on each side. */
 export function estimatedElectionMs({ pace }: ServerContext): number {
   return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;
 }

@@ -7,10 +7,7 @@ import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
 import { flushDeferredFollowers } from './thriftyReplication.js';
 
-/**
- * Whether there is a server to hand leadership to: the requested voter or, if none was requested,
- * any responsive voter.
- */
+/** Whether the requested voter, or without a request any responsive voter, can take over. */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
   return transferTarget(context, event) !== undefined;
 }
@@ -21,10 +18,7 @@ export function shouldHandOver(context: ServerContext, event: EventOf<'timer.hea
   return cannotLead && transferTarget(context, event) !== undefined;
 }
 
-/**
- * Chooses the transfer target, and sends it TimeoutNow if it has caught up. Proposals are blocked
- * during the transfer so that the target can catch up.
- */
+/** Chooses the target and blocks proposals. Sends TimeoutNow if the target has caught up. */
 export function startTransfer(
   context: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,
@@ -55,10 +49,7 @@ export function endTransfer({ leadership }: ServerContext): RuleResult {
   return { patch: { leadership: { ...leadership!, transfer: undefined } }, effects: [] };
 }
 
-/**
- * Sends TimeoutNow to the transfer target as soon as the target durably holds the whole log. This
- * function sends the message only once per transfer.
- */
+/** Sends TimeoutNow, once for each transfer, when the target durably holds the whole log. */
 export function sendTimeoutNowIfCaughtUp(
   context: ServerContext,
   leadership: Leadership,
@@ -76,10 +67,7 @@ export function timeoutNowEffect(context: ServerContext, to: ServerId): Effect {
   return send(context, to, { type: 'TimeoutNowRequest', from: id, atMs: 0, term });
 }
 
-/**
- * Returns the server to hand leadership to: the requested voter or, if none was requested, the
- * responsive voter with the highest `matchIndex`.
- */
+/** Returns the requested voter, or else the responsive voter with the highest `matchIndex`. */
 function transferTarget(
   { id, configuration, leadership, settings }: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,

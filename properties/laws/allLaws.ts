@@ -16,10 +16,7 @@ import { raftLaws } from './raft/raftLaws.js';
 import { successorIsReady } from './raft/transferTargetReady.js';
 import { electionSightings, leadershipSightings, logSightings } from './situationCounters.js';
 
-/**
- * Returns the invariants that hold for any state machine. If `model` is given, the list also
- * includes linearizability with respect to that model.
- */
+/** Returns the invariants for any state machine, plus linearizability if `model` is given. */
 export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   return [
     ...raftLaws,
@@ -36,7 +33,5 @@ export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   ];
 }
 
-/**
- * All invariants that apply to the simulator's built-in state machine, which keeps a running sum.
- */
+/** All invariants for the simulator's built-in state machine, which keeps a running sum. */
 export const allLaws: readonly Law[] = lawsFor(runningSum);

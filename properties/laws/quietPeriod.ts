@@ -3,10 +3,7 @@ import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/**
- * The basic time that a cluster without faults gets to make progress, in ms. It equals ten election
- * timeouts.
- */
+/** The basic time for a cluster without faults to make progress: ten election timeouts. */
 const baseQuietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
@@ -15,19 +12,13 @@ const catchUpMs = 12_000;
  * election and its first commit take about ten fsyncs per attempt.
  */
 const extraSyncCount = 50;
-/**
- * The duration of a fault that should never end, in ms. This value exceeds every time limit that a
- * cluster gets for making progress.
- */
+/** The duration of a fault that should never end, in ms. It exceeds every progress deadline. */
 export const lastingMs = 40_000;
 
 /** The parts of a schedule that determine the cluster's speed. */
 type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
-/**
- * Returns how long the cluster gets to make progress once the faults are over, in ms. Returns 0 if
- * its disks are so slow that no progress is required.
- */
+/** Returns the ms allowed for progress after the faults; 0 if the disks are too slow for any. */
 export function quietMsOf(schedule: SpeedFactors): number {
   const slowestMs = voteSaveMs(schedule);
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;

@@ -91,10 +91,7 @@ export const required: readonly string[] = [
   'the cluster was left alone, and went on',
 ];
 
-/**
- * Situations that occur only once in several hundred simulated runs. They are required only in a
- * series of at least `manyRuns` runs.
- */
+/** Situations that occur once in hundreds of runs. Only `manyRuns` runs or more require them. */
 export const requiredOfLongCampaigns: readonly string[] = [
   'recovery cut a torn batch off',
   'a leader with a bad disk was about to hand over',

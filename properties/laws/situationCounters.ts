@@ -192,10 +192,7 @@ class ElectionSightings implements Watch {
   /** The candidates of each term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
-  /**
-   * The term of the most recently counted stale leader. It is kept so that the same leader is not
-   * counted twice in a row.
-   */
+  /** The term of the stale leader counted last, so that it is not counted twice in a row. */
   #deposedTerm = 0;
 
   step(server: ServerId, step: ServerStep): undefined {

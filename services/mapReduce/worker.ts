@@ -76,10 +76,7 @@ export function assignmentOf(
   return { stage: value as JobStage, task, token, plan, maps, reduces, leftOut, isCareful };
 }
 
-/**
- * Sends an event, retrying until it is acknowledged or the job has ended. Returns the job's
- * snapshot, or undefined if aborted.
- */
+/** Retries an event until acknowledged or the job ends. Returns the snapshot, unless aborted. */
 async function sendWithRetry(
   options: WorkerOptions,
   event: JobEvent,

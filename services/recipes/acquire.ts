@@ -48,10 +48,7 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /**
-   * The last fencing token issued before the claim was queued. When the claim gets a permit, its
-   * token will be higher.
-   */
+  /** The last fencing token issued before the claim was queued. The claim's will be higher. */
   readonly lastToken: number;
 }
 
@@ -97,10 +94,7 @@ class Acquisition {
       : this.#createGrant(ownGrant.token, sentMs);
   }
 
-  /**
-   * Waits until the queued claim is granted a permit. Resolves with undefined if the claim's lease
-   * must be renewed first.
-   */
+  /** Waits for the queued claim's permit. Resolves with undefined if its lease needs renewal. */
   async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
     const { clock, claim } = this.#client;
     const { leaseMs, validForMs } = this.#leaseTimes;
@@ -137,10 +131,7 @@ class Acquisition {
     });
   }
 
-  /**
-   * Runs `attempt`, and releases the claim if the attempt fails. The claim may have been applied
-   * despite the error, and would then block other clients.
-   */
+  /** Runs `attempt`. On failure, releases the claim, which may have been applied all the same. */
   async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();

@@ -17,9 +17,7 @@ export interface Claim {
   readonly untilMs: number;
 }
 
-/**
- * The maximum lease duration of a claim, and the maximum lengths of its id and its owner's name.
- */
+/** The maximum lease of a claim, and the maximum lengths of its id and its owner's name. */
 export const claimLimits = {
   /** The longest lease: one day. */
   leaseMsMax: 24 * 60 * 60 * 1_000,
@@ -56,9 +54,7 @@ export function isExpired({ untilMs }: Claim): boolean {
   return untilMs <= now();
 }
 
-/**
- * Returns the time until the first lease expires, in ms, or `leaseMsMax` if there are no claims.
- */
+/** Returns the ms until the first lease expires, or `leaseMsMax` if there are no claims. */
 export function msUntilFirstExpiry(claims: readonly Claim[]): number {
   const remainingMs = claims.map(({ untilMs }) => untilMs - now());
   return Math.max(0, minOf([claimLimits.leaseMsMax, ...remainingMs]));

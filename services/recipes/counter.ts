@@ -1,7 +1,4 @@
-/**
- * A replicated counter. Each addition is applied exactly once, so clients that each add 1 all get
- * different totals.
- */
+/** A replicated counter. Each addition applies once, so clients that add 1 get distinct totals. */
 import { assign, setup } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 

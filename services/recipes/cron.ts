@@ -24,10 +24,7 @@ export interface CronRun extends Claim {
 }
 
 export interface CronContext {
-  /**
-   * No tick (scheduled time) up to this time is left to claim. Each such tick has already been
-   * claimed, or had passed when the job was created.
-   */
+  /** Every tick (scheduled time) up to this time is claimed, or precedes the job's creation. */
   readonly lastMs: number;
   /** The token of the last run; 0 before the first. */
   readonly lastToken: number;
@@ -39,10 +36,7 @@ export interface CronContext {
 export type CronEvent =
   /** A no-op that creates the job or reads its state. */
   | { readonly type: 'look' }
-  /**
-   * Claims `tickMs` and all ticks up to `atMs`, the runner's current time. The claim is ignored if
-   * log time is past `latestMs`.
-   */
+  /** Claims `tickMs` and all ticks up to the runner's time `atMs`. Ignored after `latestMs`. */
   | {
       readonly type: 'claim';
       readonly claim: string;

@@ -46,10 +46,7 @@ export function validateLeaseTimes(times: LeaseTimes) {
 export interface LeaseOptions {
   readonly clock: Clock;
   readonly leaseMs: number;
-  /**
-   * How long the owner may rely on the lease after sending a renewal, in ms: the lease duration
-   * minus the safety margin.
-   */
+  /** How long the owner may rely on a renewal after sending it: the lease minus a margin, in ms. */
   readonly validForMs: number;
   /** The monotonic time at which the owner sent the command that started the lease. */
   readonly sentMs: number;

@@ -6,10 +6,7 @@ import { assign, setup } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
-/**
- * A value and its version. The version is the sequence number of the write that stored the value,
- * so later writes have higher versions.
- */
+/** A value and its version: the sequence number of the write that stored it. */
 export interface MapEntry<V = unknown> {
   readonly value: V;
   readonly version: number;
@@ -71,10 +68,7 @@ export interface ReplicatedMap<V> {
   entries(): Promise<ReadonlyMap<string, MapEntry<V>>>;
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
-  /**
-   * Sets the value only if the entry has this version. Version 0 means that the entry must be
-   * absent. Resolves with whether the value was set.
-   */
+  /** Sets the value if the entry has this version (0: absent). Resolves with whether it did. */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**
    * Replaces a value with the result of `change`, and resolves with that result. Calls `change`

@@ -46,10 +46,7 @@ export interface ReplicatedQueue<V> {
    * the signal aborts, rejects with the signal's reason.
    */
   take(options?: TakeOptions): Promise<Taken<V>>;
-  /**
-   * Counts the items that are waiting for delivery (`ready`) and those that consumers hold
-   * (`taken`).
-   */
+  /** Counts the items that wait for delivery (`ready`) and that consumers hold (`taken`). */
   size(): Promise<{ readonly ready: number; readonly taken: number }>;
 }
 
@@ -68,9 +65,7 @@ export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   };
 }
 
-/**
- * How often a waiting consumer asks for an item even if it has seen no change to the queue, in ms.
- */
+/** How often a waiting consumer asks for an item although the queue seems unchanged, in ms. */
 const pollIntervalMs = 10_000;
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {

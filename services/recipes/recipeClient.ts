@@ -1,7 +1,4 @@
-/**
- * Provides what the clients of all recipes share: a clock, a unique claim id, and helpers that
- * retry commands and watch instances.
- */
+/** What all recipes' clients share: a clock, a unique claim id, retries and watches. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -73,10 +70,7 @@ export class RecipeClient {
     });
   }
 
-  /**
-   * Watches a replicated instance until `select` returns a value, and resolves with that value.
-   * Resolves with undefined on timeout or abort.
-   */
+  /** Watches an instance until `select` returns a value. Gives undefined on timeout or abort. */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
     timeoutMs: number,
@@ -107,10 +101,7 @@ export class RecipeClient {
   }
 }
 
-/**
- * Whether an error is worth a retry: the command may not have been applied, and sending it again
- * could succeed.
- */
+/** Whether the command may not have been applied, and sending it again could succeed. */
 function isRetryable(error: unknown): boolean {
   return (
     error instanceof RaftError && error.outcome !== 'done' && !permanentErrorCodes.has(error.code)

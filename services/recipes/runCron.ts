@@ -1,7 +1,4 @@
-/**
- * The cron client: claims a job's ticks (its scheduled times), and runs the job for each tick that
- * it wins. Every server runs such a client.
- */
+/** The cron client, which every server runs: claims a job's scheduled times and runs the job. */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
@@ -20,10 +17,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   readonly schedule: Schedule;
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
-  /**
-   * What to do with missed ticks: cover them all with one run (`once`, the default), or `skip`
-   * them.
-   */
+  /** Whether one run covers all missed ticks (`once`, the default), or they are skipped. */
   readonly missed?: 'once' | 'skip' | undefined;
   /** How late a tick may still be claimed if `missed` is `skip`, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
@@ -36,10 +30,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
 
 /** The argument that a cron job's function receives for each run. */
 export interface Run {
-  /**
-   * The scheduled time, in ms since the Unix epoch. The run also covers later ticks that were
-   * already due.
-   */
+  /** The scheduled time, in Unix ms. The run also covers later ticks that were already due. */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run, even of the same tick. */
   readonly token: number;
@@ -47,10 +38,7 @@ export interface Run {
   readonly signal: AbortSignal;
 }
 
-/**
- * The function that a cron job runs for each scheduled time. If the function returns a promise, the
- * run lasts until the promise settles.
- */
+/** The function that a cron job runs. If it returns a promise, the run lasts until that settles. */
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
@@ -156,10 +144,7 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /**
-   * Returns the deadline for claiming a tick, if missed ticks are skipped. A requeued tick has no
-   * deadline, because it was claimed in time once already.
-   */
+  /** Returns a tick's deadline if missed ticks are skipped. A requeued tick has no deadline. */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;

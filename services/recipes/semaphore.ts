@@ -28,9 +28,7 @@ export interface Holder extends Waiter {
 }
 
 export interface SemaphoreContext {
-  /**
-   * The fencing token of the most recently granted permit, or 0 if no permit has been granted yet.
-   */
+  /** The fencing token of the most recently granted permit, or 0 if there was none. */
   readonly lastToken: number;
   readonly holders: readonly Holder[];
   /** The waiting clients, in FIFO order. The queue is empty while a permit is free. */

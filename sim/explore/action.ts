@@ -3,10 +3,7 @@
  * the index of a server or message), so that a path can be stored for every state.
  */
 
-/**
- * For each action, whether it applies to a server or to a message. An action's position in this
- * list is its numeric code.
- */
+/** Whether each action applies to a server or a message. Its position here is its code. */
 const actionTargets = {
   /** A server's election timer fires, and it starts a pre-vote. */
   Timeout: 'of a server',

@@ -44,10 +44,7 @@ import {
   StateSpace,
 } from './stateSpace.js';
 
-/**
- * Thrown if a line of the `prefix` option matches no enabled action. The error message lists the
- * enabled actions.
- */
+/** Thrown if a line of `prefix` matches no enabled action. The message lists those actions. */
 export class PrefixError extends Error {
   constructor(message: string) {
     super(message);
@@ -116,9 +113,7 @@ function traceOf(stateSpace: StateSpace, initial: ClusterState, path: readonly n
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */
   readonly servers?: number | undefined;
-  /**
-   * The server states to start from, taken from a simulation's `view()`. Default: a new cluster.
-   */
+  /** The server states to start from, out of a simulation's `view()`. Default: a new cluster. */
   readonly from?: readonly ServerView[] | undefined;
   /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;
@@ -149,10 +144,7 @@ export interface Violation {
 export interface Exploration {
   /** Why the search ended. */
   readonly end: SearchEnd;
-  /**
-   * For each bound, how many successor states were skipped because they exceeded it. Bounds that
-   * were never exceeded are omitted.
-   */
+  /** For each bound that was exceeded, how many successor states were skipped because of it. */
   readonly cuts: Readonly<Partial<Record<PruningBound, number>>>;
   readonly violation: Violation | undefined;
   /** The number of distinct states, and the number of actions taken to find them. */
@@ -166,16 +158,10 @@ export interface Exploration {
   /** The number of distinct server states and messages. */
   readonly serverStates: number;
   readonly messages: number;
-  /**
-   * The memory used by the visited states, and the peak memory used by the states still to be
-   * expanded, in bytes.
-   */
+  /** The bytes used by the visited states, and the peak used by those still to be expanded. */
   readonly tableBytes: number;
   readonly frontierBytes: number;
-  /**
-   * Coverage counters, which say how often each key event occurred in the search. A search in which
-   * nothing interesting happened proves little.
-   */
+  /** How often each key event occurred. A search in which none occurred proves little. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 

@@ -150,10 +150,7 @@ export function bootstrappedState(bootstrapEntry: Entry): DurableState {
   return { currentTerm: bootstrapEntry.term, votedFor: undefined, log, snapshot: noSnapshot };
 }
 
-/**
- * Performs the writes and sends among `effects`, and ignores the rest. Timer effects are not
- * needed, because the search fires timers itself.
- */
+/** Performs the writes and sends among `effects`. The search fires timers by itself. */
 function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
   const writes = [...server.writes];
   const waiting = [...server.waiting];

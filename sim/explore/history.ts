@@ -45,10 +45,7 @@ export interface HistoryDelta {
   readonly commits: readonly Commit[];
 }
 
-/**
- * Returns the election and the commits that a step adds to the history, or undefined if there are
- * none.
- */
+/** Returns the election and the commits that a step adds to the history, if there are any. */
 export function historyDeltaOf(
   before: ServerSnapshot,
   after: ServerSnapshot,

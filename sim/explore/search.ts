@@ -18,10 +18,7 @@ export const noState = -1;
  * up to twice that.
  */
 export class StateTable {
-  /**
-   * Four 32-bit integers for each state: the two halves of its fingerprint, its parent's id, and
-   * the action that led to it.
-   */
+  /** Four integers per state: its fingerprint's halves, its parent, and the action between. */
   #states: Int32Array = new Int32Array(4 * 1_024);
   /** The hash index, at most half full. Each slot holds a state id plus one, or 0 if it is free. */
   #slots: Int32Array = new Int32Array(4 * 1_024);
@@ -88,10 +85,7 @@ function withDoubledLength(array: Int32Array): Int32Array {
   return larger;
 }
 
-/**
- * Holds the states at one depth of the search, in the order of discovery. Each is packed into about
- * 50 bytes.
- */
+/** The states at one depth of the search, in order of discovery, in about 50 bytes each. */
 class Frontier {
   #words = new Int32Array(1_024);
   #end = 0;

@@ -90,10 +90,7 @@ export interface Fingerprint {
   readonly low: number;
 }
 
-/**
- * The result of an action: the next state, the bound that the next state would exceed, or a failed
- * assertion.
- */
+/** An action's result: the next state, a bound that it would exceed, or a failed assertion. */
 export type Successor =
   | { readonly state: ClusterState }
   | { readonly cut: PruningBound }
@@ -124,10 +121,7 @@ export class StateSpace {
     this.histories = new InternTable(fingerprints, factsOfHistory);
   }
 
-  /**
-   * Builds a cluster state from the results of server steps. Only the messages that those steps
-   * sent are in flight.
-   */
+  /** Builds a cluster state from server steps. Only the messages of those steps are in flight. */
   stateOf(results: readonly ServerStepResult[], history: HistoryVariables): ClusterState {
     const servers = results.map(({ server }) => this.steps.servers.idOf(server));
     const messages = new Set(results.flatMap(({ sends }) => this.steps.envelopeIdsOf(sends)));

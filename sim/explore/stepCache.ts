@@ -50,10 +50,7 @@ export class InternTable<T> {
     return id;
   }
 
-  /**
-   * Returns the value's contribution to a fingerprint: one hash sum for each permutation of the
-   * servers, stored as two 32-bit halves.
-   */
+  /** Returns the value's share of a fingerprint: two 32-bit sums per permutation of servers. */
   sumsOf(id: number): Int32Array {
     return this.#sums[id]!;
   }
@@ -125,10 +122,7 @@ export class StepCache {
     return step;
   }
 
-  /**
-   * Interns sent messages and returns their ids. Vote requests get the arrival time `lateMs`, and
-   * all other messages the time 0.
-   */
+  /** Interns sent messages and returns their ids. Vote requests arrive at `lateMs`, others at 0. */
   envelopeIdsOf(sends: readonly Send[]): number[] {
     return sends.map(({ to, message }) => {
       const isVoteRequest =

@@ -27,20 +27,14 @@ import type { Verdict, Violated } from './verdict.js';
 export interface StuckOperation<S> {
   readonly index: number;
   readonly key: string | undefined;
-  /**
-   * The number of operations in the longest valid sequential order that the search found, out of
-   * `total` operations.
-   */
+  /** The length of the longest valid sequential order found, out of `total` operations. */
   readonly orderLength: number;
   readonly total: number;
   /** The model states in which the search tried the operation. */
   readonly states: readonly S[];
 }
 
-/**
- * Maximum length of a displayed value. A longer value is cut to the part around the first
- * difference between the actual and the expected result.
- */
+/** A longer value is shown only around the first difference between actual and expected. */
 const valueLengthMax = 60;
 /** The number of characters shown before the first difference. */
 const contextLength = 12;
@@ -154,10 +148,7 @@ function partitionsOf<S, I, O>(
 class Partition<S, I, O> {
   readonly #history: readonly Operation<I, O>[];
   readonly #model: Model<S, I, O>;
-  /**
-   * The history indexes of this key's operations: first the completed ones, then those with an
-   * unknown outcome.
-   */
+  /** The history indexes of this key's operations: the completed ones, then the unknown ones. */
   readonly #indexes: readonly number[];
   readonly #completedIndexes: readonly number[];
   readonly #unknownIndexes: readonly number[];
@@ -178,10 +169,7 @@ class Partition<S, I, O> {
     this.#indexes = [...this.#completedIndexes, ...this.#unknownIndexes];
   }
 
-  /**
-   * Whether the operation at `index`, whose outcome is unknown, could be observed by any of
-   * `others` that may take effect later.
-   */
+  /** Whether any of `others` could observe the operation at `index`, whose outcome is unknown. */
   #isObservable(index: number, others: readonly number[]): boolean {
     const { input, called } = this.#history[index]!;
     return others.some((other) => {

@@ -31,10 +31,7 @@ interface PlannedOperation {
   readonly isLost: boolean;
 }
 
-/**
- * The `purpose` argument of `draw`, which keeps this file's random numbers independent of all
- * others. No other code uses this value.
- */
+/** This file's own `purpose` for `draw`, which keeps its random numbers independent. */
 const drawPurpose = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;
@@ -94,10 +91,7 @@ function kvInput(key: string, drawn: number, value: string): KvInput {
   return { type: drawn === 5 && value.charCodeAt(0) % 2 === 0 ? 'put' : 'append', key, value };
 }
 
-/**
- * Returns the index of the first operation in the second half of `planned` at which the defect
- * would be visible to a client, or -1 if there is none.
- */
+/** Returns the first index in the second half of `planned` where the defect would show, or -1. */
 function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | undefined): number {
   if (defect === undefined) return -1;
   const revealsDefect = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;
@@ -111,10 +105,7 @@ function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | un
   });
 }
 
-/**
- * Whether the operation is a get that follows an append: the latest earlier write must be an append
- * that returned before the get began.
- */
+/** Whether this is a get, and the latest earlier write is an append that returned before it. */
 function isAfterAppend({ called, input }: PlannedOperation, before: readonly PlannedOperation[]) {
   const last = before.findLast((other) => other.input.type !== 'get');
   return input.type === 'get' && last?.input.type === 'append' && last.returned < called;

@@ -1,10 +1,7 @@
 /** The model of a counter that clients add to, which is the simulator's default state machine. */
 import type { Model } from './model.js';
 
-/**
- * The model of the counter. An input is the amount to add, or undefined for a read. Additions and
- * reads both return the resulting sum.
- */
+/** The counter's model. An input is an amount, or undefined for a read. Both return the sum. */
 export const runningSum: Model<number, number | undefined, number> = {
   initial: 0,
   step(state, amount = 0, output) {

@@ -65,9 +65,7 @@ export class Timeline {
     return this.#next.length - 1;
   }
 
-  /**
-   * The position of the first call or return that is still in the list; `end` if the list is empty.
-   */
+  /** The position of the first remaining call or return; `end` if the list is empty. */
   get first(): number {
     return this.#next[0]!;
   }
@@ -89,10 +87,7 @@ export class Timeline {
     return this.#callPositions[operation]!;
   }
 
-  /**
-   * Returns the position of the first remaining return. Operations that are called after it cannot
-   * be linearized yet.
-   */
+  /** Returns the position of the first remaining return. Later calls cannot be linearized yet. */
   firstReturn(): number {
     let position = this.first;
     while (!this.isReturn(position)) position = this.#next[position]!;
@@ -154,10 +149,7 @@ class StateIds<S, I, O> {
   }
 }
 
-/**
- * How many of the upcoming results the look-ahead checks one by one, before it starts to skip
- * results.
- */
+/** How many upcoming results the look-ahead checks one by one, before it starts to skip. */
 const denseCheckCount = 8;
 /**
  * How many results ahead the look-ahead checks at most. After the first `denseCheckCount` results,
@@ -193,10 +185,7 @@ class LookAhead<S, I, O> {
     this.#visited = visited;
   }
 
-  /**
-   * Returns the index of a completed operation whose result is unreachable from `state`, or -1 if
-   * none is found.
-   */
+  /** Returns the index of a completed operation whose result `state` cannot reach, or -1. */
   findUnreachable(state: S): number {
     if (this.#model.mayAnswer === undefined) return -1;
     const between: I[] = [];
@@ -237,23 +226,14 @@ function shouldCheckResult(ordinal: number): boolean {
   return ordinal <= denseCheckCount || (ordinal & (ordinal - 1)) === 0;
 }
 
-/**
- * A point at which the search must backtrack, because no remaining operation can be linearized
- * next.
- */
+/** A point where the search backtracks, because no remaining operation can be linearized next. */
 export interface DeadEnd<S> {
   readonly state: S;
-  /**
-   * The operations that cannot return their results in this state. The first of them alone proves
-   * that this is a dead end.
-   */
+  /** The operations that cannot return their results here. The first alone proves the dead end. */
   readonly stuck: readonly number[];
 }
 
-/**
- * The result of a search. Operations are numbered from 0: first the completed ones, then those with
- * an unknown outcome.
- */
+/** A search's result. Operations are numbered from 0: the completed ones, then the unknown. */
 export type SearchResult<S> =
   | { readonly type: 'order'; readonly order: readonly number[] }
   /**
@@ -265,10 +245,7 @@ export type SearchResult<S> =
       readonly order: readonly number[];
       readonly deadEnds: readonly DeadEnd<S>[];
     }
-  /**
-   * The search reached its memory limit and gave up. `states` is the number of configurations that
-   * it visited.
-   */
+  /** The search reached its memory limit after visiting `states` configurations, and gave up. */
   | { readonly type: 'full'; readonly states: number };
 
 const deadEndsMax = 8;
@@ -393,10 +370,7 @@ export class LinearizationSearch<S, I, O> {
     this.#state = state;
   }
 
-  /**
-   * Undoes the most recently linearized operation, and returns the position from which to try
-   * alternatives.
-   */
+  /** Undoes the last linearized operation. Returns the position to try alternatives from. */
   #backtrack(): number {
     const operation = this.#order.pop()!;
     this.#commonPrefixLength = Math.min(this.#commonPrefixLength, this.#order.length);

@@ -3,10 +3,7 @@
 /** The history is linearizable. */
 export interface Linearizable {
   readonly verdict: 'linearizable';
-  /**
-   * A valid linearization. It includes operations with an unknown outcome only where they are
-   * needed to explain a result.
-   */
+  /** A valid linearization. It has operations of unknown outcome only where a result needs them. */
   readonly order: readonly number[];
 }
 
@@ -23,16 +20,10 @@ export interface Violated {
   readonly explanation: string;
 }
 
-/**
- * The search gave up after visiting too many configurations. The history may or may not be
- * linearizable.
- */
+/** The search gave up after too many configurations. The history may or may not be linearizable. */
 export interface Undecided {
   readonly verdict: 'undecided';
-  /**
-   * The number of configurations (a set of linearized operations and the resulting state) that the
-   * search visited.
-   */
+  /** The number of configurations (linearized operations and resulting state) visited. */
   readonly states: number;
 }
 

@@ -16,10 +16,7 @@ const fullWord = 0xffffffff;
  * previous entry in the same bucket, and the offset and length of the stored range of `#completed`.
  */
 const headerWords = 6;
-/**
- * The maximum total size of the entries, in words (1 GiB). There is a limit because growing the
- * array copies all entries.
- */
+/** The limit on the entries, in words (1 GiB), because growing the array copies all of them. */
 const wordsMax = 2 ** 28;
 
 function zobristKey(i: number): number {
@@ -28,10 +25,7 @@ function zobristKey(i: number): number {
 
 export class VisitedConfigurations {
   readonly #limit: number;
-  /**
-   * `#completed` is a bitset of the completed operations that are currently linearized. `#unknown`
-   * is the same for operations with an unknown outcome.
-   */
+  /** Bitsets of the linearized operations: `#completed`, and `#unknown` for unknown outcomes. */
   readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
@@ -91,10 +85,7 @@ export class VisitedConfigurations {
       this.#endWord--;
   }
 
-  /**
-   * Adds an operation with an unknown outcome to the current configuration, or removes it. These
-   * operations have their own numbering, from 0.
-   */
+  /** Adds or removes an operation of unknown outcome. Those are numbered separately, from 0. */
   toggleUnknown(operation: number): void {
     this.#unknown[operation >>> 5]! ^= 1 << (operation & 31);
   }
@@ -103,10 +94,7 @@ export class VisitedConfigurations {
     return (this.#unknown[operation >>> 5]! & (1 << (operation & 31))) !== 0;
   }
 
-  /**
-   * Stores the current configuration. Returns false if it was already visited. Must not be called
-   * once `isFull` is true.
-   */
+  /** Stores the current configuration, or returns false if visited. `isFull` must be false. */
   add(state: number): boolean {
     const low = (this.#hashLow ^ Math.imul(state + 1, 0x9e3779b1)) >>> 0;
     const high = (this.#hashHigh ^ Math.imul(state + 1, 0x85ebca6b)) >>> 0;
@@ -120,10 +108,7 @@ export class VisitedConfigurations {
     return true;
   }
 
-  /**
-   * Whether the current configuration counts as visited because of the entry at `offset`. Compares
-   * their contents, not just their hashes.
-   */
+  /** Whether the contents of the entry at `offset` make the current configuration redundant. */
   #subsumes(offset: number, state: number): boolean {
     const entries = this.#entries;
     const length = this.#endWord - this.#firstWord;

@@ -37,10 +37,7 @@ export class Clerks {
     this.#history = new CallHistory(lab.clock);
   }
 
-  /**
-   * Creates a client that is on the same side of every network partition as server `beside`. By
-   * default, clients are assigned to servers round-robin.
-   */
+  /** Creates a client on the same side of partitions as server `beside` (default: round-robin). */
   clerk(beside?: number): Clerk {
     const { servers } = this.#lab;
     const clerkNumber = this.#clerkCount++;

@@ -21,10 +21,7 @@ const smallLogSettings = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
   segmentBytes: 2_048,
 } as const;
-/**
- * The maximum size of a server's Raft state. As in the labs' test, this is eight times the nominal
- * limit of 1,000 bytes.
- */
+/** The limit on a server's Raft state: as in the labs, eight times the nominal 1,000 bytes. */
 const raftStateBytesMax = 8_000;
 
 interface RoundOptions {
@@ -34,9 +31,7 @@ interface RoundOptions {
   /** Whether all servers are down for a second after each round. */
   readonly restarts?: boolean;
   readonly partitions?: boolean;
-  /**
-   * Whether servers take snapshots to limit the log size. If not, taking a snapshot fails the test.
-   */
+  /** Whether servers take snapshots to limit the log. If not, a snapshot fails the test. */
   readonly snapshots?: boolean;
   /** Whether clients use each other's keys. */
   readonly randomKeys?: boolean;
@@ -76,10 +71,7 @@ function runRounds(lab: Lab, options: RoundOptions): void {
   clerks.checkHistory(options.randomKeys);
 }
 
-/**
- * Runs one round of client calls and faults. Returns the number of tokens (unique strings) that
- * each client appended.
- */
+/** Runs one round of calls and faults. Returns how many unique strings each client appended. */
 function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): readonly number[] {
   const appended = clients.map(() => 0);
   const round = { isOver: false };
@@ -188,10 +180,7 @@ const unreliableOneKey = scenario('K19', 'UnreliableOneKey', unreliableStore, (l
   clerks.checkHistory(true);
 });
 
-/**
- * Tests that the majority side of a partition makes progress, and that requests to the minority
- * side wait until the partition heals.
- */
+/** A partition's majority makes progress, and requests to its minority wait until it heals. */
 const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
   const clerks = new Clerks(lab);
   clerks.perform(clerks.clerk().put('1', '13'));
@@ -239,10 +228,7 @@ const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
   clerks.checkHistory();
 });
 
-/**
- * Tests that the size of a snapshot depends on the store's contents, not on the number of past
- * writes.
- */
+/** The size of a snapshot depends on the store's contents, not on the number of past writes. */
 const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
   const largest = { bytes: 0 };
   trackLargestSnapshot(lab, largest);

@@ -12,10 +12,7 @@ const raftStateBytesMax = 2_000;
 const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } };
 const fiveUnreliableServers = { servers: 5, unreliable: true };
 
-/**
- * A leader is elected, and the term then stays the same on all servers. (In the labs, a change of
- * term is only a warning.)
- */
+/** A leader is elected, and the term then stays the same. (The labs only warn if it changes.) */
 const initialElection = scenario('R1', 'InitialElection', { servers: 3 }, (lab) => {
   lab.checkOneLeader();
   lab.sleep(50);
@@ -198,10 +195,7 @@ const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
   lab.agreeOn(107, 3, true);
 });
 
-/**
- * Two servers out of five cannot commit. The entry that their leader accepted may later be
- * committed or overwritten.
- */
+/** Two servers of five cannot commit. Their leader's entry may later commit or be overwritten. */
 const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
   lab.agreeOn(10, 5);
   const leader = lab.checkOneLeader();
@@ -292,10 +286,7 @@ const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.agreeOn(16, 3, true);
 });
 
-/**
- * Committed entries survive when two successive majorities have only one server in common. The
- * servers outside each majority are down.
- */
+/** Committed entries survive two successive running majorities that share only one server. */
 const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   let command = 10;
   for (let round = 0; round < 5; round++) {
@@ -314,10 +305,7 @@ const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   lab.agreeOn(1_000, 5, true);
 });
 
-/**
- * When the only two running servers have logs of different lengths, the server with the longer log
- * becomes leader.
- */
+/** Of the only two running servers, the one with the longer log becomes leader. */
 const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3, true);
   const leader = lab.checkOneLeader();
@@ -371,18 +359,12 @@ function submitEverywhere(lab: Lab): number | undefined {
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
 }
 
-/**
- * Returns a random pause. It is usually a few ms, but one time in ten it is up to half the labs'
- * election timeout.
- */
+/** Returns a pause of a few ms, or one time in ten of up to half the labs' election timeout. */
 function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }
 
-/**
- * Submits rounds of five concurrent commands on an unreliable network. Once the network is reliable
- * again, all servers must agree on a final command.
- */
+/** After rounds of five concurrent commands on an unreliable network, all servers still agree. */
 const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliableServers, (lab) => {
   const backgroundTasks = [];
   for (let round = 1; round < 50; round++) {
@@ -395,10 +377,7 @@ const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliableServers
   lab.agreeOn(100, 5, true);
 });
 
-/**
- * While servers crash, disconnect and restart at random, every command that a client saw committed
- * stays in the log.
- */
+/** Every command that a client saw committed survives random crashes, partitions and restarts. */
 const reliableChurn = scenario('R20', 'ReliableChurn', { servers: 5 }, runChurnTest);
 const unreliableChurn = scenario('R21', 'UnreliableChurn', fiveUnreliableServers, runChurnTest);
 

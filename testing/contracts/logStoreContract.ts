@@ -184,10 +184,7 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
     testLogIsDiscarded(baseAt(4, 2), subject),
 };
 
-/**
- * Tests that the store discards its log (six entries of term 1) when it commits a snapshot whose
- * last entry, `base`, is not in that log.
- */
+/** Tests that committing a snapshot discards a log (six entries of term 1) that lacks `base`. */
 async function testLogIsDiscarded(base: LogBase, { store, reopen }: LogStoreUnderTest) {
   await openAndBootstrap(store);
   await appendDurably(store, entryWrites(1, 6));
@@ -305,20 +302,14 @@ async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
   return text;
 }
 
-/**
- * Returns one write for each entry from index `from` to `to`. The writes are numbered
- * consecutively, starting at `number`.
- */
+/** Returns one write for each entry from `from` to `to`, numbered from `number`. */
 function entryWrites(from: number, to: number, { term = 1, number = from } = {}): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
     entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(400, '.'))]),
   );
 }
 
-/**
- * Checks that the recovered state has a snapshot up to `snapshotIndex`, and a contiguous log up to
- * index `last`. Returns the log's base.
- */
+/** Checks for a snapshot up to `snapshotIndex` and a gapless log up to `last`. Returns the base. */
 function checkSnapshotAndLog(recovered: Recovered, snapshotIndex: number, last: number): LogBase {
   const { base, entries: kept } = recovered;
   check(recovered.snapshot?.index === snapshotIndex, `snapshot ${recovered.snapshot?.index}`);

@@ -46,10 +46,7 @@ export function openStore(store: LogStore): Promise<Recovered> {
   return resultOf((done) => store.open(done));
 }
 
-/**
- * Bootstraps a store: writes its identity, its first term and its initial entries. Rejects on
- * error.
- */
+/** Writes a store's identity, its first term and its initial entries. Rejects on error. */
 export function bootstrapStore(store: LogStore, term: number, entries: readonly Entry[]) {
   return resultOf((done) =>
     store.found(identity, term, entries, (error) => done(error, undefined)),
@@ -62,10 +59,7 @@ export async function openAndBootstrap(store: LogStore): Promise<void> {
   await bootstrapStore(store, 0, []);
 }
 
-/**
- * Appends `writes` and waits until the last one is durable. Adds each write number that the store
- * acknowledges to `acknowledged`.
- */
+/** Appends `writes` durably, and adds each acknowledged write number to `acknowledged`. */
 export function appendDurably(
   store: LogStore,
   writes: readonly Write[],
@@ -88,10 +82,7 @@ export function closeStore(store: LogStore): Promise<void> {
   return new Promise((resolve) => store.close(resolve));
 }
 
-/**
- * Checks a recovered state against `expected`. Fields that `expected` omits must match
- * `emptyState`.
- */
+/** Checks a recovered state against `expected`. Omitted fields must match `emptyState`. */
 export function checkRecovered(actual: Recovered, expected: Partial<Recovered> = {}): void {
   const actualText = comparableText(actual);
   const expectedText = comparableText({ ...emptyState, ...expected });

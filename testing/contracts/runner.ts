@@ -1,9 +1,6 @@
 /** Registers the tests of a contract with a test runner, and runs each with a timeout. */
 
-/**
- * A test runner: `{ describe, it }` from vitest, `node:test` or jest, or your own equivalent. The
- * return values are ignored.
- */
+/** `{ describe, it }` from vitest, `node:test`, jest or your own runner. Results are ignored. */
 export interface Runner {
   /** Declares a group. Must call `body` once, now or later, to register the group's tests. */
   describe(name: string, body: () => void): unknown;
@@ -56,10 +53,7 @@ async function runTest<Subject>(
     if (result.status === 'rejected') throw result.reason;
 }
 
-/**
- * Waits for `promise`, but rejects if it takes longer than `ms`. Without this timeout, some test
- * runners would hang or exit silently.
- */
+/** Rejects if `promise` takes longer than `ms`. Some runners would hang or exit silently. */
 async function withTimeout(promise: Promise<void>, ms: number): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise<never>((_, reject) => {

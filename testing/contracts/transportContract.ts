@@ -27,10 +27,7 @@ import {
 const leaderTerm = 3;
 const hasResponse = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
-/**
- * Tests that each request gets exactly one response, and that the response is `unknown` only if the
- * request may have run.
- */
+/** Tests that each request gets one response, which is `unknown` only if it may have run. */
 const responseTests: ContractTests<TransportPair> = {
   async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);
@@ -150,10 +147,7 @@ const streamClosingTests: ContractTests<TransportPair> = {
   },
 };
 
-/**
- * Tests that closing the stream or a transport calls the receiver's `whenGone` callback once for
- * each request that has no response yet.
- */
+/** Tests that closing the stream or a transport calls `whenGone` once per open request. */
 async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
   const notified: number[] = [];
@@ -226,10 +220,7 @@ function hasRejection(notices: readonly TransportNotice[], pattern: RegExp): boo
   return notices.some((notice) => notice.type === 'refused' && pattern.test(notice.reason));
 }
 
-/**
- * Makes server `a` shake hands with `b` by calling `meet`. Checks that `meet` calls back once and
- * asynchronously, and returns its result.
- */
+/** Returns the result of `a` calling `meet` on `b`, which must call back once, asynchronously. */
 async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
   const responses: (Newcomer | Error)[] = [];
   let isInsideMeet = true;

@@ -17,10 +17,7 @@ export interface TransportPair {
   readonly a: Transport;
   /** The transport of server `b`. */
   readonly b: Transport;
-  /**
-   * The default options for opening each transport: the same cluster, distinct store ids, both
-   * addresses in `servers`, and no `knownStores`.
-   */
+  /** Default options: the same cluster, distinct store ids, both addresses, no `knownStores`. */
   readonly options: (id: 'a' | 'b') => TransportOptions;
   /** Closes both transports if necessary and cleans up, whether the test passed or failed. */
   readonly close: () => Promise<void>;
@@ -61,10 +58,7 @@ export function closeTransport(transport: Transport): Promise<void> {
   return new Promise((resolve) => transport.close(resolve));
 }
 
-/**
- * Waits until `from` is connected to `to`, by sending heartbeats until one arrives. Messages may be
- * lost until the connection is established.
- */
+/** Sends heartbeats from `from` to `to` until one arrives. Earlier messages may be lost. */
 export async function awaitConnection(
   from: Transport,
   fromId: ServerId,
@@ -84,10 +78,7 @@ export async function awaitConnection(
   subscription.unsubscribe();
 }
 
-/**
- * Returns an AppendEntries request without entries. Tests tell these requests apart by their
- * `term`.
- */
+/** Returns an AppendEntries without entries. Tests tell such requests apart by their `term`. */
 export function heartbeat(from: ServerId, term: number): AppendEntriesRequest {
   const positions = { prevLogIndex: 40, prevLogTerm: 1, leaderCommit: 39, round: 5, sentMs: 6 };
   return { type: 'AppendEntriesRequest', from, atMs: 0, term, entries: [], ...positions };

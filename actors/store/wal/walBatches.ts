@@ -1,7 +1,4 @@
-/**
- * The write queue of the WAL: encodes records into batches that each fit in a segment. Once a batch
- * has been written, its buffer is reused.
- */
+/** The WAL's write queue: encodes records into reusable batches that each fit in a segment. */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import { ByteWriter } from '../../wire/bytes.js';
@@ -20,18 +17,12 @@ import {
   writeVoteRecord,
 } from './walRecords.js';
 
-/**
- * A group of records that share one write and one sync. Its buffer starts with space for the batch
- * header.
- */
+/** Records that share one write and one sync. The buffer starts with space for the header. */
 export interface Batch {
   readonly writer: ByteWriter;
   /** Number of records in the batch. */
   recordCount: number;
-  /**
-   * Sequence number of the last write whose final record is in this batch; 0 if there is no such
-   * write.
-   */
+  /** Sequence number of the last write that ends in this batch; 0 if there is none. */
   lastWriteNumber: number;
   /** Highest index of an entry or a log reset in the batch; 0 if there is none. */
   indexMax: number;
@@ -64,10 +55,7 @@ function emptyBatch(): Batch {
 
 export class WalBatches {
   readonly #group: number;
-  /**
-   * Maximum size of a batch in bytes, including its checkpoint record. In contrast, `#recordsMax`
-   * does not count the checkpoint.
-   */
+  /** Maximum size of a batch. Unlike `#recordsMax`, it includes the checkpoint record. */
   readonly #bytesMax: number;
   readonly #recordsMax: number;
   /** The state of the log once all records, including the queued ones, are written. */
@@ -75,16 +63,11 @@ export class WalBatches {
   /** The commit index last reported by the server. */
   #commitIndex = 0;
   #checkpointBytes = 0;
-  /**
-   * The queued batches; never empty. Records go into the last one, as the earlier ones are full.
-   */
+  /** The queued batches; never empty. Records go into the last one; the others are full. */
   #queue: Batch[] = [emptyBatch()];
   #reusableBatch: Batch | undefined;
 
-  /**
-   * Sizes batches so that each fits in a segment together with a checkpoint. The only exception is
-   * a batch with a single record that is too large.
-   */
+  /** Sizes batches to fit in a segment with a checkpoint, unless one record is too large. */
   constructor({ segmentBytes, segmentRecordsMax }: WalLimits, group = 0) {
     this.#group = group;
     this.#bytesMax = segmentBytes - segmentHeaderBytes;
@@ -162,10 +145,7 @@ export class WalBatches {
     this.#queue.at(-1)!.lastWriteNumber = writeNumber;
   }
 
-  /**
-   * The next batch to write, or undefined if nothing is queued. More records may still be added to
-   * it.
-   */
+  /** The next batch to write, if any is queued. More records may still be added to it. */
   get next(): Batch | undefined {
     const batch = this.#queue[0]!;
     return isEmpty(batch) ? undefined : batch;
@@ -218,9 +198,7 @@ export class WalBatches {
     return recordCount >= this.#recordsMax || writer.length + length > bytesMax;
   }
 
-  /**
-   * Stores the log's new last index and term, and raises the batch's highest index if necessary.
-   */
+  /** Stores the log's new last index and term, and updates the batch's highest index. */
   #setLastEntry(batch: Batch, index: number, term: number): void {
     this.state.lastIndex = index;
     this.state.lastTerm = term;

@@ -29,10 +29,7 @@ import { createSegment, type Segment, writeDurably } from './walSegments.js';
 
 export interface WalBootstrapOptions {
   readonly disk: Disk;
-  /**
-   * The store's write queue. Bootstrap does not change it, but encodes the first batch in a new
-   * queue for the same log.
-   */
+  /** The store's write queue. Bootstrap encodes its first batch in a separate queue. */
   readonly batches: WalBatches;
   readonly segmentBytes: number;
   readonly identity: Identity;

@@ -138,10 +138,7 @@ export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFold
 
 type RepairCallback = (error: Error | undefined, current?: Segment, spare?: Segment) => void;
 
-/**
- * Makes the recovered state durable, and opens the current and spare segments. Leaves no file open
- * on failure.
- */
+/** Makes the recovered state durable, and opens two segments. On failure, closes all files. */
 export function repairFolder(disk: Disk, folder: WalFolder, done: RepairCallback): void {
   removeAll(disk, folder.partialSnapshots, (error) => {
     if (error === undefined) repairLog(disk, folder, done);

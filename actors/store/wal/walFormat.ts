@@ -32,10 +32,7 @@ export const batchHeaderBytes = 40;
 export const idBytesMax = 200;
 
 const segmentMagic = new TextEncoder().encode('raftwal\n');
-/**
- * Marks the start of a batch. Its first byte on disk, 0xC1, never occurs in UTF-8, so `findBatch`
- * gets few false matches.
- */
+/** Starts a batch. Its first byte, 0xC1, never occurs in UTF-8, so false matches are rare. */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;
 const segmentCrcOffset = segmentHeaderBytes - 4;

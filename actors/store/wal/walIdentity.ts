@@ -64,10 +64,7 @@ export class IdentityFile {
     this.#fail = fail;
   }
 
-  /**
-   * Sets the `membersChanged` flag in the file; see `LogStore.membersChanged`. If the disk is full,
-   * the next call tries again.
-   */
+  /** Sets the flag of `LogStore.membersChanged`. If the disk is full, the next call retries. */
   membersChanged(): void {
     if (this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;

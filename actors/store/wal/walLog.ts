@@ -52,10 +52,7 @@ export class WalLog {
   #lastBatch: BatchEnd;
   /** Whether the latest batch failed for lack of space and has not been rewritten yet. */
   #isOutOfSpace = false;
-  /**
-   * Rewrites the batch that failed for lack of space. Undefined if there is no such batch, or while
-   * that batch is being rewritten.
-   */
+  /** Rewrites the batch that failed for lack of space. Undefined unless such a batch waits. */
   #retryWrite: (() => void) | undefined;
   #isClosed = false;
 
@@ -81,10 +78,7 @@ export class WalLog {
     this.identity = new IdentityFile(disk, identity, fail);
   }
 
-  /**
-   * Appends a batch and calls back once it is durable. Calls must not overlap, and
-   * `segments.canAccept(batch)` must be true.
-   */
+  /** Appends a batch that `segments.canAccept`, and syncs it. Calls must not overlap. */
   write(batch: Batch, done: (error: Error | undefined) => void): void {
     this.segments.reserve(batch, (segment) => {
       const bytes = this.#seal(batch, segment);
@@ -104,10 +98,7 @@ export class WalLog {
     return this.#retryWrite !== undefined;
   }
 
-  /**
-   * Retries whatever failed for lack of space (a batch write, or creating the spare segment), and
-   * reports the result to the listener.
-   */
+  /** Retries a write or segment creation that lacked space, and tells the listener the result. */
   checkSpace(): void {
     const retryWrite = this.#retryWrite;
     this.#retryWrite = undefined;

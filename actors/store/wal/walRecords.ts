@@ -19,10 +19,7 @@ import { entryHeaderBytes, writeEntry } from '../../wire/entryFormat.js';
 
 /** Record kind codes. Codes are never reused, and zero is invalid. */
 export const recordKinds = { vote: 1, entry: 2, knownStore: 3, base: 4, checkpoint: 5 } as const;
-/**
- * Maximum size of any record other than an entry or a checkpoint. An id is at most 64 characters or
- * 200 bytes long.
- */
+/** Maximum size of a record other than an entry or checkpoint. An id has at most 200 bytes. */
 export const smallRecordBytesMax = 512;
 /** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
@@ -34,10 +31,7 @@ const recordHeaderBytes = 5;
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;
-  /**
-   * Index of the last entry, or of the entry before the log if the log is empty. `lastTerm` is that
-   * entry's term.
-   */
+  /** Index of the last entry, or of the base if the log is empty. `lastTerm` is its term. */
   lastIndex: number;
   lastTerm: number;
   knownStores: ReadonlyMap<ServerId, string>;

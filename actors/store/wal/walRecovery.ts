@@ -155,10 +155,7 @@ class Recovery {
       );
   }
 
-  /**
-   * Reconciles the replayed log with the snapshot. Throws if entries are missing from the start of
-   * the log and the snapshot does not cover them.
-   */
+  /** Reconciles the replayed log with the snapshot. Throws if there is a gap between them. */
   #reconcile(snapshot: LogBase | undefined): ReconciledLog {
     const replay = this.#replay;
     const reconciled = reconcileWithSnapshot(replay, snapshot);
@@ -203,10 +200,7 @@ class Recovery {
       this.#usedSegments.push({ number: segment.number, ...this.#replay.takeSegmentStats() });
   }
 
-  /**
-   * Reads the batch at `offset`. Returns its end offset, or undefined if there is no complete
-   * batch.
-   */
+  /** Reads the batch at `offset`. Returns its end offset, or undefined if it is incomplete. */
   #readBatch(segment: SegmentImage, offset: number): number | undefined {
     const { number, bytes } = segment;
     const header = readBatchHeader(bytes, offset, this.#checksumSeed);
@@ -291,9 +285,7 @@ class Recovery {
     if (laterOffset !== undefined) this.#throwCorruptBatch(number, laterOffset);
   }
 
-  /**
-   * Throws for a batch that looks partly written but must be corrupt, because more data follows it.
-   */
+  /** Throws for a batch that looks torn but must be corrupt, because more data follows it. */
   #throwCorruptBatch(segment: number, laterOffset: number): never {
     const { segment: tornSegment, from } = this.#tornRange!;
     this.#throwDamaged(

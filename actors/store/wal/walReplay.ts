@@ -24,19 +24,13 @@ export class WalReplay {
   /** Number of records replayed since the last call of {@link takeSegmentStats}. */
   #recordCount = 0;
   #indexMax = 0;
-  /**
-   * The last log entry, as recorded in the first checkpoint. Entries up to it may be missing,
-   * because their segments were deleted.
-   */
+  /** The last entry named by the first checkpoint. Entries up to it may have been deleted. */
   #checkpointEntry = { index: 0, term: 0 };
   /** The group number that every record must have. */
   readonly group: number;
   #isInitialized = false;
 
-  /**
-   * `isComplete` states that no segment was deleted. If it is false, the first record must be a
-   * checkpoint.
-   */
+  /** Unless `isComplete` (no segment was deleted), the first record must be a checkpoint. */
   constructor(isComplete = true, group = 0) {
     this.group = group;
     if (isComplete) {
@@ -63,10 +57,7 @@ export class WalReplay {
     );
   }
 
-  /**
-   * Returns the term of the entry at `index`, or undefined if it is unknown. `index` may be as low
-   * as `baseIndex`.
-   */
+  /** Returns the term of the entry at `index`, if known. `index` may equal `baseIndex`. */
   termAt(index: number): number | undefined {
     if (index === this.base?.index) return this.base.term;
     if (index === this.baseIndex && index === this.#checkpointEntry.index)
@@ -74,10 +65,7 @@ export class WalReplay {
     return this.entries[index - this.baseIndex - 1]?.term;
   }
 
-  /**
-   * Returns the number of records (excluding checkpoints) and the highest log index that were
-   * replayed since the previous call.
-   */
+  /** Returns the record count (without checkpoints) and highest index since the last call. */
   takeSegmentStats(): { readonly recordCount: number; readonly indexMax: number } {
     const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };
     this.#recordCount = 0;
@@ -108,10 +96,7 @@ export class WalReplay {
     else throw new RangeError(`unknown record code ${kind}`);
   }
 
-  /**
-   * Adds an entry to the log, first dropping any entries from its index on (Figure 2, AppendEntries
-   * 3).
-   */
+  /** Adds an entry, after dropping all entries from its index on (Figure 2, AppendEntries 3). */
   #applyEntry(entry: Entry): void {
     const { entries, lastIndex } = this;
     const { index } = entry;
@@ -169,10 +154,7 @@ function readVotedFor(reader: ByteReader): ServerId | undefined {
 }
 
 export interface ReconciledLog {
-  /**
-   * The entry just before `entries`. Its index is at most the last index that the snapshot
-   * includes.
-   */
+  /** The entry just before `entries`. The snapshot includes this entry. */
   readonly base: LogBase;
   readonly entries: readonly Entry[];
   /** Whether the log on disk does not reach or match the snapshot, and must be reset to `base`. */

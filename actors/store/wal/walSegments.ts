@@ -27,10 +27,7 @@ export interface Segment {
 
 /** Notifications from the segments to the store. */
 export interface SegmentListener {
-  /**
-   * Reports whether a spare segment fits on disk. `wasRequested` is true if the report answers a
-   * call to `checkSpace`.
-   */
+  /** Reports whether a spare segment fits. `wasRequested` marks a response to `checkSpace`. */
   spaceChecked(hasSpace: boolean, wasRequested: boolean): void;
   /** Called if creating the spare segment failed for a reason other than lack of space. */
   failed(error: Error): void;
@@ -49,10 +46,7 @@ export interface WalSegmentsOptions {
 
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
-/**
- * Preallocation of the spare segment may be throttled only while its allocated size is more than
- * this many times the current segment's write offset.
- */
+/** Preallocation is throttled only while the spare is this many times the written length. */
 const spareLeadFactor = 1.5;
 
 export class WalSegments {
@@ -61,20 +55,12 @@ export class WalSegments {
   readonly #fullSegments: UsedSegment[];
   #current: Segment;
   #spare: Segment | undefined;
-  /**
-   * Whether the current segment has a durable batch. False only just after switching to a new
-   * segment.
-   */
+  /** Whether the current segment has a durable batch. False just after a segment switch. */
   #hasDurableBatch = true;
   #isCreatingSpare = false;
-  /**
-   * Whether an operation is waiting for the spare segment. If so, preallocation is not throttled.
-   */
+  /** Whether an operation waits for the spare segment. If so, preallocation is not throttled. */
   #isSpareAwaited = false;
-  /**
-   * Whether creating the spare segment failed for lack of space. No new attempt is made until
-   * `retrySpareCreation` is called.
-   */
+  /** Whether creating the spare segment failed for lack of space; see `retrySpareCreation`. */
   #isOutOfSpace = false;
   #isReportRequested = false;
   #onSpareCreated: (() => void) | undefined;
@@ -90,9 +76,7 @@ export class WalSegments {
     return this.#isCreatingSpare;
   }
 
-  /**
-   * Whether the batch can be written now, to the current segment or to the preallocated next one.
-   */
+  /** Whether the batch fits now, in the current segment or in the preallocated next one. */
   canAccept(batch: Batch): boolean {
     // Leave space for a commit index record, which may be added when the batch is dequeued.
     return this.#fitsCurrentSegment(batch, commitRecordBytes) || this.#spare !== undefined;
@@ -175,10 +159,7 @@ export class WalSegments {
     this.prepareSpare();
   }
 
-  /**
-   * Returns the oldest segment, provided that every log index ever written to it is at most
-   * `index`. Otherwise returns undefined.
-   */
+  /** Returns the oldest segment if every log index ever written to it is at most `index`. */
   oldestCoveredBy(index: number): UsedSegment | undefined {
     const [oldest] = this.#fullSegments;
     // Older segments are obsolete only once the current segment's checkpoint is durable.

@@ -8,10 +8,7 @@ const snapshotPattern = /^snapshot-(\d+)-(\d{16})-(\d+)-(\d+)\.snap$/;
 /** Matches the temporary file of a snapshot that is being written or was never committed. */
 const partPattern = /^snapshot-.*\.part$/;
 
-/**
- * Returns a snapshot's file name, such as `snapshot-0-0000000000001200-7-1700000000000.snap`. The
- * names sort by index.
- */
+/** Returns a name that sorts by index, like `snapshot-0-0000000000001200-7-1700000000000.snap`. */
 export function snapshotFileName({ index, term, stampMs }: LogBase, group = 0): string {
   return `snapshot-${group}-${String(index).padStart(16, '0')}-${term}-${stampMs}.snap`;
 }

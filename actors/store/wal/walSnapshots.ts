@@ -105,10 +105,7 @@ export class SnapshotFiles {
     });
   }
 
-  /**
-   * Registers a file that is still being opened. `close` waits until the returned function is
-   * called.
-   */
+  /** Registers a file that is being opened. `close` waits for a call of the returned function. */
   #beginPendingOpen(): () => void {
     let onEnded = (): void => {};
     const handle: OpenHandle = {

@@ -45,15 +45,9 @@ class WalStore implements LogStore {
   readonly #group: number;
   readonly #limits: WalLimits;
   #releaseLock: Release | undefined;
-  /**
-   * The open write-ahead log. Undefined until the folder is opened or bootstrapped, and after
-   * `close`.
-   */
+  /** The write-ahead log. Undefined before `open` or bootstrap, and after `close`. */
   #log: WalLog | undefined;
-  /**
-   * Whether `open` found the folder empty. Only an empty folder can be bootstrapped without the
-   * risk of destroying data.
-   */
+  /** Whether `open` found the folder empty. Only then can it be bootstrapped safely. */
   #isEmpty = false;
   #batches: WalBatches;
   /** Whether `open`, `found` (bootstrap), a batch write or `close` is in flight. */

@@ -10,10 +10,7 @@ export interface WalStoreOptions {
    * opened only with the group number that it was written with.
    */
   readonly group?: number;
-  /**
-   * Size of a segment, from 2 KiB to 2 GiB; 16 MiB by default. A single entry that is larger
-   * extends its segment.
-   */
+  /** Size of a segment: 2 KiB to 2 GiB, default 16 MiB. A larger entry extends its segment. */
   readonly segmentBytes?: number;
   /**
    * Maximum number of records (entries, votes, log resets, peer store ids) in a segment; at least

@@ -1,7 +1,4 @@
-/**
- * The clients that the kill test's workers use to append: ioredis, the native client (`Clerk`), and
- * an etcd client.
- */
+/** The kill test's appending clients: ioredis, the native `Clerk`, and an etcd client. */
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
@@ -47,16 +44,11 @@ export interface FailoverOptions {
   readonly ports: () => readonly number[];
   /** Picks the server to try next, and returns its index, which must be less than `count`. */
   readonly choose: (count: number) => number;
-  /**
-   * If no response arrives within this time, the outcome is *unknown* and the connection is closed.
-   */
+  /** Without a response in this time, the outcome is unknown and the connection is closed. */
   readonly responseTimeoutMs: number;
 }
 
-/**
- * Opens a connection. Returns undefined on failure or after `connectTimeoutMs`. `timeoutMs` is how
- * long the connection waits for each response.
- */
+/** Opens a connection whose responses time out after `timeoutMs`. Returns undefined on failure. */
 export type Connect = (port: number, timeoutMs: number) => Promise<AppendConnection | undefined>;
 
 /** An appender that switches to another server after any error, and never resends an append. */
@@ -100,10 +92,7 @@ export class FailoverAppender implements Appender {
   }
 }
 
-/**
- * An appender for etcd. etcd has no append operation, so each write overwrites the previous one,
- * and the test uses only the acknowledgement times.
- */
+/** etcd has no append, so this appender overwrites. The test uses only its response times. */
 export class EtcdAppender extends FailoverAppender {
   constructor(options: FailoverOptions) {
     super(connectEtcd, options);
@@ -124,10 +113,7 @@ async function connectEtcd(port: number, timeoutMs: number): Promise<AppendConne
   );
 }
 
-/**
- * An appender that uses the native client. The client retries with the same session and sequence
- * number, so an append is applied at most once.
- */
+/** Appends through the native client, whose session applies a retried append at most once. */
 export class ClerkAppender implements Appender {
   readonly #port: TcpClientPort;
   readonly #client: AsyncClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
@@ -180,10 +166,7 @@ export class RedisAppender extends FailoverAppender {
   }
 }
 
-/**
- * Connects a client that never resends. Returns undefined on failure. `timeoutMs` is how long the
- * client waits for each response.
- */
+/** Connects a client that never resends, with `timeoutMs` per response. Undefined on failure. */
 export async function connectRedis(port: number, timeoutMs: number): Promise<Redis | undefined> {
   const client = new Redis({ ...noRetryOptions, port, commandTimeout: timeoutMs });
   // Error events can be ignored, because every error also fails the pending command.
@@ -213,10 +196,7 @@ async function append(client: Redis, key: string, text: string): Promise<AppendO
   }
 }
 
-/**
- * Classifies a failed command. An error reply means that the command was not executed. After any
- * other error, the outcome is unknown.
- */
+/** An error reply means that the command did not run. Other errors leave the outcome unknown. */
 export function outcomeTypeOf(error: unknown): 'notDone' | 'unknown' {
   return error instanceof ReplyError ? 'notDone' : 'unknown';
 }

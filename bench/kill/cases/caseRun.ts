@@ -1,7 +1,4 @@
-/**
- * Runs one case of the kill test: kills leaders under an adverse condition, first in a raftchart
- * cluster and then in an etcd cluster.
- */
+/** One case of the kill test: kills leaders of raftchart, then of etcd, in adverse conditions. */
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
@@ -22,10 +19,7 @@ interface RaftchartResult extends TrialResult {
   readonly violations: readonly string[];
 }
 
-/**
- * Runs one case, and returns a message for each violated guarantee. Data and logs go under
- * `folder`.
- */
+/** Runs one case in `folder`, and returns a message for each violated guarantee. */
 export async function runCase(
   killCase: KillCase,
   options: TrialOptions,
@@ -143,9 +137,7 @@ const gapRatioMax = 2;
 
 /** The longest gaps of a trial: intervals in which no write was acknowledged. */
 export interface Interruptions {
-  /**
-   * The longest time without an acknowledgement that began between a leader kill and full recovery.
-   */
+  /** The longest gap in acknowledgements that began between a leader kill and full recovery. */
   readonly afterKillMs: number;
   /** The longest time without an acknowledgement in the whole trial. */
   readonly overallMs: number;
@@ -156,10 +148,7 @@ const interruptionTitles = [
   ['overallMs', 'overall'],
 ] as const;
 
-/**
- * Returns a trial's longest times without an acknowledgement. The trial must contain no faults
- * other than leader kills.
- */
+/** Returns the longest gaps in acknowledgements of a trial whose only faults are leader kills. */
 export function interruptionsOf({
   history: { acknowledgedMs },
   gaps,
@@ -185,9 +174,7 @@ export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions
   return tableLines(['longest time without an acknowledged write, ms', 'raftchart', 'etcd'], rows);
 }
 
-/**
- * Returns a message for each of raftchart's interruptions that is too long compared with etcd's.
- */
+/** Returns a message for each of raftchart's interruptions that is too long beside etcd's. */
 export function verifyInterruptions(raftchart: Interruptions, etcd: Interruptions): string[] {
   return interruptionTitles.flatMap(([kind, title]) => {
     const [raftchartMs, etcdMs] = [raftchart[kind], etcd[kind]];

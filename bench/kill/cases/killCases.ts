@@ -52,10 +52,7 @@ export interface BackgroundLoad {
 const bigValueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
-/**
- * Number of GETs that each slow reader sends. Together, their responses exceed what a server may
- * buffer for one client.
- */
+/** GETs per slow reader. Together, their responses exceed a server's buffer for one client. */
 const getsPerSlowReader = 8;
 /** How long a slow reader stays connected before a new one replaces it. */
 const slowReaderLifetimeMs = 5_000;
@@ -73,10 +70,7 @@ export interface BigKey {
   readonly unknown: Set<number>;
 }
 
-/**
- * Writes big values through a follower, while slow readers request those values from a follower and
- * never read the responses.
- */
+/** Writes big values through a follower, while clients request them and never read the replies. */
 async function startBigValues(context: BackgroundContext): Promise<BackgroundLoad> {
   const bigKeys = Array.from(
     { length: writerCount },

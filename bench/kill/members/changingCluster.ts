@@ -21,10 +21,7 @@ export class ChangingCluster extends ProcessCluster {
   readonly #folder: string;
   readonly #clientPorts: number[];
   readonly #raftPorts: number[];
-  /**
-   * The command-line arguments that are specific to each server, by server index. They are reused
-   * when the server restarts.
-   */
+  /** Each server's own command-line arguments, by index. A restart uses them again. */
   readonly #serverArgs: string[][] = [];
   /** The servers that should be running, including those that are joining or being removed. */
   readonly #runningServers = new Set<ServerIndex>();

@@ -1,7 +1,4 @@
-/**
- * Defines the kill test's sequence of membership changes, and checks how long each change
- * interrupts the clients.
- */
+/** The kill test's membership changes, and the check of how long each interrupts the clients. */
 
 import { maxOf } from '../../../machines/arrays.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
@@ -27,10 +24,7 @@ export const stepsPerCycle = changeCycle.length;
 
 const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 0, add: 2 };
 
-/**
- * Returns the membership change at position `index`, counted from 0. Removals alternate between the
- * leader and a follower.
- */
+/** Returns change number `index`, from 0. Removals alternate between leader and follower. */
 export function memberStep(index: number): MemberStep {
   const kindOf = (i: number): StepKind => changeCycle[i % changeCycle.length]!;
   const kind = kindOf(index);
@@ -59,9 +53,7 @@ export function memberArgs(
 
 /** A completed membership change. Times come from the clock of the append history. */
 export interface MemberRound {
-  /**
-   * The arguments of the `raftchart` command that made the change, without the servers' addresses.
-   */
+  /** The arguments of the `raftchart` command that made the change, without addresses. */
   readonly command: string;
   /** Number of members after the change. */
   readonly memberCount: number;
@@ -84,10 +76,7 @@ export interface MemberRound {
  */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
-/**
- * The allowance for machine noise during a membership change, as a multiple of the longest time
- * without an acknowledgement before the first change.
- */
+/** The allowance for noise, as a multiple of the longest gap before the first change. */
 const noiseFactor = 3;
 
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {

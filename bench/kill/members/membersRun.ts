@@ -46,10 +46,7 @@ interface RunContext {
   readonly print: Print;
 }
 
-/**
- * Runs the scenario, and returns a message for each violated guarantee. Data and logs go under
- * `folder`.
- */
+/** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runMembers(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const cluster = await ChangingCluster.create(folder);
@@ -78,10 +75,7 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
   });
 }
 
-/**
- * Runs one cycle of membership changes undisturbed. Then keeps changing the membership while
- * servers are being killed, until the time is up.
- */
+/** Runs one undisturbed cycle of changes, then more while servers are killed, until time is up. */
 async function runChanges(context: RunContext, options: KillOptions) {
   const { cluster, history, print } = context;
   const rounds: MemberRound[] = [];

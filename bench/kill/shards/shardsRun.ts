@@ -27,10 +27,7 @@ const waitTimeoutMs = 30_000;
 /** The error of `shards move` if the slots have already arrived at the destination group. */
 const alreadyMovedPattern = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
-/**
- * Runs the scenario, and returns a message for each violated guarantee. Data and logs go under
- * `folder`.
- */
+/** Runs the scenario in `folder`, and returns a message for each violated guarantee. */
 export async function runShards(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const { seed, pauseMs } = options;
@@ -106,9 +103,7 @@ async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: numb
   return { first, last, group: candidates[random(2) % candidates.length]! };
 }
 
-/**
- * Returns the groups that do not own `slot` in the shard plan. Asks the first server that responds.
- */
+/** Returns the groups that do not own `slot`, according to the first server that responds. */
 async function groupsNotOwning(cluster: RaftchartCluster, slot: number) {
   for (const port of cluster.clientPorts) {
     const plan = await fetchGroups(port).catch(() => undefined);
@@ -160,10 +155,7 @@ class BankWorkload {
     return `${this.#transferCount} transfers between accounts, ${reads}`;
   }
 
-  /**
-   * A message about the reads that found a wrong total balance, or an empty list if there were
-   * none.
-   */
+  /** A message about the reads that found a wrong total balance, if any did. */
   get violations(): readonly string[] {
     return this.#wrongTotals.length === 0
       ? []

@@ -102,10 +102,7 @@ export interface CounterClientOptions {
   readonly onAcknowledged: () => void;
 }
 
-/**
- * Clients that increment random counters through random servers, regardless of which group owns a
- * counter.
- */
+/** Clients that increment random counters of any group through random servers. */
 export class CounterClients {
   readonly #options: CounterClientOptions;
   readonly #loops: readonly Promise<void>[];

@@ -14,10 +14,7 @@ import type { Model } from '../../../sim/linearizability/model.js';
 import type { Verdict } from '../../../sim/linearizability/verdict.js';
 import type { Operation } from '../../../sim/run.js';
 
-/**
- * Returns two invariants: every history is linearizable with respect to the specification `model`,
- * and the check finishes within `limits`.
- */
+/** Returns two invariants: histories are linearizable for `model`, and decided within `limits`. */
 export function linearizability<S, I, O>(
   model: Model<S, I | undefined, O>,
   limits: Limits = defaultLimits,

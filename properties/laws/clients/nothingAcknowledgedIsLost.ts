@@ -19,10 +19,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   /** Terms of applied entries, by index. */
   readonly #terms: number[] = [];
   #newestTerm = 0;
-  /**
-   * The highest index that was acknowledged to a client. `since` is the highest term in the cluster
-   * at the time of that acknowledgement.
-   */
+  /** The highest index acknowledged to a client. `since` is the highest term at that time. */
   #acknowledged = { index: 0, since: 0 };
 
   applied(_server: ServerId, { entry }: Applied): undefined {

@@ -8,10 +8,7 @@ import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-/**
- * The documented maximum number of sequence numbers that a session may have in use. The count
- * starts at the first unacknowledged sequence number.
- */
+/** The documented limit on a session's sequence numbers, from the first unacknowledged one. */
 const requestsInFlightMax = 256;
 
 export const sessionsFollowTheLog: Law = {
@@ -28,10 +25,7 @@ interface Session {
   readonly applied: Map<number, number>;
 }
 
-/**
- * A command's outcome: the index at which the command was applied, or the reason why it was not
- * applied.
- */
+/** The index at which a command was applied, or the reason why it was not applied. */
 type CommandOutcome = number | 'expired' | 'unknown' | 'notDone';
 
 class SessionsWatch implements Watch {

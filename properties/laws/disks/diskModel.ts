@@ -10,10 +10,7 @@ import type { ServerId } from '../../../machines/entry.js';
 
 const noWrites: readonly Persist[] = [];
 
-/**
- * A model of one server's persistent state (Figure 2). The log is represented by the terms of its
- * entries.
- */
+/** A model of one server's persistent state (Figure 2). Entries are represented by their terms. */
 export class DurableDisk {
   currentTerm = 0;
   votedFor: ServerId | undefined;
@@ -110,18 +107,12 @@ export class DurableDisks {
     return before;
   }
 
-  /**
-   * Marks a disk as damaged. The disk's model is kept, because a running server still writes to the
-   * disk.
-   */
+  /** Marks a disk as damaged, but keeps its model, because a running server still writes to it. */
   markDamaged(server: ServerId): void {
     this.#damagedServers.add(server);
   }
 
-  /**
-   * Records the writes that a server starts in one step. Returns the earlier writes that the step's
-   * event reports as durable.
-   */
+  /** Records the writes that a step starts. Returns those that its event reports as durable. */
   step(server: ServerId, { event, before, after, effects }: ServerStep): readonly Persist[] {
     if (after.context.writeNumber !== before!.context.writeNumber) {
       const { pending } = this.#diskOf(server, before!.context);

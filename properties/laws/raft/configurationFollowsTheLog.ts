@@ -53,10 +53,7 @@ class ConfigurationWatch implements Watch {
     return this.#checkLatest(server, current, indexes);
   }
 
-  /**
-   * Checks that all servers agree on a committed configuration, whether they read it from the log
-   * or from a snapshot.
-   */
+  /** Checks that all servers agree on a committed configuration, from the log or a snapshot. */
   #checkCommitted(server: ServerId, { configuration, commitIndex }: ServerContext) {
     const { index } = configuration;
     if (index === 0 || index > commitIndex) return undefined;
@@ -82,10 +79,7 @@ class ConfigurationWatch implements Watch {
   }
 }
 
-/**
- * Updates the indexes of a log's configuration entries to reflect a write. Returns whether a
- * configuration entry was added or removed.
- */
+/** Updates the indexes of configuration entries for a write. Returns whether they changed. */
 function updateIndexes(indexes: number[], { base, entries }: Persist): boolean {
   const countBefore = indexes.length;
   if (base !== undefined) indexes.length = 0;

@@ -11,9 +11,7 @@ import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 
-/**
- * How many of a leader's entries are compared with a saved copy at each step that changes its log.
- */
+/** How many of a leader's entries are compared with a saved copy when its log changes. */
 const entriesPerStep = 32;
 
 export const leaderAppendOnly: Law = {

@@ -1,7 +1,4 @@
-/**
- * Checks that entry timestamps never decrease along the log, even if wall clocks go back. These
- * timestamps are the only clock that state machines see.
- */
+/** Checks that log time, the state machines' only clock, never decreases along the log. */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 

@@ -42,10 +42,7 @@ function isMessage(event: ServerEvent): event is Message {
   return 'from' in event;
 }
 
-/**
- * Formats a message without its payload. The invariants Log Matching and Snapshots Agree check the
- * payload.
- */
+/** Formats a message without its payload, which Log Matching and Snapshots Agree check. */
 function messageText(message: Message, to: ServerId): string {
   const { from, type, term } = message;
   return `${from} ${to} ${type} ${term} ${fieldsText(message)}`;
@@ -122,10 +119,7 @@ class ElectionTimeoutsWatch implements Watch {
   }
 }
 
-/**
- * A follower that receives TimeoutNow campaigns immediately, without a pre-vote (thesis §3.10). It
- * ignores a TimeoutNow from an older term.
- */
+/** A follower campaigns at once on TimeoutNow, unless its term is older (thesis §3.10). */
 export const obeysTimeoutNow: Law = {
   name: 'Leader’s Word',
   sentence: 'A follower campaigns immediately on TimeoutNow, unless the message is stale.',

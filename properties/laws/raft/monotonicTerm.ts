@@ -1,7 +1,4 @@
-/**
- * A running server's term only grows (§5.1). A restart may lower the term, but never below a term
- * in which the server was the leader.
- */
+/** A running server's term only grows (§5.1). No restart lowers it below a term that it led. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';
 

@@ -27,10 +27,7 @@ interface LeaderMessage {
 /** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
-  /**
-   * `committed` is the cluster's commit index when the read arrived. `electedTerm` is the latest
-   * term that had a leader at that time.
-   */
+  /** The cluster's commit index when the read arrived. `electedTerm` is the last led term then. */
   readonly committed: number;
   readonly electedTerm: number;
 }

@@ -1,7 +1,4 @@
-/**
- * The grep app: for each file, lists the lines that match the regular expression in the parameter
- * `pattern`.
- */
+/** The grep app: lists each file's lines that match the regular expression `pattern`. */
 import type { MakeApp } from '../job/app.js';
 
 export const grep: MakeApp<string> = ({ pattern, ...unknownParameters }) => {

@@ -1,7 +1,4 @@
-/**
- * Builds an inverted index. For each word and file, it lists how often the word occurs and a
- * snippet of text around the first occurrence.
- */
+/** An inverted index: for each word and file, a count and a snippet of the first occurrence. */
 import type { MapReduceApp } from '../job/app.js';
 import { findWords } from './words.js';
 

@@ -1,13 +1,7 @@
-/**
- * Sorts lines by UTF-16 code units. Lines are range-partitioned by their first character, so the
- * concatenated outputs are sorted too.
- */
+/** Sorts lines by UTF-16 code units. The outputs are ranges, so their concatenation is sorted. */
 import type { MapReduceApp } from '../job/app.js';
 
-/**
- * The number of ASCII characters. Lines that start with an ASCII character are spread over the
- * partitions. All other lines go to the last partition.
- */
+/** Lines that start with ASCII are spread over the partitions. All others go to the last one. */
 const asciiCount = 128;
 
 export const sort: MapReduceApp<number> = {

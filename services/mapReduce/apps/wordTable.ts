@@ -15,10 +15,7 @@ const lineEnd = 10;
 /** The layout of an entry: the word's hash, its offset in the word buffer, and its count. */
 const [hashField, offsetField, countField, entryWidth] = [0, 1, 2, 3];
 
-/**
- * The character classes. A letter can start a word. A combining mark or zero-width joiner
- * (`joiner`) can only continue a word.
- */
+/** A letter can start a word. A combining mark or zero-width joiner can only continue one. */
 const [nonLetter, letter, joiner] = [0, 1, 2];
 /** The character classes of the code points below 0x3000. */
 let characterClasses: Uint8Array | undefined;
@@ -42,10 +39,7 @@ export class WordTable {
   /** The entries, indexed from 1. */
   #entries = new Int32Array(entryWidth * 2 ** 12);
   #entryCount = 0;
-  /**
-   * The hash slots, with open addressing. Each holds an entry index, or 0 if it is free. At most
-   * half of them are in use.
-   */
+  /** Open-addressed hash slots, at most half in use. Each holds an entry index, or 0 if free. */
   #slots = new Int32Array(2 ** 12);
 
   /** Empties the table but keeps its capacity. */
@@ -55,10 +49,7 @@ export class WordTable {
     this.#wordsLength = 0;
   }
 
-  /**
-   * Calls `onWord` with each word and its count. The same word may be reported more than once. The
-   * caller must then add up its counts.
-   */
+  /** Calls `onWord` with each word and its count. The caller adds up words that repeat. */
   forEach(onWord: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');
     for (let entryIndex = 1; entryIndex <= this.#entryCount; entryIndex++) {
@@ -84,10 +75,7 @@ export class WordTable {
     }
   }
 
-  /**
-   * Counts the words in the scan buffer. If the last word is unfinished, moves it to the front of
-   * the buffer and returns its length.
-   */
+  /** Counts the buffer's words. Moves an unfinished word to the front and returns its length. */
   #scan(length: number, isLast: boolean): number {
     const text = this.#scanBuffer;
     const classOfByte = characterClasses!;

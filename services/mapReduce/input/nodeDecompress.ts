@@ -14,10 +14,7 @@ export type Bytes = AsyncIterable<Uint8Array>;
 /** The error for corrupt input that the decompressor itself does not report. */
 class CorruptInput extends Error {}
 
-/**
- * Yields the decompressed contents of all gzip members or zstd frames. If the input is corrupt,
- * rejects with an error that names the input.
- */
+/** Yields the contents of all gzip members or zstd frames. Errors name the corrupt input. */
 export async function* decompress(
   input: Bytes,
   compression: Compression,
@@ -47,10 +44,7 @@ function createZstd(name: string): zlib.Gunzip {
   throw new Error(`${name} is compressed, and Node ${process.version} cannot read zstd: ${remedy}`);
 }
 
-/**
- * Writes the input to a decompressor. If the decompressor stops early, the rest of the input must
- * be null bytes.
- */
+/** Writes the input to a decompressor. If that stops early, only null bytes may remain. */
 async function feedDecompressor(input: Bytes, stream: zlib.Gunzip): Promise<void> {
   let offset = 0;
   for await (const chunk of input) {
@@ -63,10 +57,7 @@ async function feedDecompressor(input: Bytes, stream: zlib.Gunzip): Promise<void
   stream.end();
 }
 
-/**
- * Resolves when the stream has processed the chunk or is closed. It never rejects: errors go to the
- * code that reads the stream.
- */
+/** Resolves when the stream has processed the chunk or closed. Errors go to its reader. */
 function write(stream: zlib.Gunzip, chunk: Uint8Array): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
@@ -88,10 +79,7 @@ interface Field {
   readonly isNumber?: boolean;
 }
 
-/**
- * Describes the layout of a zstd frame (RFC 8878 §3.1) by yielding its fields one by one. The
- * caller passes each field's value back in.
- */
+/** Yields the fields of a zstd frame (RFC 8878 §3.1). The caller passes each value back in. */
 function* zstdFields(offset: number): Generator<Field, void, number> {
   const type = zstdFrameType(yield { length: 4, isNumber: true });
   if (type === undefined) throw unexpectedDataError(offset);
@@ -115,10 +103,7 @@ function* zstdFields(offset: number): Generator<Field, void, number> {
   if (hasChecksum) yield { length: 4 };
 }
 
-/**
- * Yields the input in chunks that never cross the end of a zstd frame. Rejects unless the input
- * consists of whole frames.
- */
+/** Yields chunks that never cross the end of a zstd frame. Rejects an incomplete frame. */
 async function* splitAtZstdFrames(input: Bytes): AsyncGenerator<Uint8Array> {
   let [offset, frameOffset] = [0, 0];
   let frame = zstdFields(0);

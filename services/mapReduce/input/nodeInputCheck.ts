@@ -1,7 +1,4 @@
-/**
- * Detects input files that were deleted or truncated after submission, which would silently drop
- * lines from the job. Appending to a file is allowed.
- */
+/** Detects input files deleted or truncated after submission. Appending to them is allowed. */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Assignment, Perform } from '../job/assignment.js';

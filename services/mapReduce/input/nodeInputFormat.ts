@@ -11,9 +11,7 @@ import { JobRefused } from '../job/jobRefused.js';
 /** How many bytes at the start of an input are normally read to detect its format. */
 export const headBytes = 16 * 1024;
 const longHeadBytes = 1024 * 1024;
-/**
- * The signature of every known file format lies within this many bytes from the start of the file.
- */
+/** The signature of every known file format lies within this many leading bytes. */
 const signatureBytes = 512;
 
 export interface InputDescription {
@@ -30,10 +28,7 @@ const extractWith = (command: string): string =>
   `extract it first, with ${command}, and use its files as the input`;
 const exportAsText = 'export its contents as text first';
 
-/**
- * The file formats that cannot be used as input. Each signature is matched against the file's first
- * bytes, read as Latin-1.
- */
+/** Unusable file formats. Each signature is matched against the first bytes, read as Latin-1. */
 // oxlint-disable no-control-regex
 const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy: string])[] = [
   // Also match tar files without "ustar": their first header has a padded name, a mode and a
@@ -68,10 +63,7 @@ const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy
 ];
 // oxlint-enable no-control-regex
 
-/**
- * Matches the file extensions of Hadoop's block codecs. Such files have no signature: they start
- * with a big-endian length.
- */
+/** The extensions of Hadoop's block codecs, whose files start with a length, not a signature. */
 const hadoopBlockExtension = /\.(?:snappy|lz4|lzo_deflate)$/u;
 
 /**
@@ -131,9 +123,7 @@ export function detectEncoding(head: Buffer, { name, encoding }: InputDescriptio
   return requestedEncoding ?? 'utf-8';
 }
 
-/**
- * If the head is UTF-32, with or without a byte-order mark, returns iconv's name for that encoding.
- */
+/** Returns iconv's name for the encoding if the head is UTF-32, with or without a BOM. */
 function utf32Encoding(head: Buffer): string | undefined {
   const isText = (read: (offset: number) => number): boolean => {
     for (let offset = 0; offset + 4 <= head.length; offset += 4) {

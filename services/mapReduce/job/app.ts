@@ -35,10 +35,7 @@ interface AppBase<V extends Json> {
   reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
   /** Merges two values of one key within a map task, so that there is less intermediate data. */
   combine?(a: V, b: V): V;
-  /**
-   * Chooses the output file for a key, as an index from 0 to `parts - 1`. Default: a hash of the
-   * key.
-   */
+  /** Chooses a key's output file, from 0 to `parts - 1`. Default: a hash of the key. */
   partition?(key: string, parts: number): number;
   /** Orders the keys within an output, like a `sort` callback. Default: by UTF-16 code units. */
   compare?(a: string, b: string): number;
@@ -50,10 +47,7 @@ export type MapAnswer<V extends Json> = Pairs<V> | void | Promise<Pairs<V> | voi
 /** An app whose map function receives its input split as one string. */
 export interface ContentsApp<V extends Json = any> extends AppBase<V> {
   readonly reads?: 'contents' | undefined;
-  /**
-   * Called once per input split. A split is a whole file, or a range of whole lines of a large
-   * file. The function emits or returns key-value pairs.
-   */
+  /** Emits or returns the pairs of one split: a whole file, or a range of its lines. */
   map(name: string, contents: string, emit: Emit<V>): MapAnswer<V>;
 }
 

@@ -1,6 +1,4 @@
-/**
- * Defines the task that a worker receives, and the error with which the worker reports a failure.
- */
+/** The task that a worker receives, and the error with which the worker reports a failure. */
 import type { JobStage } from './jobContext.js';
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
@@ -8,28 +6,16 @@ import type { ByteRange, JobPlan } from './jobPlan.js';
 export interface Assignment {
   readonly stage: JobStage;
   readonly task: number;
-  /**
-   * The id of this attempt at the task. It is part of the names of the files that the attempt
-   * writes.
-   */
+  /** The id of this attempt. The names of the files that the attempt writes contain it. */
   readonly token: number;
   readonly plan: JobPlan;
-  /**
-   * For each map task, the token of the attempt that completed it. Reduce tasks read the files of
-   * those attempts.
-   */
+  /** The token of each map task's successful attempt, whose files the reduce tasks read. */
   readonly maps: readonly number[];
-  /**
-   * For each reduce task, the token of the attempt that completed it. The publish task moves the
-   * outputs of those attempts.
-   */
+  /** The token of each reduce task's successful attempt, whose output the publish task moves. */
   readonly reduces: readonly number[];
   /** The byte ranges of the input records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];
-  /**
-   * Whether the worker should track its current record, so that a crash can be attributed to that
-   * record. Set after an earlier attempt has failed.
-   */
+  /** Set after a failed attempt: the worker tracks its current record, to attribute a crash. */
   readonly isCareful: boolean;
 }
 

@@ -7,20 +7,14 @@ export type JobStage = 'mapping' | 'reducing' | 'publishing';
 /** One execution of a task by one worker. */
 export interface Attempt {
   readonly task: number;
-  /**
-   * The attempt's id, unique and increasing within the job. The attempt's file names contain this
-   * id.
-   */
+  /** The attempt's id, unique and increasing within the job. Its file names contain the id. */
   readonly token: number;
   readonly worker: string;
   /** The deadline, in log time (ms since 1970). */
   readonly untilMs: number;
   /** Whether the attempt has timed out, in which case its task has been requeued. */
   readonly isLate: boolean;
-  /**
-   * The number of input records that this attempt skips. These are the records of its task that
-   * were already marked as skipped when the attempt started.
-   */
+  /** How many of the task's records were already marked as skipped when this attempt started. */
   readonly leftOut: number;
 }
 
@@ -29,10 +23,7 @@ export interface TaskRecord extends ByteRange {
   readonly task: number;
 }
 
-/**
- * Input that was skipped because the map function failed on it. This is either one input record or
- * a task's whole input split.
- */
+/** One input record, or a task's whole split, that was skipped because map failed on it. */
 export interface Skipped extends TaskRecord {
   readonly reason: string;
 }
@@ -40,20 +31,11 @@ export interface Skipped extends TaskRecord {
 export interface JobContext {
   /** The job's plan. Undefined until the job is submitted. */
   readonly plan: JobPlan | undefined;
-  /**
-   * For each map task, the token of the attempt that completed it. Empty until all map tasks are
-   * done.
-   */
+  /** The token of each map task's successful attempt. Empty until all map tasks are done. */
   readonly maps: readonly number[];
-  /**
-   * For each reduce task, the token of the attempt that completed it. Empty until all reduce tasks
-   * are done.
-   */
+  /** The token of each reduce task's successful attempt. Empty until all of them are done. */
   readonly reduces: readonly number[];
-  /**
-   * For each task of the current stage, the token of the attempt that completed it, or 0 if the
-   * task is unfinished.
-   */
+  /** The token of the successful attempt at each task of this stage, or 0 if there is none. */
   readonly tasks: readonly number[];
   /** The number of completed tasks in the current stage. */
   readonly doneCount: number;

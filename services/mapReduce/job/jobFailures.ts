@@ -9,10 +9,7 @@ import type { JobContext, JobEventOf, Skipped, TaskRecord } from './jobContext.j
 import { type ByteRange, formatLocation, splitOf } from './jobPlan.js';
 import { finishTask, skippedToken } from './jobTasks.js';
 
-/**
- * The maximum number of skipped records and splits per job. The job fails if it would have to skip
- * more.
- */
+/** A job fails if it would have to skip more records and splits than this. */
 export const skippedMax = 1_000;
 /**
  * A task gets at least this many attempts once the input record that makes it fail is known. The
@@ -91,10 +88,7 @@ function suspectOrSkipRecord(
   );
 }
 
-/**
- * Counts a failed attempt at a task. If the task has reached its attempt limit, skips the task's
- * split or fails the job.
- */
+/** Counts a failed attempt. At the attempt limit, skips the task's split or fails the job. */
 function countFailure(context: JobContext, task: number, failure: Failure): JobContext {
   const { plan, maps, failures } = context;
   const { attemptsMax, isSkipping } = plan!;

@@ -1,7 +1,4 @@
-/**
- * The paths of a job's files. Each job has a private folder inside the output folder, so that files
- * of different jobs cannot be confused.
- */
+/** The paths of a job's files. Each job has a private folder inside the output folder. */
 
 /** The name prefix of job folders. */
 export const jobFolderPrefix = '.mapreduce-';

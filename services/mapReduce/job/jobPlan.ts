@@ -6,10 +6,7 @@
 import type { Parameters } from './app.js';
 
 export interface InputFile {
-  /**
-   * The name passed to the map function, relative to `inFolder`. If `parts` is set, this name is
-   * only a label.
-   */
+  /** The name passed to map, relative to `inFolder`. If `parts` is set, it is only a label. */
   readonly name: string;
   readonly bytes: number;
   /** The file's path, if it differs from `name`. */
@@ -24,10 +21,7 @@ export interface InputFile {
 
 /** An input file that one map task reads in full. */
 export interface InputPart extends InputFile {
-  /**
-   * Whether the file must be decoded from its start. This is the case if the file is compressed, is
-   * not UTF-8, or has CR line ends.
-   */
+  /** Whether the file must be decoded from its start: compressed, not UTF-8, or CR line ends. */
   readonly isEncoded?: boolean | undefined;
 }
 
@@ -46,10 +40,7 @@ export interface JobPlan {
   readonly splitBytes: number;
   /** How long an attempt may take before its task is reassigned, in ms of log time. */
   readonly taskTimeoutMs: number;
-  /**
-   * How long a worker process may spend on one task, in ms. After that, the process is killed and
-   * its attempt fails.
-   */
+  /** The time limit of one task, in ms. The worker is then killed, and the attempt fails. */
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
@@ -74,10 +65,7 @@ export const planDefaults = {
   isSkipping: false,
 } as const;
 
-/**
- * The size limits of a job plan. Limits are needed because the plan is part of the replicated
- * state.
- */
+/** The size limits of a job plan, which is part of the replicated state. */
 export const planLimits = {
   mapTasksMax: 20_000,
   reduceCountMax: 1_000,
@@ -112,10 +100,7 @@ export function mapTaskCount({ files, splitBytes }: JobPlan): number {
   return files.reduce((count, file) => count + splitCountOf(file, splitBytes), 0);
 }
 
-/**
- * Returns the file that a map task reads, and the number of the first task that reads that file.
- * Throws if there is no such task.
- */
+/** Returns a map task's file and the first task of that file. Throws if there is no such task. */
 function locateTask({ files, splitBytes }: JobPlan, task: number) {
   let first = 0;
   for (const file of files) {

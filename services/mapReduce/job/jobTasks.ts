@@ -1,7 +1,4 @@
-/**
- * Assigns, completes and times out tasks. Each function works on the job's context.
- * `jobFailures.ts` handles failed attempts.
- */
+/** Assigns, completes and times out a job's tasks. `jobFailures.ts` handles failed attempts. */
 
 import { minOf } from '../../../machines/arrays.js';
 import { now } from '../../replicated/validation/stepContext.js';
@@ -16,10 +13,7 @@ export function submitJob(initialContext: JobContext, plan: JobPlan): JobContext
   return { ...initialContext, plan, tasks, submittedMs: now() };
 }
 
-/**
- * Starts the next stage and creates its tasks. Stores the tokens of the attempts that completed the
- * previous stage's tasks.
- */
+/** Starts the next stage, and stores the tokens of the previous stage's successful attempts. */
 export function enterStage(
   context: JobContext,
   stage: Exclude<JobStage, 'mapping'> | 'ended',
@@ -41,9 +35,7 @@ export function isAttempt({ attempts }: JobContext, token: number): boolean {
   return attempts.some((attempt) => attempt.token === token);
 }
 
-/**
- * Returns the worker's current attempt, or undefined if it has none or the attempt has timed out.
- */
+/** Returns the worker's current attempt, unless it has none or the attempt has timed out. */
 export function attemptOf({ attempts }: JobContext, worker: string): Attempt | undefined {
   return attempts.find((attempt) => attempt.worker === worker && !attempt.isLate);
 }
@@ -74,10 +66,7 @@ function nextRetry(context: JobContext): number | undefined {
   );
 }
 
-/**
- * Assigns a requeued or new task to a worker. Does nothing if the worker already has a task or no
- * task is available.
- */
+/** Assigns a requeued or new task, if there is one, to a worker that has none. */
 export function assignTask(context: JobContext, worker: string): Partial<JobContext> {
   const { plan, again, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
@@ -129,10 +118,7 @@ export function recordsSkippedBy({ skipped }: JobContext, { task, leftOut }: Att
   return skippedInTask.slice(0, leftOut).map(({ from, to }) => ({ from, to }));
 }
 
-/**
- * Requeues the tasks of attempts that have passed their deadline. Those attempts stay valid, and
- * may still be the first to complete their tasks.
- */
+/** Requeues the tasks of overdue attempts. Those attempts stay valid, and may still win. */
 export function expireAttempts(context: JobContext): Partial<JobContext> {
   const isExpired = ({ isLate, untilMs }: Attempt) => !isLate && untilMs <= now();
   const expiredTasks = context.attempts.filter(isExpired).map(({ task }) => task);
@@ -150,8 +136,5 @@ export function untilFirstDeadline({ attempts }: JobContext): number {
   return Math.max(0, minOf([24 * 60 * 60 * 1_000, ...remainingMs]));
 }
 
-/**
- * The value that is stored instead of an attempt's token for a map task whose whole split was
- * skipped.
- */
+/** Stands in for an attempt's token if the map task's whole split was skipped. */
 export const skippedToken = -1;

@@ -59,10 +59,7 @@ export function readJobOwner(folder: string): JobOwner | undefined {
   }
 }
 
-/**
- * Whether the process that owns a job folder has certainly exited. Returns false if that cannot be
- * determined.
- */
+/** Whether the process that owns a job folder has certainly exited; false if in doubt. */
 function isCertainlyGone({ machine: ownerMachine, pid, begun }: JobOwner): boolean {
   if (ownerMachine !== machineIdentity()) return false;
   if (!isRunning(pid)) return true;
@@ -81,10 +78,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/**
- * Identifies the host, the boot and the pid namespace. The pid namespace differs between
- * containers.
- */
+/** Identifies the host, the boot and the pid namespace, which differs between containers. */
 function machineIdentity(): string {
   const boot = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
   return [hostname(), boot, readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))].join(' ').trim();
@@ -100,10 +94,7 @@ function statusFields(pid: number): readonly string[] {
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
-/**
- * Returns the result of `read`, or an empty string if `read` throws. Reading `/proc` throws on
- * systems other than Linux.
- */
+/** Returns the result of `read`, or an empty string if it throws, as it does without `/proc`. */
 function readOrEmpty(read: () => string): string {
   try {
     return read();
@@ -115,9 +106,7 @@ function readOrEmpty(read: () => string): string {
 /** The name suffix of a folder that is being removed. */
 const removalSuffix = '.gone';
 
-/**
- * Creates a job's folder. If `isLocal` is set, records that the job ends when this process does.
- */
+/** Creates a job's folder. If `isLocal`, records that the job ends with this process. */
 export function makeJobFolder({ path: folder }: JobFolder, isLocal: boolean): void {
   makeFolder(folder);
   if (isLocal) claimJobFolder(folder);
@@ -151,10 +140,7 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
   }
 }
 
-/**
- * Removes a folder. Retries on failure, because writes that began before the folder was renamed may
- * still create files in it.
- */
+/** Removes a folder with retries, because writes begun before its renaming may still add files. */
 function removeWithRetries(folder: string): void {
   for (let retriesLeft = 3; ; retriesLeft--) {
     try {
@@ -205,10 +191,7 @@ function occupiedError(folder: string, owner: JobOwner | undefined): JobRefused 
   );
 }
 
-/**
- * Removes a folder and ignores errors. Another process may be removing it too, and a leftover
- * folder does not block any job.
- */
+/** Ignores errors: another process may be removing the folder, and a leftover blocks no job. */
 function removeIfPossible(folder: string): void {
   try {
     removeWithRetries(folder);

@@ -1,7 +1,4 @@
-/**
- * Adds the source location to errors that a MapReduce app throws, because users see only a one-line
- * message without a stack trace.
- */
+/** Adds the source location to an app's errors, because users see them without a stack trace. */
 import { fileURLToPath } from 'node:url';
 import { type Perform, RecordFailure } from '../job/assignment.js';
 

@@ -1,7 +1,4 @@
-/**
- * Imports a user's module. Also accepts two things that Windows tools produce and Node rejects: an
- * upper-case file extension, and UTF-16 source text.
- */
+/** Imports a user's module, even with an upper-case extension or in UTF-16, as on Windows. */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';
 import path from 'node:path';
@@ -50,10 +47,7 @@ function isUtf16(file: string): boolean {
   }
 }
 
-/**
- * Returns a Node loader hook module that gives `loadResult` for the URL `href`, and passes all
- * other URLs on to the next loader.
- */
+/** Returns a loader hook module that gives `loadResult` for `href`, and passes other URLs on. */
 function hookFor(href: string, loadResult: object): string {
   const program = `export const load = (url, context, next) =>
     url === ${JSON.stringify(href)} ? ${JSON.stringify(loadResult)} : next(url, context);`;

@@ -10,10 +10,7 @@ import { errorMessageOf } from '../job/assignment.js';
 import { addErrorLocation, modulePath } from './nodeErrorLocation.js';
 import { inheritedFlags } from './nodeInheritedFlags.js';
 
-/**
- * The timeout for the child process that locates a syntax error, in ms. If it expires, the error is
- * reported without a location.
- */
+/** Timeout for locating a syntax error, in ms. The error is then reported without a location. */
 const timeoutMs = 20_000;
 
 /** Describes in one line why a module cannot be loaded, with the source location if known. */

@@ -33,10 +33,7 @@ import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
 
-/**
- * If a job has more files than this, small files are combined into shared tasks, because the
- * per-task overhead would dominate.
- */
+/** Above this many files, small files share tasks, because the overhead per task would dominate. */
 const uncombinedFilesMax = 100;
 /** Small files are combined into about this many tasks, or more if there are many processors. */
 const combinedTasksMin = 16;
@@ -69,10 +66,7 @@ export async function resolveInputFiles(
   return combineSmallFiles(parts, filesPerTaskMax, splitBytes);
 }
 
-/**
- * Returns how many tasks to combine small files into. There are several tasks per worker, so that
- * faster workers can take more of them.
- */
+/** Returns how many tasks share the small files: several per worker, to balance the load. */
 function combinedTaskCount(): number {
   return Math.max(combinedTasksMin, 4 * defaultWorkerCount());
 }
@@ -133,10 +127,7 @@ async function resolveArgument(
   return files.map((file) => [file, file]);
 }
 
-/**
- * Lists a folder's files. Like Hadoop, skips hidden names and names such as `_SUCCESS` and
- * `_temporary`.
- */
+/** Lists a folder's files. Like Hadoop, skips hidden names, `_SUCCESS` and `_temporary`. */
 function filesIn(folder: string): string[] {
   const entries = readOrReject(folder, () => readdirSync(folder)).sort();
   return entries.flatMap((entry) => {

@@ -7,10 +7,7 @@ import { Worker } from 'node:worker_threads';
 /** The watchdog's poll interval, in ms. */
 const pollMs = 1_000;
 
-/**
- * The watchdog's source code. It considers the parent dead if this process has a new parent, or if
- * no process has the parent's pid.
- */
+/** The watchdog's source. The parent is dead if this process was reparented or the pid is gone. */
 const watchdogSource = `
   const process = require('node:process');
   const { workerData: parent } = require('node:worker_threads');
@@ -26,10 +23,7 @@ const watchdogSource = `
 
 const minimalResources = { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
 
-/**
- * Starts the watchdog. The parent supplies `parentPid`, because the parent may already have died
- * when this function is called.
- */
+/** Starts the watchdog. The parent supplies `parentPid`, because it may have died already. */
 export function endWithParent(parentPid: number): void {
   // The watchdog needs none of this process's flags or loaders.
   const options = {

@@ -1,7 +1,4 @@
-/**
- * Runs a whole job with one call. Unless a cluster is given, the coordinator runs in this process
- * and the workers are its child processes.
- */
+/** Runs a whole job. Without a cluster, this process coordinates and its children are workers. */
 import { existsSync, rmdirSync } from 'node:fs';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import type { JobSnapshot } from '../job/job.js';
@@ -124,10 +121,7 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
   }
 }
 
-/**
- * Throws if any input is piped. Piped input is stored in a temporary file, and the cluster's
- * workers cannot read that file.
- */
+/** Throws for piped input, which is in a temporary file that a cluster's workers cannot read. */
 function assertSharedInput({ files }: JobPlan): void {
   const localFile = files
     .flatMap((file) => file.parts ?? [file])
@@ -217,10 +211,7 @@ class Run implements MapReduceRun {
     }
   }
 
-  /**
-   * Watches the job and reports its progress. The returned `ended` resolves with the final
-   * snapshot, or with undefined after `leave`.
-   */
+  /** Reports the job's progress. `ended` gives the final snapshot, or undefined after `leave`. */
   #watch() {
     const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;
@@ -259,9 +250,7 @@ class Run implements MapReduceRun {
     return { job, outputs, skipped, progress };
   }
 
-  /**
-   * Removes temporary folders. After `leave`, the job's folder is kept, because the job continues.
-   */
+  /** Removes temporary folders. After `leave`, the job continues and keeps its folder. */
   #cleanUp(finalSnapshot: JobSnapshot | undefined): void {
     const { plan, job, isLocal, isNewFolder } = this.#context;
     if (isLocal || (finalSnapshot !== undefined && finalSnapshot.value !== 'done'))

@@ -107,9 +107,7 @@ class WorkerPool {
     this.#stopController.abort();
   }
 
-  /**
-   * Runs one worker until the pool stops. Whenever the worker's process ends, starts a new process.
-   */
+  /** Runs one worker until the pool stops, and restarts its process whenever that ends. */
   async superviseWorker(): Promise<void> {
     const { signal } = this.#stopController;
     while (!signal.aborted) {

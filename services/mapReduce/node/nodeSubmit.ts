@@ -1,6 +1,4 @@
-/**
- * Validates a job request, turns it into a plan and submits it. A failure leaves nothing behind.
- */
+/** Validates a job request, and submits it as a plan. A failure leaves nothing behind. */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { isEncoding } from '../../../actors/textEncoding.js';
@@ -27,10 +25,7 @@ export interface JobRequest
   /** The path of a module, or the name of a built-in app. */
   readonly app: string;
   readonly parameters?: Parameters;
-  /**
-   * The input files or folders. The name `-` means standard input. Only local workers can read
-   * standard input.
-   */
+  /** The input files or folders. `-` means standard input, which only local workers can read. */
   readonly files: readonly string[];
   readonly outFolder: string;
 }
@@ -90,10 +85,7 @@ function assertNoOutputs({ outFolder }: JobPlan): void {
 }
 
 export interface SubmitOptions {
-  /**
-   * Whether the coordinator runs in this process. If so, the job ends when this process does.
-   * Default: false.
-   */
+  /** Whether this process is the coordinator, so that the job ends with it. Default: false. */
   readonly isLocal?: boolean;
   /** Called with a message for each orphaned job folder that was removed. */
   readonly onCleared?: ((line: string) => void) | undefined;

@@ -1,7 +1,4 @@
-/**
- * A worker that serves all jobs of a cluster. It watches the job queue (the board), and works on
- * the first job that has a task available.
- */
+/** A worker for all jobs of a cluster. It serves the first queued job that has a free task. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
@@ -27,10 +24,7 @@ interface WorkerLoopOptions {
   readonly leaving?: AbortSignal;
   /** Returns the function that runs the named job's tasks. */
   readonly perform: (jobName: string) => Perform;
-  /**
-   * Called with a job's name when the worker starts on that job. Called with undefined when the
-   * worker stops working on the job.
-   */
+  /** Called with a job's name when the worker starts on it, and with undefined when it stops. */
   readonly onJob?: (job: string | undefined) => void;
 }
 
@@ -109,18 +103,12 @@ async function workOnNextJob(
   return false;
 }
 
-/**
- * Whether a job in the job queue has ended. A job gets its plan before it is queued, so a missing
- * plan means that the job ended long ago.
- */
+/** Whether a queued job has ended. Jobs are queued with a plan, so one without ended long ago. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
-/**
- * Runs one task of a job. If the job is first in the job queue, keeps running its tasks, because no
- * other job has priority over it.
- */
+/** Runs one task of a job, or keeps running its tasks while it is first in the job queue. */
 async function runTasks(
   jobName: string,
   isFirst: boolean,
@@ -143,10 +131,7 @@ async function runTasks(
   }
 }
 
-/**
- * Removes a finished job from the queue. Also removes the job's folder, unless the publish task has
- * already done so.
- */
+/** Removes a finished job from the queue, and its folder if the publish task has left it. */
 async function cleanUpJob(
   connection: ActorConnection,
   name: string,

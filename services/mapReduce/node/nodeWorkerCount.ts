@@ -11,18 +11,12 @@ export function defaultWorkerCount(): number {
   return Math.max(1, Math.min(workersMax, availableParallelism(), count));
 }
 
-/**
- * The number of processors that this process's cgroups allow, or undefined without a limit. `root`
- * is the root of the file system.
- */
+/** The processors that this process's cgroups allow, if limited. `root` is the file system's. */
 export function processorQuota(root?: string): number | undefined {
   return lowestCgroupLimit('cpu', readCpuQuota, root);
 }
 
-/**
- * Returns the CPU quota of one cgroup (v1 or v2) as a number of processors: the allowed CPU time
- * divided by the period.
- */
+/** Returns the CPU quota of one cgroup (v1 or v2) in processors: allowed time per period. */
 function readCpuQuota(file: CgroupFileReader): number | undefined {
   const v1Files = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
   const text = file('cpu.max') || v1Files.map(file).join(' ');

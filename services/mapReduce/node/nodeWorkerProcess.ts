@@ -1,7 +1,4 @@
-/**
- * The parent's handle to a worker process. An app can end that process at any time, which fails the
- * current task.
- */
+/** The parent's handle to a worker process. An app that ends the process fails its task. */
 import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -34,10 +31,7 @@ const memoryVariables = {
 /** Prestarted processes that no worker has taken yet. */
 const prestartedProcesses: WorkerProcess[] = [];
 
-/**
- * Starts worker processes in advance, so that workers need not wait for them. Returns a function
- * that kills the processes that are still unused.
- */
+/** Starts worker processes in advance. Returns a function that kills those still unused. */
 export function prestartWorkers(count: number): () => void {
   while (prestartedProcesses.length < count) prestartedProcesses.push(new WorkerProcess());
   return () => {

@@ -37,10 +37,7 @@ export class CurrentRecord {
     this.#listener?.(undefined);
   }
 
-  /**
-   * Attributes failures to the current record again after `suspend`. Does nothing if there is no
-   * current record.
-   */
+  /** Attributes failures to the current record, if there is one, again after `suspend`. */
   resume(): void {
     if (this.#to > 0) this.set(this.#from, this.#to);
   }

@@ -32,10 +32,7 @@ export class RunFile {
     if (this.#pendingLength >= bufferLength) this.#flush();
   }
 
-  /**
-   * Writes pairs and flushes them at once. Flushing saves memory, because a thousand files may be
-   * open at the same time.
-   */
+  /** Writes pairs and flushes them to save memory, since a thousand files may be open. */
   writePairs(entries: Iterable<KeyValues>): void {
     for (const entry of entries) this.write(pairLine(entry));
     this.#flush();
@@ -86,10 +83,7 @@ export function writeRun(path: string, entries: Iterable<KeyValues>): void {
   }
 }
 
-/**
- * Opens a file for each path, calls `write`, and commits all files durably. If an error occurs,
- * closes the files.
- */
+/** Opens a file for each path, calls `write`, and commits them durably. Closes them on error. */
 export async function writeFiles(
   paths: readonly string[],
   folder: string,

@@ -20,10 +20,7 @@ export interface LastRecord extends ByteRange {
 /** The file's descriptor in the worker, after the standard streams and the IPC channel. */
 export const lastGaspDescriptor = 4;
 
-/**
- * The size of the note in bytes. It has three float64 values: the attempt's token, and the record's
- * start and end.
- */
+/** The note holds three float64 values: the attempt's token, and the record's start and end. */
 const lastGaspBytes = 24;
 
 /** Writes the current input record to a file, so that the parent can read it after a crash. */
@@ -52,10 +49,7 @@ export class LastGasp {
 
 const noRecord: LastRecord = { token: 0, from: 0, to: 0 };
 
-/**
- * The parent's handle to the file in which a worker notes its current record. The parent creates
- * the file, and reads it after the worker has exited.
- */
+/** The file in which a worker notes its current record. The parent reads it after an exit. */
 export class LastGaspFile {
   /** The descriptor to pass to the worker, or `'ignore'` if the file could not be created. */
   readonly descriptor: number | 'ignore' = openUnlinkedFile();

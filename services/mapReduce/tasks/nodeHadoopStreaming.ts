@@ -95,10 +95,7 @@ export async function streamReduce(
   await flush(output);
 }
 
-/**
- * Splits a stream into lines by the same rules as files: Unicode line separators, for example, do
- * not end a line.
- */
+/** Splits a stream into lines as files are split: Unicode line separators do not end a line. */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const splitter = new LineSplitter({ name: 'the input' });
   const validateLine = (line: string): string => {

@@ -1,7 +1,4 @@
-/**
- * Splits a stream of byte chunks into lines. A line ends with LF or CRLF, and the last one may have
- * no terminator.
- */
+/** Splits byte chunks into lines that end with LF or CRLF. The last one needs no terminator. */
 import { assertUtf8 } from '../input/nodeUtf8.js';
 
 const lineEnd = 10;

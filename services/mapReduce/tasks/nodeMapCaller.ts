@@ -18,18 +18,12 @@ import { collectGarbage } from './nodeGarbageCollection.js';
 
 /** The longest pause between checks for unfinished map calls, in ms. Pauses grow up to this. */
 const pauseMsMax = 100;
-/**
- * How long a task waits for its map calls to finish their asynchronous work, in ms. If a call could
- * still emit pairs after that, the task fails.
- */
+/** A task fails if a map call's asynchronous work could still emit pairs after this many ms. */
 const settleTimeoutMs = 60_000;
 
 const remedy = 'it must await all work that emits';
 
-/**
- * Gives each map call a context object. That object stays reachable as long as any async resource
- * created by the call is reachable.
- */
+/** Each map call's context object stays reachable as long as any of its async resources does. */
 const context = new AsyncLocalStorage<object>();
 
 /** A call that started asynchronous work. */
@@ -67,10 +61,7 @@ export class MapCalls {
     }
   }
 
-  /**
-   * Resolves when no map call can emit any more. If a call emitted after it had returned, rejects
-   * with an error that has the stack of that call.
-   */
+  /** Resolves when no map call can emit any more. Rejects if one emitted after returning. */
   async settle(): Promise<void> {
     for (let pauseMs = 0, waitedMs = 0; ; pauseMs = Math.min(2 * pauseMs + 1, pauseMsMax)) {
       if (this.#pendingCalls.length > 0) await pause(pauseMs);
@@ -84,10 +75,7 @@ export class MapCalls {
     }
   }
 
-  /**
-   * Throws if a map call emitted a pair after it had returned. `emit` throws the same error, but
-   * the app may have caught it.
-   */
+  /** Throws if a map call emitted after returning. The app may have caught `emit`'s own error. */
   assertNoLateEmit(): void {
     if (this.#lateEmitError !== undefined) throw this.#lateEmitError;
   }
@@ -144,10 +132,7 @@ function forceCollection(): void {
   collectGarbage();
 }
 
-/**
- * Emits the pairs that a map function returned. Returns a promise only if the map function's result
- * is asynchronous.
- */
+/** Emits the pairs that a map function returned. Returns a promise only for an async result. */
 function emitReturnedPairs(returned: MapAnswer<Json>, emit: Emit<Json>): Promise<void> | undefined {
   if (returned === undefined) return undefined;
   if (Symbol.iterator in returned) {

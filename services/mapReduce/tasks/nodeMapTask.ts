@@ -157,9 +157,7 @@ interface NamedSplit {
   readonly name: string;
   /** The split, whose `name` is the file's path. */
   readonly split: Split;
-  /**
-   * The byte offset at which this file starts within the input of a task that has several files.
-   */
+  /** The byte offset of this file within the input of a task that has several files. */
   readonly offset?: number;
 }
 

@@ -14,10 +14,7 @@ export interface PremergeOptions {
   readonly mergedPath: (index: number) => string;
 }
 
-/**
- * The result of premerging. `paths` lists the sorted run files to read, and `created` lists those
- * of them that the merging produced.
- */
+/** `paths` lists the sorted run files to read, and `created` those that premerging produced. */
 export interface PremergedRuns {
   readonly paths: readonly string[];
   readonly created: readonly string[];

@@ -1,7 +1,4 @@
-/**
- * Reads sorted runs of pairs, each through its own small buffer. The values of a line that exceeds
- * the buffer are read on demand.
- */
+/** Reads sorted runs through small buffers. The values of a longer line are read on demand. */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { collectAfterReading, retainForJit } from './nodeGarbageCollection.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
@@ -34,10 +31,7 @@ export function readRun(path: string): Generator<KeyValues> {
   });
 }
 
-/**
- * Yields a run's entries. An entry's values are valid until the next entry is requested. Throws if
- * the last line has no terminator.
- */
+/** Yields entries whose values are valid until the next one. Throws for an unterminated line. */
 export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   const buffer = retainForJit(new ReadBuffer(open()));
   try {

@@ -48,9 +48,7 @@ export class SplitLines implements Iterable<string> {
     }
   }
 
-  /**
-   * Whether the split lies entirely inside a line that starts before it. False for an empty file.
-   */
+  /** Whether the split lies inside a line that starts before it. False for an empty file. */
   get isInsideLine(): boolean {
     return this.#firstLineOffset === undefined;
   }

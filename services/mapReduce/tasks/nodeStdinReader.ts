@@ -1,7 +1,4 @@
-/**
- * Reads standard input synchronously, because a reduce function iterates over its values without
- * yielding to the event loop.
- */
+/** Reads standard input synchronously, because reduce iterates its values without yielding. */
 import { readSync } from 'node:fs';
 import type { ByteSource } from './nodeSortedRunReader.js';
 
@@ -9,10 +6,7 @@ const lineEnd = 10;
 /** The retry delay for a non-blocking pipe that has no data, in ms. */
 const retryDelayMs = 5;
 
-/**
- * Creates a byte source that reads a file descriptor. Nothing else may read that descriptor, and
- * the source does not close it.
- */
+/** Creates a byte source as the only reader of a file descriptor, which it does not close. */
 export function pipeSource(descriptor = 0): ByteSource {
   let lastByte = lineEnd;
   return {

@@ -16,9 +16,7 @@ const freeWordsMin = 16;
 const headerWords = 2;
 /** A batch of values ends once it reaches this many bytes. */
 const batchBytes = 32 * 1024;
-/**
- * For data up to this length, a plain loop copies or encodes faster than the built-in functions.
- */
+/** Up to this length, a plain loop copies or encodes faster than the built-in functions. */
 const loopCopyLengthMax = 48;
 const comma = 44;
 
@@ -36,10 +34,7 @@ const freeChunks: Chunk[] = [];
 export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
-  /**
-   * Builds the text of one batch of values. The builder is empty between batches, so all readers
-   * can share it.
-   */
+  /** Builds the text of one batch. It is empty between batches, so all readers can share it. */
   readonly #batchBuilder = new TextBuilder();
   /** The address of the next record, in words. */
   #nextAddress = 0;

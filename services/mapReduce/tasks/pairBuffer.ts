@@ -23,20 +23,14 @@ export interface PairBufferOptions {
   readonly onSpilled?: () => void;
 }
 
-/**
- * The estimated overhead per key, in bytes: its header, its slot in a half-empty or growing hash
- * table, and its slot in the sorted lists.
- */
+/** Estimated bytes of overhead per key: its header, and its slots in the table and sorted lists. */
 const keyOverheadBytes = 160;
 /** The estimated overhead per heap value, in bytes: its header and the reference to it. */
 const valueOverheadBytes = 48;
 
 export class PairBuffer {
   readonly #options: PairBufferOptions;
-  /**
-   * Maps each key to its combined value. If the app has no combiner, maps each key to the address
-   * of its values in `#chains` instead.
-   */
+  /** Maps each key to its combined value, or without a combiner to its address in `#chains`. */
   #values = new Map<string, Json>();
   readonly #chains = new ValueChains();
   /** The estimated size of the keys and combined values. */
@@ -122,9 +116,7 @@ function detachString(text: string): string {
   return text.length < sliceLengthMin ? text : (JSON.parse(JSON.stringify(text)) as string);
 }
 
-/**
- * V8 copies substrings shorter than this, so they do not retain the string that they were cut from.
- */
+/** V8 copies substrings shorter than this, so they do not retain their parent string. */
 const sliceLengthMin = 13;
 
 /** Rejects the values that JSON would silently alter, as far as a shallow check can tell. */

@@ -11,10 +11,7 @@ export interface KeyValues {
   readonly values: string;
 }
 
-/**
- * Matches keys that need quoting: those with control characters, lone surrogates or a leading
- * quote.
- */
+/** Matches keys to quote: those with control characters, lone surrogates or a leading quote. */
 const needsQuoting = /^"|[\p{Cc}\p{Cs}]/u;
 
 /** Formats an entry as a line, including the newline. */

@@ -3,10 +3,7 @@
  * key must be adjacent, or the key would get two results.
  */
 
-/**
- * The default size limit of one set of remembered keys, in characters. Two sets are kept: the
- * current set and the previous set.
- */
+/** The default limit, in characters, of each of the two key sets (current and previous). */
 const lengthMaxDefault = 8 * 1024 * 1024;
 /** The estimated overhead per key, in characters. */
 const keyOverhead = 48;

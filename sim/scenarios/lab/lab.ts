@@ -1,17 +1,11 @@
-/**
- * The test harness of the MIT 6.824 labs, with the same method names as the original. Assertions
- * throw `ScenarioFailed`.
- */
+/** The MIT 6.824 labs' test harness, with its method names. Assertions throw `ScenarioFailed`. */
 
 import { maxOf } from '../../../machines/arrays.js';
 import { LabCluster } from './labCluster.js';
 import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 
-/**
- * The time that the labs' tests wait for an election to finish, in ms. It is not the servers' own
- * election timeout.
- */
+/** How long the labs' tests wait for an election, in ms. The servers have their own timeout. */
 export const labElectionTimeoutMs = 1_000;
 
 export class Lab extends LabCluster {

@@ -1,7 +1,4 @@
-/**
- * Runs a production session client against a lab test's cluster, and reports the client's outcomes
- * to the invariants.
- */
+/** Runs a production session client in a lab test, and reports its outcomes to the invariants. */
 import { SessionClient } from '../../../actors/client/sessionClient.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { ClientPort } from '../../clients/clientPort.js';
@@ -10,10 +7,7 @@ import { exactClock } from '../../time/exactClock.js';
 import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 
-/**
- * Settings for session clients. They retry sooner than in production, because simulated runs are
- * short.
- */
+/** Session clients retry sooner than in production, because simulated runs are short. */
 const clientSettings = { patienceMs: 300, retryMaxMs: 80 };
 /** A timeout longer than any scenario. */
 const defaultTimeoutMs = 600_000;
@@ -22,10 +16,7 @@ export class LabClient {
   readonly #lab: LabCluster;
   readonly #client: number;
   readonly #session: SessionClient;
-  /**
-   * The ids under which each pending command was sent. The key is the command's `Uint8Array`,
-   * compared by reference.
-   */
+  /** The ids under which each pending command was sent, by the identity of its bytes. */
   readonly #commandIds = new Map<Uint8Array, CommandId[]>();
 
   /**

@@ -39,10 +39,7 @@ export class AppliedCommands implements Watch {
     watch: () => this,
   };
   readonly sometimes = {};
-  /**
-   * Whether the state machine returns the number of commands that it has applied. If so, that
-   * number is checked.
-   */
+  /** Whether the state machine returns its count of applied commands, which is then checked. */
   readonly #returnsCommandCount: boolean;
   /** Called after a server has applied its `count`th command. */
   readonly #onCommand: (server: ServerId, count: number) => void;
@@ -68,10 +65,7 @@ export class AppliedCommands implements Watch {
     return this.commandCountAt(this.#lastAppliedByServer.get(server) ?? 0);
   }
 
-  /**
-   * Returns the number of commands in the log up to `logIndex`. Some server must already have
-   * applied that index.
-   */
+  /** Returns the number of commands up to `logIndex`, which some server must have applied. */
   commandCountAt(logIndex: number): number {
     return this.#commandCounts[logIndex] ?? 0;
   }
@@ -181,10 +175,7 @@ export function unreliableNetwork(seed: number): NetworkFault {
   };
 }
 
-/**
- * Returns a fault that delays two in three responses. Each delay is 200 ms plus a random time of up
- * to two seconds; short times are more likely.
- */
+/** Returns a fault that delays two in three responses by 200 to 2,200 ms, mostly at the low end. */
 export function reorderingNetwork(seed: number): NetworkFault {
   return {
     touches(message) {
@@ -408,10 +399,7 @@ export class LabCluster extends LabTime {
     return this.simulation.result();
   }
 
-  /**
-   * Converts a leader's log index to a lab index, which counts only commands. `logIndex` may belong
-   * to a proposal that is not in the leader's log yet.
-   */
+  /** Converts a leader's log index, even of a pending proposal, to a count of commands only. */
   #labIndex({ snapshot, lastApplied }: ServerActor, logIndex: number): number {
     const { log } = snapshot!.context;
     const unapplied = log.slice(lastApplied + 1, log.length);
@@ -429,10 +417,7 @@ export class LabCluster extends LabTime {
     this.surroundings.weather.add({ touches, mattered: () => {} });
   }
 
-  /**
-   * Makes a server take a snapshot, in a separate event because the server is still applying an
-   * entry.
-   */
+  /** Makes a server take a snapshot in a separate event, since it is still applying an entry. */
   #snapshotSoon(server: ServerId): void {
     const { actor } = this.#hosts.find(({ id }) => id === server)!;
     this.surroundings.clock.schedule(0, () => actor?.takeSnapshot());

@@ -4,10 +4,7 @@ import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioAssertions.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
-/**
- * The `purpose` argument of `draw`, which keeps the lab tests' random numbers independent of the
- * simulator's own.
- */
+/** The lab tests' own `purpose` for `draw`, which keeps their random numbers independent. */
 const labPurpose = 100;
 
 export abstract class LabTime {
@@ -59,10 +56,7 @@ export abstract class LabTime {
     }
   }
 
-  /**
-   * Runs a task to completion as part of the scenario, not concurrently. The task may sleep, but
-   * must not wait for callbacks.
-   */
+  /** Runs a task to completion, not concurrently. It may sleep, but not wait for callbacks. */
   perform<T>(task: Task<T>): T {
     for (let next = task.next(); ; next = task.next()) {
       if (next.done === true) return next.value;

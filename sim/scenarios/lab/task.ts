@@ -1,7 +1,4 @@
-/**
- * Tasks are generator coroutines that run alongside a scenario in virtual time. A task yields a
- * value that says what it waits for.
- */
+/** Tasks: generators that run beside a scenario in virtual time, and yield what they wait for. */
 import type { VirtualClock } from '../../time/virtualClock.js';
 
 /** What a task waits for: a time in virtual ms, or a function that calls `resume` when done. */
