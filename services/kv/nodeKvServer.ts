@@ -1,349 +1,55 @@
-/**
- * One process of the key-value service: a Redis front end, and one Raft server for each group that
- * the process hosts.
- *
- * The folders, each of which imports only from those before it:
- * - `protocol/`: byte encodings, replies and requests.
- * - `store/`: the state machine.
- * - `redis/`: the Redis front end.
- * - `groups/`: routes each command to the group that owns its keys.
- * - `server/`: options, status, admin commands and memory limit of a server.
- * - `hosting/`: runs the groups of a process, and connects to the others.
- *
- * In `hosting/`, `nodeGroupServer.ts` assembles one group's Raft server with its own log and TCP
- * port, `remoteGroup.ts` is the client for a group hosted elsewhere, and `processCommandPort.ts`
- * combines both for the front end. `groupReconciler.ts` joins new groups to the plan and publishes
- * addresses, `leaderBalancer.ts` spreads leaders over processes, and `shardsAdmin.ts` serves
- * RAFTCHART SHARDS and PLAN.
- *
- * The groups start before the front end listens, and stop after it has drained. All groups of a
- * process share one thread and one memory limit.
- */
-
-import type { Status } from '../../actors/observing/status.js';
-import { type Clock, systemClock } from '../../actors/time/clock.js';
-import { parseAddress } from '../../actors/transport/address.js';
-import type { ServerId } from '../../machines/entry.js';
-import { addressesOf, type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
-import { checkRedisAuth } from './checkRedisAuth.js';
-import { firstGroup } from './hosting/groupName.js';
-import { GroupReconciler } from './hosting/groupReconciler.js';
-import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
-import { GroupConnections } from './hosting/nodeGroupConnections.js';
-import { type HostOptions, KvGroupServer } from './hosting/nodeGroupServer.js';
-import { processPort } from './hosting/processCommandPort.js';
-import { ShardsAdmin } from './hosting/shardsAdmin.js';
+/** Runs a key-value process (`kvProcess.ts`) on Node's sockets, disks and clocks. */
+import { systemRandom } from '../../actors/random.js';
+import { ServerActor } from '../../actors/serverActor.js';
+import { nodeDisk } from '../../actors/store/nodeDisk.js';
+import { walStore } from '../../actors/store/wal/walStore.js';
+import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
+import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
+import type { KvPlatform } from './hosting/platform.js';
+import { KvProcess, type KvServer } from './kvProcess.js';
 import { dataBytesMax } from './nodeMemoryLimit.js';
 import { capClients, openFilesMax } from './nodeOpenFiles.js';
-import type { CommandPort } from './redis/commandPort.js';
-import { defaultRedisLimits } from './redis/limits.js';
-import { type RedisServer, redisServer } from './redis/nodeRedisServer.js';
-import type { AdminCallback } from './server/adminCommands.js';
-import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
+import { nodeRedisPlatform } from './redis/nodeRedisServer.js';
+import type { KvServerOptions } from './server/kvServerOptions.js';
 
-const defaultDrainMs = 5_000;
-
-type OnDone = (error: Error | undefined) => void;
-
-/**
- * A key-value server. It opens no file, socket or timer before `start`. If it hosts several groups,
- * `status` describes the first group, while `transfer` and `snapshot` apply to all groups.
- */
-export interface KvServer {
-  start(done: OnDone): void;
-  /** Finishes requests in flight and releases all resources. Idempotent. */
-  stop(done: () => void): void;
-  /**
-   * Transfers leadership to the given server, or to the most up-to-date follower. Calls `done`
-   * within two election timeouts: either as soon as another server leads, or with an error.
-   */
-  transfer(to: ServerId | undefined, done: AdminCallback): void;
-  /** Takes a snapshot. Calls `done` once the snapshot is stored, or with an error. */
-  snapshot(done: AdminCallback): void;
-  status(): Status;
-  /** The status of each group, by name. */
-  statuses(): Readonly<Record<string, Status>>;
-  /**
-   * Registers a listener for each change of role, term or leader in any of this server's groups.
-   */
-  onChange(listener: (status: Status, group: string) => void): void;
-  /**
-   * Registers a listener that is called if the server stops on its own, after a disk failure or an
-   * invariant violation.
-   */
-  onFailure(listener: (error: Error) => void): void;
-  /**
-   * Registers a listener that is called when the server has been removed from all its groups and
-   * has stopped permanently.
-   */
-  onRemoval(listener: () => void): void;
-  /** Registers a listener for notices to the operator, such as an unreachable or rejected peer. */
-  onNotice(listener: (notice: Notice) => void): void;
-}
-
-/** A one-line notice for the operator. */
-export interface Notice {
-  /** What the notice is about: a server's id, or the address of a peer that is not a server. */
-  readonly about: string;
-  readonly line: string;
-}
+export type { KvServer, Notice } from './kvProcess.js';
 
 /** Creates a key-value server. Call `start` to run it. */
 export function kvServer(options: KvServerOptions): KvServer {
-  return new NodeKvServer(options);
+  return new KvProcess(options, nodePlatform(options));
 }
 
-class NodeKvServer implements KvServer {
-  readonly #options: KvServerOptions;
-  readonly #clock: Clock = systemClock();
-  readonly #groups: readonly KvGroupServer[];
-  /** The hosted groups of which this server is still a member. */
-  readonly #activeGroups: KvGroupServer[];
-  readonly #connections: GroupConnections;
-  readonly #redisServer: RedisServer;
-  readonly #reconciler: GroupReconciler;
-  readonly #remoteMemory: RemoteMemory;
-  readonly #noticeListeners: ((notice: Notice) => void)[] = [];
-  readonly #stopCallbacks: (() => void)[] = [];
-  #state: 'new' | 'stopping' | 'stopped' = 'new';
-
-  constructor(options: KvServerOptions) {
-    this.#options = options;
-    const { groups = [], ...ownOptions } = options;
-    const clock = this.#clock;
-    const hosted = new Map<string, KvGroupServer>();
-    const plan = () => newestPlan([...hosted.values()].map((group) => group.shardStatus().plan));
-    const log = (about: string, line: string) => this.#log(about, line);
-    const addresses = (group: string) => addressesOf(plan(), group);
-    const connections = new GroupConnections({
-      security: options,
-      clock,
-      hosted,
-      addressesOf: addresses,
-      log,
-    });
-    this.#connections = connections;
-    const maxBytes = options.dataBytesMax ?? dataBytesMax();
-    for (const group of [ownOptions, ...groups]) {
-      hosted.set(group.cluster, this.#createGroupServer({ ...ownOptions, ...group }, maxBytes));
-    }
-    this.#groups = [...hosted.values()];
-    this.#activeGroups = [...hosted.values()];
-    this.#dropRemovedGroups(hosted);
-    const connectionTo = (group: string) => connections.connectionTo(group);
-    const openAt = (group: string, servers: readonly string[]) =>
-      connections.openAt(group, () => servers);
-    const groupNames = { firstGroup: firstGroup(options.cluster), ownGroup: options.cluster };
-    const shardsAdmin = new ShardsAdmin({ ...groupNames, plan, connectionTo, openAt, clock });
-    const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !hosted.has(name));
-    this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
-    const [activeGroups, remoteMemory] = [this.#activeGroups, this.#remoteMemory];
-    this.#redisServer = this.#createRedisServer(
-      processPort({ groups: activeGroups, connectionTo, shardsAdmin, remoteMemory, clock }),
-    );
-    this.#reconciler = this.#createReconciler(shardsAdmin, plan);
-  }
-
-  start(done: OnDone): void {
-    const authError = checkRedisAuth(this.#options);
-    if (authError !== undefined) return queueMicrotask(() => done(new Error(authError)));
-    const start = (group: KvGroupServer, started: OnDone) => group.start(started);
-    forEachConcurrently(this.#groups, start, (error) => {
-      if (error !== undefined) return this.stop(() => done(error));
-      this.#redisServer.listen((listenError) => {
-        if (listenError !== undefined) return this.stop(() => done(listenError));
-        this.#warnAboutFileLimit();
-        for (const { memory } of this.#groups) memory.start();
-        this.#remoteMemory.start();
-        this.#reconciler.start();
-        done(undefined);
+function nodePlatform(options: KvServerOptions): KvPlatform {
+  const { tls, clientToken, password, plainTextBeyondLoopback = false } = options;
+  const redisPlatform = nodeRedisPlatform();
+  const { clock } = redisPlatform;
+  // If a Redis password is set, remote clients of the Raft port must present that password too.
+  // Otherwise the Raft port would expose the data without a password.
+  const security = { tls, clientToken, remoteClientToken: password, plainTextBeyondLoopback };
+  const token = clientToken ?? (tls === undefined ? password : undefined);
+  const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };
+  return {
+    ...redisPlatform,
+    createServer(serverOptions, { listen, folder }, warn) {
+      const transport = tcpTransport({ listen, ...security });
+      const store = walStore({ disk: nodeDisk(folder, warn) });
+      const random = systemRandom();
+      const actor = new ServerActor({ ...serverOptions, transport, store, clock, random });
+      return { actor, transport };
+    },
+    connect(target, onRejected) {
+      const port = tcpClientPort({ ...target, ...credentials, plainTextBeyondLoopback });
+      port.notices$.subscribe((notice) => {
+        if (notice.type === 'refused') onRejected(notice.peer, notice.reason);
       });
-    });
-  }
-
-  stop(done: () => void): void {
-    if (this.#state === 'stopped') return done();
-    this.#stopCallbacks.push(done);
-    if (this.#state === 'stopping') return;
-    this.#state = 'stopping';
-    for (const { memory } of this.#groups) memory.stop();
-    this.#remoteMemory.stop();
-    this.#reconciler.stop();
-    this.#redisServer.close(() => {
-      const stop = (group: KvGroupServer, stopped: () => void) => group.stop(stopped);
-      forEachConcurrently(this.#groups, stop, () =>
-        this.#connections.close(() => {
-          this.#state = 'stopped';
-          for (const callback of this.#stopCallbacks.splice(0)) callback();
-        }),
-      );
-    });
-  }
-
-  transfer(targetId: ServerId | undefined, done: AdminCallback): void {
-    const ledGroups = this.#groups.filter(({ actor }) => actor.isLeader);
-    const targets = ledGroups.length === 0 ? this.#groups.slice(0, 1) : ledGroups;
-    forEachConcurrently(
-      targets,
-      (group, onTransferred) => group.adminCommands.transfer(targetId, onTransferred),
-      done,
-    );
-  }
-
-  snapshot(done: AdminCallback): void {
-    forEachConcurrently(
-      this.#groups,
-      (group, onTaken) => group.adminCommands.snapshot(onTaken),
-      done,
-    );
-  }
-
-  status(): Status {
-    return this.#groups[0]!.status();
-  }
-
-  statuses(): Readonly<Record<string, Status>> {
-    return Object.fromEntries(this.#groups.map((group) => [group.name, group.status()]));
-  }
-
-  onChange(listener: (status: Status, group: string) => void): void {
-    for (const { actor, name } of this.#groups) {
-      actor.events$.subscribe((event) => {
-        if (event.type === 'changed') listener(event.status, name);
-      });
-    }
-  }
-
-  onFailure(listener: (error: Error) => void): void {
-    for (const { actor } of this.#groups) {
-      actor.events$.subscribe((event) => {
-        if (event.type === 'failed') listener(event.error);
-      });
-    }
-  }
-
-  onRemoval(listener: () => void): void {
-    let remainingCount = this.#groups.length;
-    for (const { actor } of this.#groups) {
-      actor.events$.subscribe(
-        ({ type }) => type === 'removed' && --remainingCount === 0 && listener(),
-      );
-    }
-  }
-
-  onNotice(listener: (notice: Notice) => void): void {
-    this.#noticeListeners.push(listener);
-  }
-
-  #createGroupServer(options: HostOptions & KvGroupOptions, maxBytes: number): KvGroupServer {
-    const { cluster } = options;
-    const isSingleGroup = this.#options.groups === undefined || this.#options.groups.length === 0;
-    return new KvGroupServer(options, {
-      clock: this.#clock,
-      hasSeveralGroups: !isSingleGroup,
-      dataBytesMax: maxBytes,
-      heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
-      redisAddress: redisAddressOf(this.#options),
-      neighbours: this.#connections,
-      isFirst: cluster === this.#options.cluster,
-      log: (about, line) => this.#log(about, isSingleGroup ? line : `${cluster}: ${line}`),
-    });
-  }
-
-  /**
-   * Arranges to stop hosting a group once this server is removed from that group. The group is then
-   * treated as remote.
-   */
-  #dropRemovedGroups(hosted: Map<string, KvGroupServer>): void {
-    for (const group of this.#groups) {
-      group.events$.subscribe(({ type }) => {
-        if (type !== 'removed' || this.#activeGroups.length === 1) return;
-        this.#activeGroups.splice(this.#activeGroups.indexOf(group), 1);
-        hosted.delete(group.name);
-      });
-    }
-  }
-
-  #createReconciler(shardsAdmin: ShardsAdmin, plan: () => ShardConfiguration): GroupReconciler {
-    const { id } = this.#options;
-    return new GroupReconciler({
-      id,
-      redisAddress: redisAddressOf(this.#options),
-      groups: this.#activeGroups,
-      clock: this.#clock,
-      plan,
-      changePlan: (event, done) =>
-        void shardsAdmin.changeUnchecked(event).then(
-          () => done(undefined),
-          (error: Error) => done(error.message),
-        ),
-      log: (line) => this.#log(id, line),
-    });
-  }
-
-  /** Warns if the limit on open files restricts the number of clients. */
-  #warnAboutFileLimit(filesMax = openFilesMax()): void {
-    const clientsMax = capClients(filesMax, defaultRedisLimits.clientsMax);
-    if (clientsMax === defaultRedisLimits.clientsMax) return;
-    const cause = `at most ${clientsMax} are accepted, as this process may open ${filesMax} files`;
-    this.#log('Redis clients', `${cause}; allow more with "ulimit -n", or LimitNOFILE of systemd`);
-  }
-
-  #createRedisServer(port: CommandPort): RedisServer {
-    const { redisHost, redisPort, password, drainMs = defaultDrainMs } = this.#options;
-    return redisServer({
-      port,
-      isForClusters: this.#options.isForClusters,
-      host: redisHost,
-      tcpPort: redisPort,
-      password,
-      lingerMs: drainMs,
-      limits: { clientsMax: capClients(openFilesMax(), defaultRedisLimits.clientsMax) },
-      report: (line) => this.#log('Redis clients', line),
-    });
-  }
-
-  #log(about: string, line: string): void {
-    for (const listener of this.#noticeListeners) listener({ about, line });
-  }
-}
-
-/** Returns the newest of several plans. */
-function newestPlan(plans: readonly ShardConfiguration[]): ShardConfiguration {
-  return plans.reduce((best, plan) => (supersedes(plan, best) ? plan : best));
-}
-
-/**
- * Returns the Redis address to announce. If the front end listens on a wildcard host, the host of
- * the Raft address is used instead.
- */
-function redisAddressOf({
-  id,
-  servers,
-  redisHost = '127.0.0.1',
-  redisPort,
-}: KvServerOptions): string {
-  const isWildcard = redisHost === '0.0.0.0' || redisHost === '::';
-  const raftAddress = isWildcard ? parseAddress(servers[id] ?? '') : undefined;
-  const { host } = raftAddress ?? { host: redisHost };
-  return `${host.includes(':') ? `[${host}]` : host}:${redisPort}`;
-}
-
-/**
- * Runs an action on all items concurrently. Once all have finished, calls `done` with the first
- * error, if any.
- */
-function forEachConcurrently<T>(
-  items: readonly T[],
-  run: (item: T, done: (error?: Error) => void) => void,
-  done: (error: Error | undefined) => void,
-): void {
-  let remainingCount = items.length;
-  let firstError: Error | undefined;
-  for (const item of items) {
-    run(item, (error) => {
-      firstError ??= error;
-      if (--remainingCount === 0) done(firstError);
-    });
-  }
+      return port;
+    },
+    createPromise: (executor) => new Promise(executor),
+    dataBytesMax: () => dataBytesMax(),
+    capClients(wanted) {
+      const filesMax = openFilesMax();
+      const clientsMax = capClients(filesMax, wanted);
+      return { clientsMax, ...(filesMax !== undefined && { filesMax }) };
+    },
+  };
 }

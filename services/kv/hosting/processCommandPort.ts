@@ -4,9 +4,9 @@ import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
 import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import type { KvReport } from '../server/kvReport.js';
 import { firstGroup } from './groupName.js';
+import type { KvGroupServer } from './groupServer.js';
 import type { RemoteMemory } from './groupsMemoryLimit.js';
 import { GroupsMemory } from './groupsMemoryLimit.js';
-import type { KvGroupServer } from './nodeGroupServer.js';
 import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
 import { decodePlanEvent } from './shardsAdmin.js';
 
