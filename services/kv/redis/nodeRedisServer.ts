@@ -1,37 +1,10 @@
-/**
- * The Redis front end: serves RESP2 and RESP3 clients over TCP, and translates their requests into
- * commands for the key-value store. It reaches the cluster only through a `CommandPort`
- * (`commandPort.ts`), and this is its only file that uses sockets.
- *
- * Path of a request:
- * 1. `resp.ts` parses the bytes of a connection (`connection.ts`) into requests.
- * 2. `commands/commandTable.ts` finds the command and checks arity, authentication and memory.
- * 3. The handler replies directly (PING, HELLO), or encodes a store command or query.
- *    Inside MULTI, `transaction.ts` queues it instead, and EXEC submits a single command.
- * 4. `pipeline.ts` submits it to the port as early as ordering allows, and queues the reply.
- * 5. `respReply.ts` serializes the replies, which are flushed once per event-loop tick.
- *
- * Invariants:
- * - Replies leave in request order, and a connection's commands appear to run sequentially.
- * - An error reply means that the command had no effect. If the outcome of a write is unknown,
- *   the connection is closed without a reply, as it would be by a crash of Redis.
- * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused.
- * - A client that half-closes after its last request still gets its replies.
- *
- * Any process serves any key. A connection is cluster-aware once it has sent CLUSTER SLOTS,
- * READONLY or a similar command, and is then redirected with MOVED to a slot's leader
- * (`slotMap.ts`).
- *
- * Limits: strings only, one database, and one user with an optional password. There is no pub/sub,
- * scripting or eviction. CONFIG SET stores values but has no effect.
- */
+/** Runs the Redis front end (`redisServer.ts`) on Node's TCP sockets. */
 import { createServer, type Socket } from 'node:net';
-import type { CommandPort } from './commandPort.js';
-import { type ConnectionOutput, RedisConnection } from './connection.js';
-import { defaultRedisLimits, type RedisLimits } from './limits.js';
-import { ReplyWriter } from './respReply.js';
-import type { ClientState, FrontEnd } from './session.js';
-import { ConfigSettings } from './settings.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import type { ClientListener, ClientSocket, ListenerHandlers, RedisPlatform } from './platform.js';
+import { RedisServer, type RedisServerOptions } from './redisServer.js';
+
+export type { RedisServer, RedisServerOptions };
 
 const listenerOptions = {
   // A client that has sent its last request can still receive replies.
@@ -42,238 +15,61 @@ const listenerOptions = {
   keepAliveInitialDelay: 300_000,
 };
 
-export interface RedisServerOptions {
-  readonly port: CommandPort;
-  /** Address to listen on. Default 127.0.0.1, because every client has full access. */
-  readonly host?: string;
-  /** The TCP port to listen on. Default 6379; 0 picks a free port. */
-  readonly tcpPort?: number;
-  /** Password that clients must send with AUTH or HELLO. Default: none. */
-  readonly password?: string;
-  /** Treats every client as cluster-aware, as Redis Cluster does. Default false. */
-  readonly isForClusters?: boolean | undefined;
-  readonly limits?: Partial<RedisLimits>;
-  /** How long `close` and a closing connection wait for the client, in ms. Default 2,000. */
-  readonly lingerMs?: number;
-  /** Logs a one-line notice for the operator, such as a rejected connection. */
-  readonly report?: (line: string) => void;
-}
-
-export interface RedisServer {
-  /**
-   * Starts listening. Calls `done` once connections are accepted, or with an error that suggests a
-   * remedy.
-   */
-  listen(done: (error?: Error) => void): void;
-  /** The bound TCP port; 0 before listening. */
-  readonly tcpPort: number;
-  /**
-   * Stops accepting connections, finishes requests in flight and closes. Idempotent: each `done` is
-   * called once all connections have closed.
-   */
-  close(done: () => void): void;
-}
-
 /** Creates a server. It accepts connections once `listen` is called. */
 export function redisServer(options: RedisServerOptions): RedisServer {
-  const host = options.host ?? '127.0.0.1';
-  const requestedPort = options.tcpPort ?? 6379;
-  const report = options.report ?? (() => {});
-  const sockets = new SocketSet(options.lingerMs ?? 2000, report);
-  const listener = createServer(listenerOptions);
-  const tcpPort = () => tcpPortOf(listener.address());
-  const frontEnd = createFrontEnd(options, sockets.clients, tcpPort);
-  let onListening: ((error?: Error) => void) | undefined;
-
-  listener.on('connection', (socket) => sockets.add(socket, frontEnd));
-  listener.on('error', (error: NodeJS.ErrnoException) => {
-    const done = onListening;
-    onListening = undefined;
-    if (done === undefined) report(`A Redis client could not connect: ${error.message}.`);
-    else done(listenErrorFor(`${host}:${requestedPort}`, error));
-  });
-
-  return {
-    get tcpPort() {
-      return tcpPort();
-    },
-    listen(done) {
-      onListening = done;
-      listener.listen(requestedPort, host, () => {
-        onListening = undefined;
-        done();
-      });
-    },
-    close(done) {
-      if (listener.listening) listener.close();
-      sockets.drain();
-      sockets.whenAllClosed(done);
-    },
-  };
+  return new RedisServer(nodeRedisPlatform(), options);
 }
 
-function listenErrorFor(address: string, cause: NodeJS.ErrnoException): Error {
-  const reason = cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
-  const message = `Cannot serve Redis clients on ${address}: ${reason}.`;
-  return new Error(`${message} Choose another port or address.`, { cause });
-}
-
-function createFrontEnd(
-  options: RedisServerOptions,
-  clients: ReadonlyMap<number, ClientState>,
-  tcpPort: () => number,
-): FrontEnd {
-  const limits = { ...defaultRedisLimits, ...options.limits };
-  const { memory } = options.port;
-  const settings = new ConfigSettings({
-    ...(memory === undefined ? {} : { maxmemory: String(memory.maxBytes) }),
-    maxclients: String(limits.clientsMax),
-    'proto-max-bulk-len': String(limits.bulkBytesMax),
-    requirepass: options.password === undefined ? '' : '(set)',
-  });
+export function nodeRedisPlatform(): RedisPlatform {
   return {
-    port: options.port,
-    limits,
-    isForClusters: options.isForClusters ?? false,
-    password: options.password,
-    settings,
-    clients,
-    get tcpPort() {
-      return tcpPort();
-    },
-    startedMs: options.port.wallMs(),
+    clock: systemClock(),
+    createListener,
     memory() {
       const { heapUsed, external, rss } = process.memoryUsage();
       return { usedBytes: heapUsed + external, residentBytes: rss };
     },
     random: () => Math.random(),
-    totals: { connections: 0, commands: 0 },
   };
 }
 
-/** Tracks a server's sockets, and batches their flushes. */
-class SocketSet {
-  readonly clients = new Map<number, ClientState>();
-  /** The connection of each open socket, or undefined if the socket was rejected. */
-  readonly #connections = new Map<Socket, RedisConnection | undefined>();
-  readonly #writer = new ReplyWriter();
-  readonly #lingerMs: number;
-  readonly #report: (line: string) => void;
-  /**
-   * Whether reaching the client limit has been logged. This flag is reset when the number of
-   * clients falls below 90% of the limit.
-   */
-  #hasReportedFull = false;
-  readonly #closeCallbacks: (() => void)[] = [];
-  #connectionsToFlush: RedisConnection[] = [];
-  #lastId = 0;
-  #isDraining = false;
-  #destroyTimer: NodeJS.Timeout | undefined = undefined;
-
-  constructor(lingerMs: number, report: (line: string) => void) {
-    this.#lingerMs = lingerMs;
-    this.#report = report;
-  }
-
-  add(socket: Socket, frontEnd: FrontEnd): void {
-    frontEnd.totals.connections++;
-    // Socket errors are not logged. The 'close' event that follows cleans up the connection.
-    socket.on('error', () => socket.destroy());
-    if (this.#isDraining) return void socket.destroy();
-    socket.on('close', () => this.#remove(socket));
-    const { clientsMax } = frontEnd.limits;
-    if (this.clients.size < clientsMax) return this.#serve(socket, frontEnd);
-    if (!this.#hasReportedFull)
-      this.#report(`the limit of ${clientsMax} clients is reached; others are refused`);
-    this.#hasReportedFull = true;
-    this.#reject(socket);
-  }
-
-  /**
-   * Shuts down every connection gracefully, and destroys the remaining sockets after `lingerMs`.
-   */
-  drain(): void {
-    this.#isDraining = true;
-    for (const connection of this.#connections.values()) connection?.shutDown();
-    this.#destroyTimer ??= setTimeout(() => {
-      for (const socket of this.#connections.keys()) socket.destroy();
-    }, this.#lingerMs);
-  }
-
-  whenAllClosed(done: () => void): void {
-    this.#closeCallbacks.push(done);
-    setImmediate(() => this.#notifyIfAllClosed());
-  }
-
-  #serve(socket: Socket, frontEnd: FrontEnd): void {
-    const id = ++this.#lastId;
-    const address = `${socket.remoteAddress}:${socket.remotePort}`;
-    const localAddress = `${socket.localAddress}:${socket.localPort}`;
-    const output = this.#outputFor(socket, () => connection);
-    const connection = new RedisConnection(frontEnd, output, { id, address, localAddress });
-    this.#connections.set(socket, connection);
-    this.clients.set(id, connection.client);
-    if (this.clients.size < frontEnd.limits.clientsMax * 0.9) this.#hasReportedFull = false;
-    socket.on('data', (chunk: Buffer) => connection.push(chunk));
-    socket.on('end', () => connection.onInputEnd());
-    socket.on('drain', () => connection.onDrain());
-  }
-
-  #reject(socket: Socket): void {
-    this.#connections.set(socket, undefined);
-    socket.write('-ERR max number of clients reached\r\n');
-    closeGracefully(socket, this.#lingerMs);
-  }
-
-  #remove(socket: Socket): void {
-    const connection = this.#connections.get(socket);
-    connection?.onClose();
-    if (connection !== undefined) this.clients.delete(connection.client.id);
-    this.#connections.delete(socket);
-    this.#notifyIfAllClosed();
-  }
-
-  #notifyIfAllClosed(): void {
-    if (this.#connections.size > 0 || this.#closeCallbacks.length === 0) return;
-    clearTimeout(this.#destroyTimer);
-    for (const done of this.#closeCallbacks.splice(0)) done();
-  }
-
-  #outputFor(socket: Socket, connection: () => RedisConnection): ConnectionOutput {
-    return {
-      write: (bytes) => socket.write(bytes),
-      unsentBytes: () => socket.writableLength,
-      pause: () => socket.pause(),
-      resume: () => socket.resume(),
-      scheduleFlush: () => {
-        if (this.#connectionsToFlush.push(connection()) === 1) setImmediate(() => this.#flush());
-      },
-      close: () => closeGracefully(socket, this.#lingerMs),
-      kill: () => socket.destroy(),
-    };
-  }
-
-  #flush(): void {
-    const connections = this.#connectionsToFlush;
-    this.#connectionsToFlush = [];
-    for (const connection of connections) connection.flush(this.#writer);
-  }
-}
-
-/**
- * Half-closes the socket, and keeps reading until the client closes too. Closing with unread data
- * sends a reset, which could make the client lose replies.
- */
-function closeGracefully(socket: Socket, lingerMs: number): void {
-  let timer: NodeJS.Timeout | undefined;
-  socket.once('finish', () => {
-    timer = setTimeout(() => socket.destroy(), lingerMs);
+function createListener({ onSocket, onError }: ListenerHandlers): ClientListener {
+  const server = createServer(listenerOptions, (socket) => onSocket(toClientSocket(socket)));
+  let onListening: ((error?: Error) => void) | undefined;
+  server.on('error', (error) => {
+    const done = onListening ?? onError;
+    onListening = undefined;
+    done(error);
   });
-  socket.once('close', () => clearTimeout(timer));
-  socket.end();
-  socket.resume();
+  return {
+    listen(host, tcpPort, done) {
+      onListening = done;
+      server.listen(tcpPort, host, () => {
+        onListening = undefined;
+        done();
+      });
+    },
+    tcpPort() {
+      const address = server.address();
+      return address === null || typeof address === 'string' ? 0 : address.port;
+    },
+    close() {
+      if (server.listening) server.close();
+    },
+  };
 }
 
-function tcpPortOf(address: ReturnType<ReturnType<typeof createServer>['address']>): number {
-  return address === null || typeof address === 'string' ? 0 : address.port;
+function toClientSocket(socket: Socket): ClientSocket {
+  // Socket errors are not logged. The 'close' event that follows cleans up the connection.
+  socket.on('error', () => socket.destroy());
+  return {
+    address: `${socket.remoteAddress}:${socket.remotePort}`,
+    localAddress: `${socket.localAddress}:${socket.localPort}`,
+    on: (event: string, listener: (chunk: Uint8Array) => void) => void socket.on(event, listener),
+    write: (bytes) => void socket.write(bytes),
+    unsentBytes: () => socket.writableLength,
+    pause: () => void socket.pause(),
+    resume: () => void socket.resume(),
+    end: () => void socket.end(),
+    destroy: () => void socket.destroy(),
+  };
 }
