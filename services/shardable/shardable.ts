@@ -70,6 +70,12 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   whenAged?(listener: (shards: Shards) => void): void;
   /**
+   * Tells the machine which shards its group serves, which are those that it owns and that are not
+   * migrating. Called at construction, and after every control command and restore. A machine with
+   * timers must leave the other shards unchanged, because their data may already have been sent.
+   */
+  whenServing?(serves: (shard: number) => boolean): void;
+  /**
    * Converts a redirect into the result of the rejected command or query. If absent, a {@link
    * ShardElsewhere} is thrown.
    */

@@ -29,7 +29,7 @@ export interface ShardMoverOptions<C> {
   /** Whether a transaction has locked any of the shards. Locked shards may still change. */
   readonly isLocked: (shards: Shards) => boolean;
   /** Called when the destination has decided, before the entry that ends the move is committed. */
-  readonly onDecided: (shards: Shards, isTaken: boolean) => void;
+  readonly onDecided: (shards: Shards, isTaken: boolean, sentBytes: number) => void;
 }
 
 const retryDelayMs = 100;
@@ -95,6 +95,8 @@ class Transfer<C> {
   readonly #move: OpenMove;
   readonly #actor: Actor<typeof moveMachine>;
   #attemptCount = 0;
+  /** The size of the chunks of all attempts. */
+  #sentBytes = 0;
   /** The cursor at which the next chunk starts. */
   #cursor: Uint8Array | undefined;
   /** The last chunk, which is sent with the request to accept or reject the move. */
@@ -120,7 +122,7 @@ class Transfer<C> {
 
   endMove(isTaken: boolean): void {
     this.#defer(() => this.#proposeEnd(isTaken));
-    this.#options.onDecided(this.#move, isTaken);
+    this.#options.onDecided(this.#move, isTaken, this.#sentBytes);
   }
 
   backOff(): void {
@@ -173,6 +175,7 @@ class Transfer<C> {
     }
     const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax);
     this.#cursor = next;
+    this.#sentBytes += piece.length;
     if (next !== undefined)
       return this.#sendToDestination({
         order: 'stage',

@@ -26,4 +26,15 @@ export interface ShardStatus {
   readonly leader?: ServerId | undefined;
   /** The transactions that hold locks in this group. Set only in the result of a status query. */
   readonly transactions?: readonly LockHolder[];
+  /**
+   * The destinations to which this group does not move shards for now. The moves resume by
+   * themselves. Set only in the result of a status query that the group's leader evaluates.
+   */
+  readonly blocked?: readonly BlockedMoves[];
+}
+
+export interface BlockedMoves {
+  readonly to: string;
+  /** A clause for the operator. */
+  readonly reason: string;
 }

@@ -66,8 +66,9 @@ class Numbers implements Shardable<Request, unknown, Request, unknown> {
   }
 }
 
+const neighbours = { execute: () => Promise.reject(new Error('unused')) };
+
 function createGroup(inner: Shardable<Request, unknown, Request, unknown> = new Numbers()) {
-  const neighbours = { execute: () => Promise.reject(new Error('unused')) };
   const machine = sharded(inner, { group: 'west', isFirst: true, neighbours });
   let index = 0;
   const apply = (command: Request) =>
@@ -118,6 +119,18 @@ describe('the wrapped machine', () => {
     const { machine, apply } = createGroup(inner as unknown as Numbers);
     apply({ shard: 0, value: 7 });
     expect(machine.dueMs?.()).toBe(7);
+  });
+
+  it('learns which shards its group serves', () => {
+    const served: number[][] = [];
+    const whenServing = (serves: (shard: number) => boolean) => served.push([0, 1].filter(serves));
+    createGroup(Object.assign(new Numbers(), { whenServing })).beginMove();
+    expect(served).toEqual([[0, 1], [0]]);
+  });
+
+  it('may come from a factory', () => {
+    const createMachine = sharded(() => new Numbers(), { group: 'e', isFirst: false, neighbours });
+    expect(() => createMachine('s1').query?.({ shard: 0, value: 0 })).toThrow('MOVED 0');
   });
 });
 

@@ -42,7 +42,9 @@ import type {
   AppliedEntry,
   IncrementalRestore,
   StateMachine,
+  Surroundings,
 } from '../../actors/applying/stateMachine.js';
+import type { ServerId } from '../../machines/entry.js';
 import { boundMembers } from '../shardable/boundMembers.js';
 import {
   type Shardable,
@@ -154,13 +156,27 @@ export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMa
   shardStatus(): ShardStatus;
 }
 
-/** Wraps a shardable state machine so that it serves only the shards that its group owns. */
+/**
+ * Wraps a shardable state machine so that it serves only the shards that its group owns. Given a
+ * factory of such machines, returns a factory of wrapped ones.
+ */
 export function sharded<C, R, Q = never, A = never>(
   machine: Shardable<C, R, Q, A>,
   options: ShardedOptions<C, R>,
-): ShardedStateMachine<C, R, Q, A> {
-  return new Sharded(machine, options).asMachine();
+): ShardedStateMachine<C, R, Q, A>;
+export function sharded<C, R, Q = never, A = never>(
+  createMachine: Factory<Shardable<C, R, Q, A>>,
+  options: ShardedOptions<C, R>,
+): Factory<ShardedStateMachine<C, R, Q, A>>;
+export function sharded<C, R, Q, A>(
+  machine: Shardable<C, R, Q, A> | Factory<Shardable<C, R, Q, A>>,
+  options: ShardedOptions<C, R>,
+): ShardedStateMachine<C, R, Q, A> | Factory<ShardedStateMachine<C, R, Q, A>> {
+  if (typeof machine !== 'function') return new Sharded(machine, options).asMachine();
+  return (id, surroundings) => sharded(machine(id, surroundings), options);
 }
+
+type Factory<M> = (id: ServerId, surroundings?: Surroundings) => M;
 
 class Sharded<C, R, Q, A> {
   readonly #machine: Shardable<C, R, Q, A>;
@@ -206,7 +222,10 @@ class Sharded<C, R, Q, A> {
       redirectFor: (query) => this.#moveRedirect(machine.shardsOf(query)),
     });
     machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
+    machine.whenServing?.(this.#serves);
   }
+
+  readonly #serves = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
 
   /**
    * Returns the sharded state machine. Members that sharding does not affect come from the inner
@@ -288,7 +307,7 @@ class Sharded<C, R, Q, A> {
   }
 
   #applyControlCommand(command: ShardOrder, entry: AppliedEntry): R {
-    this.#machine.tick?.(entry.at);
+    this.#machine.tick?.(entry.at, entry.index);
     const result = this.#rejectLockedMove(command, entry) ?? this.#metadata.apply(command, entry);
     this.#onMetadataChanged();
     return this.#codec.answer(result);
@@ -403,6 +422,7 @@ class Sharded<C, R, Q, A> {
     const { plan } = this.#metadata.table;
     this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
     this.#updateFastPath();
+    this.#machine.whenServing?.(this.#serves);
     this.#leader?.reconcile();
   }
 

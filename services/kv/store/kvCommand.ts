@@ -57,6 +57,7 @@ export const operation = {
   keys: 138, //            pattern, optionally slot ranges
   randomKey: 139, //       a number below 2^32, optionally slot ranges
   countSlots: 140, //      slot ranges
+  slotSizes: 141, //       slot ranges
 } as const;
 
 export const firstQueryOpcode = 128;

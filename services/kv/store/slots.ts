@@ -47,6 +47,12 @@ const readingsResultType = 1;
 const keysInEveryArgument = new Set<number>([operation.remove, operation.exists, operation.getAll]);
 const keysInEverySecondArgument = new Set<number>([operation.setAll, operation.setAllIfAbsent]);
 const keysInFirstTwoArguments = new Set<number>([operation.rename, operation.copy]);
+/** The opcodes that any group serves, whichever slots it owns. */
+const opcodesWithoutSlots = new Set<number>([
+  operation.count,
+  operation.trackCreations,
+  operation.slotSizes,
+]);
 /** For operations that accept slot ranges, the number of arguments before the ranges. */
 const argumentsBeforeRanges = new Map<number, number>([
   [operation.clearSlots, 0],
@@ -60,8 +66,7 @@ const argumentsBeforeRanges = new Map<number, number>([
  * argument, and take the fast path.
  */
 const multiKeyOpcodes = new Set<number>([
-  operation.count,
-  operation.trackCreations,
+  ...opcodesWithoutSlots,
   ...keysInEveryArgument,
   ...keysInEverySecondArgument,
   ...keysInFirstTwoArguments,
@@ -131,7 +136,7 @@ function slotsOfMultiKeyCommand(command: Uint8Array): readonly number[] {
   if (opcode === operation.transaction) return slotsOfTransaction(command);
   if (opcode === operation.batch) return slotsOfCommands(new CommandReader(command));
   if (opcode === operation.scan) return [...slotsOfScan(command)];
-  if (opcode === operation.count || opcode === operation.trackCreations) return [];
+  if (opcodesWithoutSlots.has(opcode)) return [];
   return argumentsBeforeRanges.has(opcode) ? [...slotsOfRanges(command)] : slotsOfKeys(command);
 }
 

@@ -7,6 +7,7 @@ import { MalformedDataError } from '../../protocol/fields.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation } from '../kvCommand.js';
+import { slotSizes } from '../slotSizes.js';
 import * as keyOperations from './keyOperations.js';
 import * as keyspaceOperations from './keyspaceOperations.js';
 import type { KvOperation } from './operation.js';
@@ -56,6 +57,7 @@ const operationsByOpcode: readonly (KvOperation | undefined)[] = (() => {
     ...stringOperations,
     ...keyOperations,
     ...keyspaceOperations,
+    slotSizes,
     transaction: transaction(runOperation),
     batch: batch(runOperation),
   };

@@ -1,0 +1,52 @@
+/** Measures the data in slot ranges, for the plan of a rebalance and for the memory limit. */
+import type { Shards } from '../../shardable/shardRanges.js';
+import { FieldReader } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
+import { array, integer, type Reply, replyType } from '../protocol/reply.js';
+import type { Keyspace } from './keyspace.js';
+import { commandFromFields, operation } from './kvCommand.js';
+import type { KvOperation } from './operations/operation.js';
+import { hashRangeOf, rangeArguments, readRanges } from './slotRanges.js';
+
+export interface SlotsSize {
+  readonly keys: number;
+  /** The size of the keys' records, which is about what a move sends. */
+  readonly bytes: number;
+}
+
+/** Takes time in proportion to the number of leaves in the range. */
+export function measureSlots(keyspace: Keyspace, slots: Shards): SlotsSize {
+  const { begin, end } = hashRangeOf(slots);
+  let [keys, bytes] = [0, 0];
+  keyspace.visitLeaves(begin, (leaf, first) => {
+    const endIndex = leaf.indexOf(end);
+    keys += Math.max(0, endIndex - first);
+    if (endIndex - first === leaf.size) bytes += leaf.contentBytes;
+    else for (let index = first; index < endIndex; index++) bytes += leaf.recordSize(index);
+    return endIndex < leaf.size || undefined;
+  });
+  return { keys, bytes };
+}
+
+export const slotSizes: KvOperation = (keyspace, command) =>
+  array(
+    (readRanges(command) ?? []).flatMap((range) => {
+      const { keys, bytes } = measureSlots(keyspace, range);
+      return [integer(keys), integer(bytes)];
+    }),
+  );
+
+/** Encodes the query for the data that one group holds in each range. It is never redirected. */
+export function encodeSizesQuery(ranges: readonly Shards[]): Uint8Array {
+  return commandFromFields(operation.slotSizes, 0, rangeArguments(ranges));
+}
+
+/** Returns one size for each range, or undefined for the error reply of an earlier release. */
+export function decodeSizes(reply: Reply): SlotsSize[] | undefined {
+  if (reply[0] !== replyType.array) return undefined;
+  const reader = new FieldReader(reply, 1);
+  const readNumber = () => Number(latin1(reader.field(), 1));
+  const sizes: SlotsSize[] = [];
+  while (reader.hasMore) sizes.push({ keys: readNumber(), bytes: readNumber() });
+  return sizes;
+}
