@@ -17,6 +17,7 @@ export const entryKinds = [
   'tick', //          only advances log time
   'newerCommand', //  a command that earlier releases would apply differently
   'level4Command', // a command that servers below feature level 4 would apply differently
+  'recovery', //      written offline: committed entries after the previous one may have been lost
 ] as const;
 
 /** The kind of a log entry: a client command or one of the internal kinds. */

@@ -46,6 +46,7 @@ export interface ApplierOptions {
 }
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 export class Applier {
   readonly #options: ApplierOptions;
@@ -164,6 +165,10 @@ export class Applier {
       case 'configuration':
         this.#configuration = decodeConfiguration(entry.index, entry.bytes);
         break;
+      case 'recovery':
+        if (this.#options.stateMachine.recovered === undefined) break;
+        this.#options.stateMachine.recovered(decoder.decode(entry.bytes), new EntryView(entry));
+        return { type: 'done', index: entry.index, value: undefined };
       default:
     }
     this.#options.stateMachine.tick?.(entry.stampMs, entry.index);

@@ -24,6 +24,9 @@ export function toBytesStateMachine<C, R, Q, A>(
     restore: (chunks) => machine.restore(chunks),
     ...(machine.beginRestore === undefined ? {} : { beginRestore: () => machine.beginRestore!() }),
     ...(machine.replay === undefined ? {} : { replay: () => machine.replay!() }),
+    ...(machine.recovered === undefined
+      ? {}
+      : { recovered: (id, entry) => machine.recovered!(id, entry) }),
     ...(machine.failures === undefined ? {} : { failures: () => machine.failures!() }),
     ...(machine.whenFailed === undefined
       ? {}

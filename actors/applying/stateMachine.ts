@@ -59,6 +59,11 @@ export interface StateMachine<C, R, Q = never, A = never> {
    */
   replay?(): () => void;
   /**
+   * Called instead of `tick` for the entry that `raftchart recover` appends: entries that were
+   * committed after the previous one may have been lost. `id` is a random name of that recovery.
+   */
+  recovered?(id: string, entry: AppliedEntry): void;
+  /**
    * Called when this server is elected. May return a command to append before any client's command.
    * `level` is the lowest feature level in the cluster; see {@link Office}.
    */
