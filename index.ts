@@ -27,8 +27,11 @@ export {
   createCluster,
 } from './actors/cluster.js';
 export type { MembersChange, MembersReport } from './actors/membersFormat.js';
+export { clockScheduler } from './actors/observing/clockScheduler.js';
 export type { Inspect, InspectionEvent } from './actors/observing/inspectFeed.js';
+export type { Link, LinkContext } from './actors/observing/links.js';
 export type { ElectionReason, LossReason, RaftEvent } from './actors/observing/raftEvents.js';
+export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
 export type { Stream } from './actors/observing/stream.js';
 export { RaftError, type RaftErrorCode } from './actors/raftError.js';
@@ -73,7 +76,11 @@ export { type MemoryStoreOptions, memoryStore } from './actors/store/memoryStore
 export { walStore } from './actors/store/wal/walStore.js';
 export type { WalStoreOptions } from './actors/store/wal/walStoreOptions.js';
 export { type Clock, systemClock } from './actors/time/clock.js';
-export { type MemoryNetwork, memoryNetwork } from './actors/transport/memoryTransport.js';
+export {
+  type MemoryNetwork,
+  type MemoryNetworkOptions,
+  memoryNetwork,
+} from './actors/transport/memoryTransport.js';
 export type {
   ForwardAnswer,
   Forwarded,

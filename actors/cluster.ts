@@ -2,13 +2,17 @@
  * An in-memory cluster in a single process, for experiments, tests and programs that provide their
  * own durability. It runs the production servers with an in-memory transport and store.
  */
+import type { Observable, SchedulerLike } from 'rxjs';
 import type { ServerId } from '../machines/entry.js';
 import type { Settings } from '../machines/settings.js';
 import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMachine.js';
 import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
 import type { RequestPort } from './client/sessionClient.js';
 import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
+import { clockScheduler } from './observing/clockScheduler.js';
 import type { Inspect } from './observing/inspectFeed.js';
+import type { Link } from './observing/links.js';
+import { ClusterRpcs, type Rpc } from './observing/rpcs.js';
 import { Subject } from './observing/rxjsImports.js';
 import { type Stream, toStream } from './observing/stream.js';
 import { RaftError } from './raftError.js';
@@ -36,6 +40,8 @@ export interface ClusterOptions<C, R, Q = never, A = never> {
   readonly settings?: Partial<Settings>;
   /** An XState inspector that receives every step of every server. For development. */
   readonly inspect?: Inspect | undefined;
+  /** The RxJS operator that the RPCs between each pair of servers pass through. */
+  readonly link?: Link | undefined;
 }
 
 /** The servers to add to and remove from an in-memory cluster, in a single membership change. */
@@ -51,6 +57,10 @@ export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q,
   leader(): Server<C, R, Q, A> | undefined;
   /** The current servers. The map reflects membership changes. */
   readonly servers: ReadonlyMap<ServerId, Server<C, R, Q, A>>;
+  /** Emits each Raft RPC twice: as outbound at its sender, and as inbound if it arrives. */
+  readonly rpcs$: Observable<Rpc>;
+  /** An RxJS scheduler on the cluster's clock. */
+  readonly scheduler: SchedulerLike;
   /** Like `server.changeMembers`. Example of a change: `{ add: ['s4'], remove: ['s1'] }`. */
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
 }
@@ -68,7 +78,12 @@ export async function createCluster<C, R, Q = never, A = never>(
   const cluster = new MemoryCluster(memoryServerFactory(clock, codec, options), clock, codec);
   for (const id of ids) await cluster.addServer(id, ids);
   const leaderElected = waitForLeader(cluster);
-  await Promise.all([...cluster.servers.values()].map((server) => server.start()));
+  try {
+    await Promise.all([...cluster.servers.values()].map((server) => server.start()));
+  } catch (error) {
+    await cluster.stop();
+    throw error;
+  }
   await leaderElected;
   return cluster;
 }
@@ -83,10 +98,10 @@ type ServerFactory<C, R, Q, A> = (
 function memoryServerFactory<C, R, Q, A>(
   clock: Clock,
   codec: Codec,
-  { stateMachine, settings = {}, inspect }: ClusterOptions<C, R, Q, A>,
+  { stateMachine, settings = {}, inspect, link }: ClusterOptions<C, R, Q, A>,
 ): ServerFactory<C, R, Q, A> {
   const defer = (run: () => void) => clock.defer(run);
-  const network = memoryNetwork({ defer });
+  const network = memoryNetwork({ defer, link, clock });
   const makeStateMachine = requireDistinctInstances(stateMachine);
   return async (id, initialMembers) => {
     const identity = { id, cluster: 'memory', store: memoryStore({ defer }) };
@@ -128,6 +143,9 @@ function requireDistinctInstances<C, R, Q, A>(
 class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly servers = new Map<ServerId, Server<C, R, Q, A>>();
   readonly events$: Stream<RaftEvent>;
+  readonly #rpcs = new ClusterRpcs();
+  readonly rpcs$ = this.#rpcs.rpcs$;
+  readonly scheduler: SchedulerLike;
   readonly #createServer: ServerFactory<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
   readonly #clock: Clock;
@@ -141,6 +159,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     this.#createServer = factory;
     this.events$ = toStream(this.#events);
     this.#clock = clock;
+    this.scheduler = clockScheduler(clock);
     this.#client = new AsyncClient({ port: this.#port, clock, codec });
   }
 
@@ -148,6 +167,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   async addServer(id: ServerId, initialMembers?: readonly ServerId[]): Promise<Server<C, R, Q, A>> {
     const server = await this.#createServer(id, initialMembers);
     this.servers.set(id, server);
+    this.#rpcs.set(id, server.rpcs$);
     server.events$.subscribe((event) => {
       if (event.type === 'removed') this.servers.delete(id);
       this.#events.next(event);
@@ -216,6 +236,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     void this.#client.stop();
     await Promise.all([...this.servers.values()].map((server) => server.stop()));
     this.#events.complete();
+    this.#rpcs.complete();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

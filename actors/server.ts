@@ -1,4 +1,5 @@
 /** The public server API with promises. It wraps `serverActor.ts` and `routing/router.ts`. */
+import type { Observable } from 'rxjs';
 import { proposal, type ServerId } from '../machines/entry.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
 import { errorMessageOf } from './applying/applier.js';
@@ -17,6 +18,7 @@ import { type ChangeOptions, requestMembersChange } from './membership/changeMem
 import { removedReason } from './membership/members.js';
 import { type Inspect, inspectFeed } from './observing/inspectFeed.js';
 import type { RaftEvent } from './observing/raftEvents.js';
+import type { Rpc } from './observing/rpcs.js';
 import type { Status } from './observing/status.js';
 import { type Stream, toStream } from './observing/stream.js';
 import type { EntryOutcome } from './outcome.js';
@@ -107,6 +109,8 @@ export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, 
   status(): Status;
   /** Emits each entry after it has been applied locally. */
   readonly applied$: Stream<Applied>;
+  /** Emits each Raft RPC that this server sends or receives. Has no cost without a subscriber. */
+  readonly rpcs$: Observable<Rpc>;
 }
 
 export interface ServerOptions<C, R, Q = never, A = never> {
@@ -164,6 +168,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly id: ServerId;
   readonly events$: Stream<RaftEvent>;
   readonly applied$: Stream<Applied>;
+  readonly rpcs$: Observable<Rpc>;
   readonly #actor: ServerActor;
   readonly #router: Router;
   readonly #client: AsyncClient<C, R, Q, A>;
@@ -213,6 +218,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     });
     this.events$ = toStream(actor.events$);
     this.applied$ = toStream(actor.applied$);
+    this.rpcs$ = actor.rpcs$;
   }
 
   start(): Promise<void> {

@@ -8,7 +8,7 @@
  *    proposals of one event-loop tick become one `ClientRequest`.
  * 2. The statechart appends them, and returns `persist` and `send` effects.
  * 3. `durability/` passes the write to the store, and holds each message until the write that it
- *    depends on is durable.
+ *    depends on is durable. The message then goes to the transport's stream (`observing/rpcs.ts`).
  * 4. Once a quorum holds the entries, an `apply` effect runs them through `applying/applier.ts`.
  * 5. `pending/pendingProposals.ts` reports each outcome to its proposer.
  *
@@ -27,7 +27,7 @@
  * machine runs on the same thread, so long backlogs are applied in slices.
  */
 
-import type { Subscription } from 'rxjs';
+import type { Unsubscribable } from 'rxjs';
 import { minOf, pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
@@ -40,6 +40,7 @@ import { createStepper } from '../machines/stepper.js';
 import { Applier } from './applying/applier.js';
 import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import { LeaderHooks } from './applying/leaderHooks.js';
+import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
 import type { MembersChange, MembersReport } from './membersFormat.js';
@@ -50,6 +51,7 @@ import {
 } from './membership/members.js';
 import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
 import { RoleWatch } from './observing/roleTracker.js';
+import { type Rpc, RpcStreams } from './observing/rpcs.js';
 import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import type { EntryOutcome, SettleCallback } from './outcome.js';
@@ -65,7 +67,6 @@ import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
 import { releaseFields } from './transport/handshake.js';
-import { subscribeToTransport } from './transportInput.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface ServerStep {
@@ -106,10 +107,11 @@ export class ServerActor {
   readonly #snapshots: Snapshots;
   readonly #startup: Startup;
   readonly #roleWatch: RoleWatch;
+  readonly #rpcs: RpcStreams;
   readonly #steps = new Subject<ServerStep>();
   readonly #applied = new Subject<Applied>();
   readonly #events = new Subject<RaftEvent>();
-  readonly #subscriptions: Subscription[] = [];
+  readonly #subscriptions: Unsubscribable[] = [];
   #isApplyDeferred = false;
   #isStopped = false;
 
@@ -130,6 +132,7 @@ export class ServerActor {
     });
     const { clock } = time;
     this.#time = time;
+    this.#rpcs = new RpcStreams(options.id, () => clock.monotonicMs());
     this.#admission = new AdmissionControl(options.id, this.#settings.uncommittedBytesMax);
     this.#proposals = new PendingProposals(clock, options.proposalTimeoutMs ?? 5_000);
     this.#reads = new LeaderReads({
@@ -186,7 +189,7 @@ export class ServerActor {
       store,
       time,
       stallMs: this.#settings.electionTimeoutMaxMs,
-      send: ({ to, message }) => transport.send(to, 0, message),
+      send: (effect) => this.#rpcs.send(effect),
       post: (event) => this.#mailbox.post(event),
       onConditionChange: (change) => this.#emit({ type: 'diskChanged', ...change }),
     });
@@ -197,7 +200,7 @@ export class ServerActor {
       settings: this.#settings,
       applier: this.#applier,
       turnLimits: options.turnLimits,
-      send: (to, message) => transport.send(to, 0, message),
+      send: (to, message) => this.#rpcs.send({ to, message }),
       post: (event) => this.#mailbox.post(event),
       emit: (event) => this.#emit(event),
       covered: (index) => this.#proposals.onSnapshotInstalled(index),
@@ -236,6 +239,11 @@ export class ServerActor {
   /** Emits each entry after it has been applied locally. */
   get applied$(): Observable<Applied> {
     return this.#applied;
+  }
+
+  /** Emits each RPC that this server sends or receives. Has no cost without subscribers. */
+  get rpcs$(): Observable<Rpc> {
+    return this.#rpcs.rpcs$;
   }
 
   /** Emits lifecycle and diagnostic events. */
@@ -425,8 +433,9 @@ export class ServerActor {
       failed: (error) => this.#fail(error),
       room: (hasRoom) => this.#disk.setHasFreeSpace(hasRoom),
     });
-    const subscriptions = subscribeToTransport({
+    const subscriptions = connectTransport({
       transport,
+      rpcs: this.#rpcs,
       time: this.#time,
       context: () => this.#context,
       post: (event) => this.#mailbox.post(event),
@@ -435,6 +444,8 @@ export class ServerActor {
         this.#members.recordStoreId(id, storeId);
       },
       onRemoved: () => this.#onRemovalNotice(),
+      // The failure is deferred, so that the step that sent the message can finish.
+      onError: (error) => this.#time.clock.defer(() => this.#fail(asError(error))),
     });
     pushAll(this.#subscriptions, subscriptions);
   }
@@ -629,8 +640,8 @@ export class ServerActor {
     this.#emitStatus();
   }
 
-  /** Completes `steps$`, `applied$` and `events$`. */
   #completeStreams(): void {
+    this.#rpcs.complete();
     this.#steps.complete();
     this.#applied.complete();
     this.#events.complete();

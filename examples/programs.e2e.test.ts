@@ -54,6 +54,16 @@ describe('the counter', () => {
   });
 });
 
+describe('the isolated leader', () => {
+  it('is replaced by votes that the example prints', async () => {
+    const lines = (await outputOf('isolateLeader.js')).trim().split('\n');
+    const [oldLeader, newLeader] = [lines[0]!.slice(0, 2), lines.at(-1)!.slice(0, 2)];
+    expect(newLeader).not.toBe(oldLeader);
+    expect(lines.at(-2)).toMatch(new RegExp(`→ ${newLeader} RequestVoteResponse`, 'u'));
+    expect(lines.slice(1).join()).not.toContain(oldLeader);
+  });
+});
+
 describe('the turnstile', () => {
   it('passes its simulations, and a coin survives the leader', async () => {
     expect(await outputOf('turnstile.js')).toBe('10 simulated clusters passed\nunlocked\n');

@@ -20,6 +20,15 @@ export {
   type TestClusterOptions,
 } from '../testing/createTestCluster.js';
 export { LawBrokenInTest } from '../testing/lawBrokenInTest.js';
+export {
+  duplicateRpcs,
+  isolateServer,
+  loseRpcs,
+  type Partition,
+  partitionRpcs,
+  type RandomLinkOptions,
+  reorderRpcs,
+} from '../testing/linkOperators.js';
 export { type Path, PathFailed, type PathOptions, paths } from '../testing/paths.js';
 export {
   PropertyFailed,

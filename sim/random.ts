@@ -70,7 +70,8 @@ export function serverRandom(seed: number, server: number): Random {
 
 const hashCache = new Map<string, number>();
 
-function textHash(text: string): number {
+/** Returns a 32-bit hash of `text`, for use as a key of `draw`. */
+export function textHash(text: string): number {
   let hash = hashCache.get(text);
   if (hash === undefined) {
     hash = 0;

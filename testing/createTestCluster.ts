@@ -3,7 +3,7 @@
  * and simulated disks, with faults that the test injects. It is deterministic: two runs of a test
  * are identical, whatever the speed of the machine.
  */
-import { NEVER, Subject, type Subscription } from 'rxjs';
+import { map, NEVER, type Observable, type SchedulerLike, Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';
 import type { RequestPort } from '../actors/client/sessionClient.js';
@@ -13,7 +13,10 @@ import {
   mostAdvancedLog,
   requestMembersChange,
 } from '../actors/membership/changeMembers.js';
+import { clockScheduler } from '../actors/observing/clockScheduler.js';
+import type { Link } from '../actors/observing/links.js';
 import type { RaftEvent } from '../actors/observing/raftEvents.js';
+import { ClusterRpcs, type Rpc } from '../actors/observing/rpcs.js';
 import { toStream } from '../actors/observing/stream.js';
 import { Router } from '../actors/routing/router.js';
 import type { Connection, ReadOptions } from '../actors/server.js';
@@ -27,6 +30,7 @@ import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
+import { VirtualLinks } from './virtualLinks.js';
 import { TimeKeeper } from './virtualTimeDriver.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {
@@ -37,6 +41,11 @@ export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
+  /**
+   * The RxJS operator that the RPCs between each pair of servers pass through. Its time operators
+   * run in virtual time. If it fails, the call that advances time rejects with its error.
+   */
+  readonly link?: Link | undefined;
 }
 
 /** A cluster in virtual time. Time moves only inside `advance`, `eventually` and `settled`. */
@@ -74,6 +83,10 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   check(): void;
   /** The cluster's virtual clock. */
   readonly clock: Clock;
+  /** An RxJS scheduler on `clock`, for time operators on `rpcs$` and other streams. */
+  readonly scheduler: SchedulerLike;
+  /** Emits each Raft RPC twice: as outbound at its sender, and as inbound if it arrives. */
+  readonly rpcs$: Observable<Rpc>;
   /** A hash of all events so far. Runs that differ have different digests. */
   readonly digest: string;
 }
@@ -92,6 +105,10 @@ export function createTestCluster<C, R, Q = never, A = never>(
 class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly clock: Clock;
   readonly events$: Connection<C, R, Q, A>['events$'];
+  readonly scheduler: SchedulerLike;
+  readonly rpcs$: Observable<Rpc>;
+  readonly #rpcs = new ClusterRpcs();
+  readonly #links: VirtualLinks | undefined;
   readonly #simulation: Simulation<C, R>;
   readonly #faults: InjectedFaults;
   readonly #timeKeeper: TimeKeeper;
@@ -100,10 +117,13 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly #events = new Subject<RaftEvent>();
   /** Spare servers, which stay powered off until they are added. */
   readonly #spareServers: Set<ServerId>;
-  readonly #subscriptions = new Map<ServerId, readonly [actor: ServerActor, heard: Subscription]>();
+  readonly #subscriptions = new Map<
+    ServerId,
+    readonly [actor: ServerActor, events: Subscription]
+  >();
 
   constructor(options: TestClusterOptions<C, R, Q, A>) {
-    const { servers = 3, newcomers = 0, seed = 0, stateMachine } = options;
+    const { servers = 3, newcomers = 0, seed = 0, stateMachine, link } = options;
     assertCount('servers', servers, 1);
     assertCount('newcomers', newcomers, 0);
     const schedule = {
@@ -113,8 +133,17 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     const laws = lawsFor();
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
     this.clock = exactClock(this.#simulation.surroundings.clock);
+    this.scheduler = clockScheduler(this.clock);
+    // Each simulated server has a monotonic clock of its own, so their times are not comparable.
+    this.rpcs$ = this.#rpcs.rpcs$.pipe(map((rpc) => ({ ...rpc, atMs: this.clock.monotonicMs() })));
+    const ids = this.#simulation.servers.map(({ id }) => id);
+    const { network } = this.#simulation.surroundings;
+    this.#links = link && new VirtualLinks(link, ids, network, this.clock);
     this.#faults = new InjectedFaults(this.#simulation);
-    this.#timeKeeper = new TimeKeeper(this.#simulation, () => this.#subscribeToNewServers());
+    this.#timeKeeper = new TimeKeeper(this.#simulation, () => {
+      this.#subscribeToNewServers();
+      this.#links?.check();
+    });
     this.#port = new ClusterPort(this.#simulation.servers, this.clock);
     this.#client = new AsyncClient({ port: this.#port, clock: this.clock });
     this.events$ = toStream(this.#events);
@@ -231,7 +260,9 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     // advances.
     void this.#client.stop();
     this.#timeKeeper.stop();
+    this.#links?.close();
     this.#events.complete();
+    this.#rpcs.complete();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -246,6 +277,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       subscription?.unsubscribe();
       const newSubscription = actor.events$.subscribe((event) => this.#events.next(event));
       this.#subscriptions.set(id, [actor, newSubscription]);
+      this.#rpcs.set(id, actor.rpcs$);
     }
   }
 }

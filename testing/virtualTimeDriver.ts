@@ -97,7 +97,7 @@ export class RealTimePending extends Error {
     const list =
       pending.length === 1 ? pending[0] : pending.map((resource) => `\n- ${resource}`).join('');
     const remedy =
-      'Close it before time advances. To wait, use `advance` or the clock of the cluster.';
+      "Close it before time advances. To wait, use `advance`, or the cluster's clock or scheduler.";
     super(`Virtual time does not wait for real timers and sockets; pending: ${list}\n${remedy}`);
     this.name = 'RealTimePending';
     this.pending = pending;

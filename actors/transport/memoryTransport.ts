@@ -4,12 +4,16 @@
  *
  * Messages are passed by reference, asynchronously, and in order on each link. All messages sent in
  * one tick share one `defer`. Servers perform the same handshake as over TCP, and links can be cut.
+ * An RxJS operator on each link can delay, drop or repeat its messages.
  */
 
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
+import { clockScheduler } from '../observing/clockScheduler.js';
+import { type Link, Links } from '../observing/links.js';
 import { Subject } from '../observing/rxjsImports.js';
-import type { Clock } from '../time/clock.js';
+import { asError } from '../raftError.js';
+import { type Clock, systemClock } from '../time/clock.js';
 import { Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import { plainTextIdentity } from './peerIdentity.js';
@@ -42,9 +46,18 @@ export interface MemoryNetwork {
   heal(from: ServerId, to: ServerId): void;
 }
 
-/** Creates an empty network. `defer` must run its callback once, after the current call returns. */
-export function memoryNetwork(options: { defer: Clock['defer'] }): MemoryNetwork {
-  const network = new Network(options.defer);
+export interface MemoryNetworkOptions {
+  /** Runs its callback once, after the current call returns. */
+  readonly defer: Clock['defer'];
+  /** The RxJS operator that the RPCs of each link pass through. Forwarded requests bypass it. */
+  readonly link?: Link | undefined;
+  /** The clock of the links' scheduler. Default: the system clock. */
+  readonly clock?: Clock | undefined;
+}
+
+/** Creates an empty network. */
+export function memoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
+  const network = new Network(options);
   return {
     transport: (serverId) => new MemoryTransport(network, serverId),
     cut: (from, to) => network.cut(from, to),
@@ -57,9 +70,18 @@ class Network {
   readonly queue: DeliveryQueue;
   readonly transports = new Map<ServerId, MemoryTransport>();
   readonly #cutLinks = new Set<string>();
+  readonly #options: MemoryNetworkOptions;
 
-  constructor(defer: Clock['defer']) {
-    this.queue = new DeliveryQueue(defer);
+  constructor(options: MemoryNetworkOptions) {
+    this.#options = options;
+    this.queue = new DeliveryQueue(options.defer);
+  }
+
+  /** Returns the links from a server, or undefined if the network has no link operator. */
+  linksFrom(from: ServerId, deliver: (to: ServerId, message: Message) => void): Links | undefined {
+    const { link, clock } = this.#options;
+    if (link === undefined) return undefined;
+    return new Links({ link, scheduler: clockScheduler(clock ?? systemClock()), from, deliver });
   }
 
   cut(from: ServerId, to: ServerId): void {
@@ -82,7 +104,7 @@ function linkName(from: ServerId, to: ServerId): string {
 }
 
 /** The result of a handshake with another transport. */
-interface Link {
+interface Peer {
   readonly to: MemoryTransport;
   readonly isAccepted: boolean;
 }
@@ -97,15 +119,17 @@ class MemoryTransport implements Transport {
   readonly clients$ = new Subject<Forwarded>();
   readonly serverId: ServerId;
   readonly #network: Network;
-  readonly #links = new Map<ServerId, Link>();
+  readonly #links = new Map<ServerId, Peer>();
   readonly #streams = new Set<MemoryForwardStream>();
   /** The peers that were disconnected. Messages from them that are still in flight are dropped. */
   readonly #disconnectedPeers = new Set<ServerId>();
+  readonly #operators: Links | undefined;
   #handshake: Handshake | undefined;
 
   constructor(network: Network, serverId: ServerId) {
     this.#network = network;
     this.serverId = serverId;
+    this.#operators = network.linksFrom(serverId, (to, message) => this.#deliver(to, message));
   }
 
   get isOpen(): boolean {
@@ -121,6 +145,14 @@ class MemoryTransport implements Transport {
       );
     }
     this.#handshake = new Handshake(options, (notice) => this.#emitNotice(notice));
+    try {
+      for (const peer of transports.values()) {
+        this.#operators?.open(peer.serverId);
+        peer.#operators?.open(this.serverId);
+      }
+    } catch (error) {
+      return queue.run(() => done(asError(error)));
+    }
     transports.set(this.serverId, this);
     queue.run(() => done(undefined));
   }
@@ -128,6 +160,11 @@ class MemoryTransport implements Transport {
   send(to: ServerId, group: number, message: Message): void {
     if (group !== 0)
       return this.#reportRejection(to, `only group 0 is supported, not group ${group}`);
+    if (this.#operators === undefined) this.#deliver(to, message);
+    else this.#operators.send(to, message);
+  }
+
+  #deliver(to: ServerId, message: Message): void {
     const receiver = this.#resolvePeer(to);
     if (receiver !== undefined) this.#network.queue.send(receiver, message);
   }
@@ -169,6 +206,7 @@ class MemoryTransport implements Transport {
 
   close(done: () => void): void {
     if (this.isOpen) this.#network.transports.delete(this.serverId);
+    this.#operators?.close();
     for (const stream of this.#streams) stream.close();
     this.#network.queue.run(done);
   }
@@ -206,7 +244,7 @@ class MemoryTransport implements Transport {
     return link.isAccepted ? link.to : undefined;
   }
 
-  #shakeHands(to: ServerId): Link | undefined {
+  #shakeHands(to: ServerId): Peer | undefined {
     const peer = this.#network.transports.get(to);
     const handshake = this.#handshake;
     if (peer === undefined || peer === this || handshake === undefined) return undefined;

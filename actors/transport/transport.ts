@@ -32,9 +32,10 @@
  * so plain TCP is restricted to loopback unless explicitly allowed. A TCP message has at most 16
  * MiB by default.
  */
-import type { Observable } from 'rxjs';
+import type { Observable, Unsubscribable } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
+import type { OutboundRpc } from '../observing/rpcs.js';
 
 /** The identity of the server that opens a transport, and its initial peers. */
 export interface TransportOptions {
@@ -243,6 +244,12 @@ export interface Transport {
    * its own transport.
    */
   send(to: ServerId, group: number, message: Message): void;
+  /**
+   * Subscribes to the server's outbound RPCs, for a transport that handles them as a stream. The
+   * server calls this once before `open`, and unsubscribes when it stops. Without this method, the
+   * transport's subscriber is `send`.
+   */
+  subscribeTo?(outbound$: Observable<OutboundRpc>): Unsubscribable;
   /** Opens a request stream to the server `to`, which is expected to be the leader of `term`. */
   forward(to: ServerId, term: number): ForwardStream;
   /**

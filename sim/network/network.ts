@@ -187,6 +187,8 @@ export class Network {
   onLoss: ((transit: MessageTransit) => void) | undefined;
   /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
+  /** If set, receives each message instead of the network, and may pass it on to `send`. */
+  intercept: ((from: number, to: ServerId, message: Message) => void) | undefined;
   #sendListeners: { matches(message: Message): boolean; listener(from: number): void }[] = [];
   #lostCount = 0;
   #deliveredCount = 0;
@@ -242,7 +244,9 @@ export class Network {
         done(undefined);
       },
       send: (to, group, message) => {
-        if (endpoint.isOpen && group === 0) this.#send(server, this.#ids.indexOf(to), message);
+        if (!endpoint.isOpen || group !== 0) return;
+        if (this.intercept === undefined) this.send(server, to, message);
+        else this.intercept(server, to, message);
       },
       forward: (to, term) => {
         const ends = [server, server, this.#ids.indexOf(to)] as const;
@@ -275,6 +279,12 @@ export class Network {
    */
   onceSent(matches: (message: Message) => boolean, listener: (from: number) => void): void {
     this.#sendListeners.push({ matches, listener });
+  }
+
+  /** Sends a message from server number `from`. The sender may have crashed since it wrote it. */
+  send(from: number, to: ServerId, message: Message): void {
+    if (this.#endpoints[from]?.hands !== undefined)
+      this.#send(from, this.#ids.indexOf(to), message);
   }
 
   /** Closes the endpoint of a server that was killed. */

@@ -1,17 +1,20 @@
 /**
- * Connects a transport's input to the server. Messages and liveness signals become timestamped
- * statechart events; notices about clocks, store ids and removal go to their handlers.
+ * Connects the streams of a server and its transport. The transport subscribes to outbound RPCs.
+ * Inbound RPCs and liveness signals become timestamped statechart events, and notices about clocks,
+ * store ids and removal go to their handlers.
  */
-import type { Subscription } from 'rxjs';
+import type { Unsubscribable } from 'rxjs';
 import type { ServerContext, ServerEvent } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Message } from '../machines/messages.js';
+import type { RpcStreams } from './observing/rpcs.js';
 import type { Observable } from './observing/rxjsImports.js';
 import type { ServerTime } from './serverTime.js';
 import type { Transport } from './transport/transport.js';
 
-export interface TransportInputOptions {
+export interface ConnectOptions {
   readonly transport: Transport;
+  readonly rpcs: RpcStreams;
   readonly time: ServerTime;
   readonly context: () => ServerContext | undefined;
   readonly post: (event: ServerEvent) => void;
@@ -19,14 +22,17 @@ export interface TransportInputOptions {
   readonly onStoreId: (id: ServerId, storeId: string) => void;
   /** Called when a peer reports that this server was removed. */
   readonly onRemoved: () => void;
+  /** Called if the transport's `send` throws. */
+  readonly onError: (error: unknown) => void;
 }
 
-/** Subscribes to the transport's streams, and returns the subscriptions. */
-export function subscribeToTransport(options: TransportInputOptions): readonly Subscription[] {
-  const { transport, time, context, post } = options;
+/** Connects the streams in both directions, and returns the subscriptions. */
+export function connectTransport(options: ConnectOptions): readonly Unsubscribable[] {
+  const { transport, rpcs, time, context, post } = options;
   const { clock, clusterTime } = time;
   const deliver = (message: Message): void => {
     message.atMs = clock.monotonicMs();
+    rpcs.onReceived(message);
     post(message);
     if (message.type !== 'AppendEntriesRequest') return;
     const { leaderId, currentTerm } = context() ?? {};
@@ -36,11 +42,12 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
   const subscribeToSignal = (
     type: 'pieceArrived' | 'connectionEnded',
     servers$: Observable<ServerId> | undefined,
-  ): readonly Subscription[] => {
+  ): readonly Unsubscribable[] => {
     const postSignal = (from: ServerId) => post({ type, from, atMs: clock.monotonicMs() });
     return servers$ === undefined ? [] : [servers$.subscribe(postSignal)];
   };
   return [
+    subscribeToOutbound(options),
     transport.messages$.subscribe((message) => {
       if (isVoteRequest(message)) clock.defer(() => deliver(message));
       else deliver(message);
@@ -53,6 +60,18 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
       else if (notice.type === 'metStore') options.onStoreId(notice.serverId, notice.storeId);
     }),
   ];
+}
+
+/** Subscribes the transport to the outbound RPCs. By default, each RPC goes to its `send`. */
+function subscribeToOutbound({ transport, rpcs, onError }: ConnectOptions): Unsubscribable {
+  if (transport.subscribeTo !== undefined) return transport.subscribeTo(rpcs.outbound$);
+  return rpcs.outbound$.subscribe(({ to, message }) => {
+    try {
+      transport.send(to, 0, message);
+    } catch (error) {
+      onError(error);
+    }
+  });
 }
 
 /** Vote requests are deferred by a tick, so that a heartbeat on another socket goes first. */

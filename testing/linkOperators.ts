@@ -1,0 +1,109 @@
+/** RxJS operators that make a link lose, duplicate, reorder or partition its RPCs. */
+import {
+  asyncScheduler,
+  delayWhen,
+  filter,
+  isObservable,
+  type MonoTypeOperatorFunction,
+  map,
+  mergeMap,
+  type Observable,
+  of,
+  type SchedulerLike,
+  startWith,
+  timer,
+  withLatestFrom,
+} from 'rxjs';
+import type { Rpc } from '../actors/observing/rpcs.js';
+import type { ServerId } from '../machines/entry.js';
+import { draw, happens, purposes, textHash } from '../sim/random.js';
+
+export interface RandomLinkOptions {
+  /** The same seed picks the same RPCs of a link in every run (default 0). */
+  readonly seed?: number | undefined;
+}
+
+/** Groups of servers that reach only each other. An empty list means that there is no partition. */
+export type Partition = readonly (readonly ServerId[])[];
+
+/** Drops each RPC with a probability from 0 to 1. */
+export function loseRpcs(
+  probability: number,
+  { seed = 0 }: RandomLinkOptions = {},
+): MonoTypeOperatorFunction<Rpc> {
+  const isLost = chance(probability, seed, purposes.loss);
+  return filter((rpc, index) => !isLost(rpc, index));
+}
+
+/** Delivers each RPC twice with a probability from 0 to 1. */
+export function duplicateRpcs(
+  probability: number,
+  { seed = 0 }: RandomLinkOptions = {},
+): MonoTypeOperatorFunction<Rpc> {
+  const isDuplicated = chance(probability, seed, purposes.duplicate);
+  return mergeMap((rpc, index) => (isDuplicated(rpc, index) ? [rpc, rpc] : [rpc]));
+}
+
+/** Delays each RPC by a random time of up to `withinMs`, so that later RPCs overtake it. */
+export function reorderRpcs(
+  withinMs: number,
+  options: RandomLinkOptions & { readonly scheduler?: SchedulerLike | undefined } = {},
+): MonoTypeOperatorFunction<Rpc> {
+  const { seed = 0, scheduler = asyncScheduler } = options;
+  if (!(withinMs >= 0 && withinMs < Number.POSITIVE_INFINITY))
+    throw new RangeError(`withinMs: ${withinMs} is not a finite number >= 0`);
+  return delayWhen((rpc, index) =>
+    timer((drawFor(rpc, index, seed, purposes.delay) / 2 ** 32) * withinMs, scheduler),
+  );
+}
+
+/**
+ * Drops the RPCs between different groups. A server that is in no group is isolated. With an
+ * Observable, its latest value applies, and there is no partition before the first.
+ */
+export function partitionRpcs(
+  partition: Partition | Observable<Partition>,
+): MonoTypeOperatorFunction<Rpc> {
+  return filterByLatest(
+    partition,
+    [],
+    ({ from, to }, groups) =>
+      groups.length === 0 || groups.some((group) => group.includes(from) && group.includes(to)),
+  );
+}
+
+/** Drops the RPCs from and to one server. An Observable can emit `undefined` to reconnect it. */
+export function isolateServer(
+  server: ServerId | Observable<ServerId | undefined>,
+): MonoTypeOperatorFunction<Rpc> {
+  return filterByLatest(server, undefined, ({ from, to }, id) => from !== id && to !== id);
+}
+
+function filterByLatest<T>(
+  setting: T | Observable<T>,
+  initial: T,
+  passes: (rpc: Rpc, setting: T) => boolean,
+): MonoTypeOperatorFunction<Rpc> {
+  const setting$ = isObservable(setting) ? setting.pipe(startWith(initial)) : of(setting);
+  return (rpcs$) =>
+    rpcs$.pipe(
+      withLatestFrom(setting$),
+      filter(([rpc, latest]) => passes(rpc, latest)),
+      map(([rpc]) => rpc),
+    );
+}
+
+function chance(
+  probability: number,
+  seed: number,
+  purpose: number,
+): (rpc: Rpc, index: number) => boolean {
+  if (!(probability >= 0 && probability <= 1))
+    throw new RangeError(`probability: ${probability} is not a number from 0 to 1`);
+  return (rpc, index) => happens(100 * probability, drawFor(rpc, index, seed, purpose));
+}
+
+/** Returns a random 32-bit number for the RPC at position `index` of its link. */
+function drawFor({ from, to }: Rpc, index: number, seed: number, purpose: number): number {
+  return draw(seed, purpose, textHash(from), textHash(to), index);
+}
