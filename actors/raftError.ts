@@ -20,6 +20,9 @@ export type RaftErrorCode = `RAFT_${
   | 'VERSION'
   | 'DIVERGED'
   | 'COMMITTED_LOST'
+  | 'BAD_REQUEST'
+  | 'FORBIDDEN'
+  | 'HANDLER_THREW'
   | 'SLOW_CONSUMER'}`;
 
 export class RaftError extends Error {
