@@ -113,7 +113,7 @@ describe('imports', () => {
   /** Packages that the tests of any folder may import. */
   const forTests = ['vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
   const caches = ['keyv', '@keyv/redis', 'cache-manager', 'connect-redis'];
-  const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core'];
+  const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core', 'fastify'];
   const testFolders = [...parts, 'cli', 'tools'];
 
   function importsOf({ path, text }: File): string[] {
@@ -255,6 +255,7 @@ describe('time, randomness and I/O', () => {
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
+    'services/web/platform.ts',
   ]);
 
   it('do not exist in machines and sim', () => {
