@@ -1,6 +1,8 @@
 /** Simulated clients that coordinate their transactions, may crash, and record their history. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { parseRedirect, type ShardObjection } from '../../services/shardable/shardable.js';
+import { GroupSplit } from '../../services/shards/groupSplit.js';
+import { RoutingTable } from '../../services/shards/routingTable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { SendCommand } from '../../services/transactions/coordinator.js';
 import { LivenessProbe } from '../../services/transactions/livenessProbe.js';
@@ -15,7 +17,6 @@ import { type TransactionOutcome, transact } from '../../services/transactions/t
 import { TransactionBatcher } from '../../services/transactions/transactionBatcher.js';
 import type {
   ParticipantResponse,
-  ResultsByGroup,
   TransactionPart,
 } from '../../services/transactions/transactionCommand.js';
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
@@ -56,17 +57,22 @@ export class TransactionClients {
    */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
-  readonly #groupNames: readonly string[];
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
   /** The last known owner of each shard, shared by all clients. */
-  readonly #owners = new Map<number, string>();
+  readonly #routingTable: RoutingTable;
   readonly #reads: ReadClients;
 
   constructor(groups: SimulatedGroups, names: readonly string[]) {
     this.#groups = groups;
-    this.#groupNames = names;
-    const groupOf = (shard: number) => this.#groupOf(shard);
-    this.#reads = new ReadClients({ groups, groupOf, moved: this.#onRedirect });
+    const routingTable = new RoutingTable({
+      defaultGroup: () => names[0]!,
+      onOwnerUnknown(shard) {
+        const next = names.indexOf(routingTable.groupOf(shard)) + 1;
+        routingTable.learnOwner(shard, names[next % names.length]!);
+      },
+    });
+    this.#routingTable = routingTable;
+    this.#reads = new ReadClients({ groups, routingTable });
   }
 
   submit(client: number, request: TransactionRequest): void {
@@ -122,16 +128,12 @@ export class TransactionClients {
     });
   }
 
-  readonly #onRedirect = ({ shard, to }: Pick<ShardObjection, 'shard' | 'to'>) => {
-    this.#owners.set(shard, to === '' ? this.#nextGroupFor(shard) : to);
-  };
-
   #transact(
     client: number,
     { steps, diesAfter }: TransactionRequest,
     calledMs = this.#groups.nowMs,
   ) {
-    let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
+    const split = new GroupSplit(steps, listShardOf, this.#routingTable);
     const { history } = this;
     const invocation = { client, input: { steps }, called: calledMs };
     const index = history.push({ ...invocation, outcome: 'unknown' }) - 1;
@@ -142,25 +144,19 @@ export class TransactionClients {
       history[index] = {
         ...invocation,
         returned: returnedMs,
-        ...historyFieldsOf(outcome, indexesByGroup),
+        ...historyFieldsOf(outcome, split),
       };
     };
     const clock = exactClock(this.#groups.clock);
     const options = {
-      parts: () => {
-        indexesByGroup = this.#indexesByGroup(steps);
-        return [...indexesByGroup].map(([group, indexes]) => ({
-          group,
-          commands: indexes.map((i) => steps[i]!),
-        }));
-      },
-      onRedirect: this.#onRedirect,
+      parts: () => split.parts(),
+      onRedirect: (redirect: ShardObjection) => this.#routingTable.learnRedirect(redirect),
       probe: this.#probeFor(client, diesAfter),
       clock,
       timeoutMs,
     };
     if (diesAfter !== undefined) return transact<ListStep, unknown>(options, done);
-    const groups = [...this.#indexesByGroup(steps).keys()];
+    const groups = split.parts().map(({ group }) => group);
     this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
@@ -174,24 +170,6 @@ export class TransactionClients {
     const probe = existing ?? new LivenessProbe(this.#crashingSender(client, diesAfter), clock);
     if (diesAfter === undefined) this.#probes.set(client, probe);
     return probe;
-  }
-
-  #groupOf(shard: number): string {
-    return this.#owners.get(shard) ?? this.#groupNames[0]!;
-  }
-
-  #nextGroupFor(shard: number): string {
-    const next = this.#groupNames.indexOf(this.#groupOf(shard)) + 1;
-    return this.#groupNames[next % this.#groupNames.length]!;
-  }
-
-  #indexesByGroup(steps: Steps): ReadonlyMap<string, readonly number[]> {
-    const indexesByGroup = new Map<string, number[]>();
-    for (const [index, step] of steps.entries()) {
-      const group = this.#groupOf(listShardOf(step));
-      indexesByGroup.set(group, [...(indexesByGroup.get(group) ?? []), index]);
-    }
-    return indexesByGroup;
   }
 
   /**
@@ -233,21 +211,15 @@ function responseOf(
 /** Converts a transaction's outcome into the fields of its history entry. */
 function historyFieldsOf(
   outcome: TransactionOutcome<unknown>,
-  indexesByGroup: ReadonlyMap<string, readonly number[]>,
+  split: GroupSplit<ListStep>,
 ): Pick<Transaction, 'outcome' | 'output'> {
   if (outcome.type !== 'done') {
     return { outcome: outcome.type === 'unknown' ? 'unknown' : 'notDone' };
   }
-  const output: Output[] = [];
-  for (const [group, indexes] of indexesByGroup) {
-    for (const [i, index] of indexes.entries()) output[index] = outputOf(outcome.answers, group, i);
-  }
+  const output = split
+    .merge((group) => outcome.answers[group]!)
+    .map((result) => ('result' in result ? (result.result as Output) : null));
   return { outcome: 'done', output };
-}
-
-function outputOf(results: ResultsByGroup<unknown>, group: string, index: number): Output {
-  const result = results[group]![index]!;
-  return 'result' in result ? (result.result as Output) : null;
 }
 
 type List = readonly ListValue[];
@@ -257,8 +229,7 @@ const { readings: readCodec } = jsonShardCodec;
 
 export interface ReadClientsOptions {
   readonly groups: SimulatedGroups;
-  readonly groupOf: (shard: number) => string;
-  readonly moved: (redirect: ShardObjection) => void;
+  readonly routingTable: RoutingTable;
 }
 
 /**
@@ -274,11 +245,11 @@ class ReadClients {
   }
 
   read(client: number, steps: Steps, done: (outcome: ReadOutcome<readonly List[]>) => void): void {
-    const { groupOf } = this.#options;
+    const { routingTable } = this.#options;
     const parts = () =>
       steps.map(({ key }): Part => {
         const shard = listShardOf({ key });
-        return { group: groupOf(shard), query: { key }, shards: [shard] };
+        return { group: routingTable.groupOf(shard), query: { key }, shards: [shard] };
       });
     readTransaction<Part['query'], List, readonly List[]>(
       {
@@ -313,7 +284,7 @@ class ReadClients {
     this.#options.groups.request({ client, group, query }, ({ output }, outcome) => {
       if (outcome.type === 'done') return onRead({ index: outcome.index, answer: output as List });
       if (outcome.type !== 'threw') return onRead('silent');
-      this.#options.moved(parseRedirect(outcome)!);
+      this.#options.routingTable.learnRedirect(parseRedirect(outcome)!);
       onRead('elsewhere');
     });
   }

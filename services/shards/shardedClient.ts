@@ -1,25 +1,19 @@
 /**
- * The client of a sharded state machine. It routes commands to groups, follows redirects, and
- * coordinates transactions.
+ * The client of a sharded state machine: promises and connections around `machineRouter.ts`, which
+ * routes commands to groups, follows redirects, and coordinates transactions.
  */
-
-import { RaftError } from '../../actors/raftError.js';
+import type { CallOptions, WatchOptions } from '../../actors/client/asyncClient.js';
+import type { RaftError } from '../../actors/raftError.js';
+import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
-import { parseRedirect, type Shardable, type ShardObjection } from '../shardable/shardable.js';
+import type { Shardable } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
-import { LivenessProbe } from '../transactions/livenessProbe.js';
-import {
-  type TransactionOutcome,
-  type TransactOptions,
-  transact,
-} from '../transactions/transact.js';
-import type {
-  CommandResult,
-  ParticipantResponse,
-  TransactionCommand,
-} from '../transactions/transactionCommand.js';
+import { MachineRouter, type Settled } from './machineRouter.js';
 import { moveShards, type ShardConnection, shardsAt } from './moveShards.js';
+import { OwnerLoader } from './ownerLoader.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
+
+export { TransactionRefused } from './machineRouter.js';
 
 export interface ShardedClientOptions<C, Q = never> {
   /** A connection to each group, by name: a cluster, a server or a client. */
@@ -32,49 +26,99 @@ export interface ShardedClientOptions<C, Q = never> {
   readonly clock?: Clock | undefined;
   /** How long to retry a request, in ms. Default: 5,000. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Whether concurrent commands may share a log entry, and so its `index`. Batched commands on one
+   * shard keep their order while the shard moves. Default: true, unless the `apply` of `machine`
+   * has a parameter for the entry.
+   */
+  readonly batching?: boolean | undefined;
+  /**
+   * Returns a command that changes nothing and has the same result as the query. If concurrent
+   * writes keep invalidating a `read`, it runs these commands as a transaction.
+   */
+  readonly commandFor?: ((query: Q) => C) | undefined;
 }
 
-/** The transaction was aborted because a command's precondition failed. Nothing was applied. */
-export class TransactionRefused extends Error {
-  /** The result that the state machine's `refuses` returned. */
-  readonly refusal: unknown;
-
-  constructor(refusal: unknown) {
-    super(`the transaction was rejected: ${JSON.stringify(refusal)}`);
-    this.name = 'TransactionRefused';
-    this.refusal = refusal;
-  }
-}
+type GroupMethod = (request: unknown, options?: ReadOptions) => Promise<unknown>;
 
 const timeoutMsDefault = 5_000;
-/** Retry delay for migrating or locked shards, in ms. */
-const retryDelayMs = 5;
 
 export class ShardedClient<C, R, Q = never, A = never> {
+  readonly clock: Clock;
   readonly #options: ShardedClientOptions<C, Q>;
   readonly #codec: ShardCodec<C, R>;
-  readonly #clock: Clock;
-  readonly #timeoutMs: number;
-  readonly #livenessProbe: LivenessProbe<C, R>;
-  /** The routing table: the last known owner of each shard. */
-  readonly #ownerByShard = new Map<number, string>();
+  readonly #owners: OwnerLoader;
+  readonly #router: MachineRouter<C, R, Q, A>;
+  /** Why the latest status query failed. */
+  #statusError: unknown = new Error('there is no group');
 
   constructor(options: ShardedClientOptions<C, Q>) {
+    const { groups, machine, clock = systemClock(), timeoutMs = timeoutMsDefault } = options;
+    const { apply } = machine as Partial<Shardable<C, R>>;
+    this.clock = clock;
     this.#options = options;
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
-    this.#clock = options.clock ?? systemClock();
-    this.#timeoutMs = options.timeoutMs ?? timeoutMsDefault;
-    this.#livenessProbe = new LivenessProbe((...args) => this.#sendCommand(...args), this.#clock);
+    this.#owners = new OwnerLoader({
+      groups: () => Object.keys(groups),
+      queryStatus: (group, done) =>
+        void shardsAt(groups[group]!, this.#codec).then(done, (error: unknown) => {
+          this.#statusError = error;
+          done(undefined);
+        }),
+      clock,
+    });
+    this.#router = new MachineRouter({
+      machine,
+      codec: this.#codec,
+      routingTable: this.#owners.routingTable,
+      clock,
+      timeoutMs,
+      batching: options.batching ?? (apply?.length ?? 0) < 2,
+      send: (group, kind, request, done, callOptions) =>
+        void this.#send(group, kind, request, callOptions).then(
+          (value) => done({ value }),
+          (error: unknown) => {
+            if (mayHaveMoved(error)) this.#owners.reload();
+            done({ error });
+          },
+        ),
+    });
   }
 
-  /** Executes a command in the group that owns its shards. */
-  execute(command: C): Promise<R> {
-    return this.#sendToOwner(command, (group) => group.execute(command) as Promise<R>);
+  /** Returns the connection of each group. */
+  connections(): readonly ShardConnection<any>[] {
+    return Object.values(this.#options.groups);
   }
 
-  /** Runs a linearizable query. */
-  query(query: Q): Promise<A> {
-    return this.#sendToOwner(query, (group) => group.query(query) as Promise<A>);
+  /** Executes a command exactly once in the group that owns its shards. */
+  execute(command: C, options?: CallOptions): Promise<R> {
+    return this.#call((done) => this.#router.execute(command, done, options));
+  }
+
+  /** Runs a query, which is linearizable by default, in the group that owns its shards. */
+  query(query: Q, options?: ReadOptions): Promise<A> {
+    return this.#call((done) => this.#router.query(query, done, options));
+  }
+
+  /** Runs a long-polling query in the group that owns its shards, and follows them if they move. */
+  watch(query: Q, options?: WatchOptions): Promise<A> {
+    return this.#call((done) => this.#router.watch(query, done, options));
+  }
+
+  /**
+   * Runs queries on any groups as of one moment, without locks or log entries, and returns their
+   * results in order. Each query must access shards of a single group. Without `commandFor`, the
+   * call rejects with RAFT_TIMEOUT if the shards change faster than they can be read.
+   */
+  async read(queries: readonly Q[]): Promise<readonly A[]> {
+    if (queries.length === 0) return [];
+    const { commandFor } = this.#options;
+    return this.#call((done) => {
+      const commands = commandFor && queries.map((query) => commandFor(query));
+      const onResults = done as (outcome: Settled<readonly unknown[]>) => void;
+      const fallback = commands && (() => this.#router.transaction(commands, onResults));
+      this.#router.read(queries, done, fallback);
+    });
   }
 
   /**
@@ -85,75 +129,49 @@ export class ShardedClient<C, R, Q = never, A = never> {
    */
   async transaction(commands: readonly C[]): Promise<readonly R[]> {
     if (commands.length === 0) return [];
-    if (this.#ownerByShard.size === 0) await this.#refreshOwners();
-    let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
-    const options: TransactOptions<C, R> = {
-      parts: () => {
-        indexesByGroup = this.#indexesByGroup(commands);
-        return [...indexesByGroup].map(([group, indexes]) => ({
-          group,
-          commands: indexes.map((index) => commands[index]!),
-        }));
-      },
-      onRedirect: (redirect) => this.#applyRedirect(redirect),
-      probe: this.#livenessProbe,
-      clock: this.#clock,
-      timeoutMs: this.#timeoutMs,
-    };
-    const outcome = await new Promise<TransactionOutcome<R>>((resolve) =>
-      transact(options, resolve),
-    );
-    if (outcome.type === 'refused') throw new TransactionRefused(outcome.refusal);
-    if (outcome.type === 'invalid') throw new RangeError(outcome.reason);
-    if (outcome.type !== 'done') throw new RaftError('RAFT_TIMEOUT', outcome.type, outcome.reason);
-    const results: R[] = [];
-    for (const [group, indexes] of indexesByGroup) {
-      for (const [i, index] of indexes.entries()) {
-        results[index] = resultOf(outcome.answers[group]![i]!);
-      }
-    }
-    return results;
+    return this.#call((done) => this.#router.transaction(commands, done));
   }
 
   /** Moves shards from the one group that owns them to group `to`. Resolves when they arrive. */
   async move(shards: Shards & { readonly to: string }): Promise<void> {
-    if (this.#ownerByShard.size === 0) await this.#refreshOwners();
-    const from = this.#ownerByShard.get(shards.first) ?? shards.to;
-    await moveShards(this.#connectionOf(from), shards, { codec: this.#codec, clock: this.#clock });
-    this.#setOwner(shards, shards.to);
-  }
-
-  #sendCommand(
-    group: string,
-    command: TransactionCommand<C, R>,
-    onResponse: (response: ParticipantResponse<R>) => void,
-  ): void {
-    const { transactions } = this.#codec;
-    if (transactions === undefined) throw new Error('this codec does not support transactions');
-    const onResult = (result: unknown) =>
-      onResponse(transactions.readAnswer(result) ?? { verdict: 'unknown', reason: String(result) });
-    const onError = (error: Partial<RaftError>) => {
-      const isTooLarge = error.code === 'RAFT_TOO_LARGE';
-      const verdict = error.outcome === 'notDone' ? 'notDone' : 'unknown';
-      onResponse({ verdict: isTooLarge ? 'malformed' : verdict, reason: String(error.message) });
-    };
-    this.#connectionOf(group).execute(transactions.order(command)).then(onResult, onError);
-  }
-
-  #indexesByGroup(commands: readonly C[]): ReadonlyMap<string, readonly number[]> {
-    const indexesByGroup = new Map<string, number[]>();
-    for (const [index, command] of commands.entries()) {
-      const group = this.#groupOf(command);
-      indexesByGroup.set(group, [...(indexesByGroup.get(group) ?? []), index]);
+    const { routingTable } = this.#owners;
+    const from = await this.#call<string>((done) =>
+      done({ value: routingTable.groupOf(shards.first) }),
+    );
+    try {
+      await moveShards(this.#connectionOf(from), shards, { codec: this.#codec, clock: this.clock });
+    } catch (error) {
+      this.#owners.reload();
+      throw error;
     }
-    return indexesByGroup;
+    for (let shard = shards.first; shard <= shards.last; shard++)
+      routingTable.learnOwner(shard, shards.to);
   }
 
-  /** The last known owner of a request's shards, or an arbitrary group if none is known. */
-  #groupOf(request: C | Q): string {
-    const shards = this.#options.machine.shardsOf(request);
-    const [first = 0] = shards === 'all' ? [] : shards;
-    return this.#ownerByShard.get(first) ?? Object.keys(this.#options.groups)[0]!;
+  /** Starts a call once the owners are known. */
+  #call<T>(start: (done: (outcome: Settled<T>) => void) => void): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#owners.whenLoaded((isLoaded) => {
+        if (!isLoaded) return reject(this.#statusError);
+        try {
+          start((outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.value)));
+        } catch (error) {
+          reject(error);
+        }
+      });
+    });
+  }
+
+  async #send(
+    group: string,
+    kind: 'execute' | 'query' | 'watch',
+    request: unknown,
+    options: ReadOptions | undefined,
+  ): Promise<unknown> {
+    const connection: Partial<Record<typeof kind, GroupMethod>> = this.#connectionOf(group);
+    if (connection[kind] === undefined)
+      throw new TypeError(`the connection to group ${group} has no ${kind} method`);
+    return connection[kind](request, options);
   }
 
   #connectionOf(group: string): ShardConnection<any> {
@@ -161,48 +179,10 @@ export class ShardedClient<C, R, Q = never, A = never> {
     if (connection === undefined) throw new Error(`no connection to group ${group}`);
     return connection;
   }
-
-  #applyRedirect({ why, shard, to }: ShardObjection): void {
-    if (why !== 'moved') return;
-    // The redirect names no new owner, so reload the routing table.
-    if (to === '') this.#refreshOwners().catch(() => {});
-    else this.#ownerByShard.set(shard, to);
-  }
-
-  async #refreshOwners(): Promise<void> {
-    const queries = Object.entries(this.#options.groups).map(async ([group, connection]) => {
-      const { owned } = await shardsAt(connection, this.#codec);
-      for (const shards of owned) this.#setOwner(shards, group);
-    });
-    await Promise.all(queries);
-  }
-
-  #setOwner({ first, last }: Shards, group: string): void {
-    for (let shard = first; shard <= last; shard++) this.#ownerByShard.set(shard, group);
-  }
-
-  /** Sends a request, following redirects and retrying while its shards are busy. */
-  async #sendToOwner<T>(
-    request: C | Q,
-    send: (group: ShardConnection<any>) => Promise<T>,
-  ): Promise<T> {
-    const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    if (this.#ownerByShard.size === 0) await this.#refreshOwners();
-    for (;;) {
-      try {
-        return await send(this.#connectionOf(this.#groupOf(request)));
-      } catch (error) {
-        const redirect = parseRedirect(error);
-        if (redirect === undefined || this.#clock.monotonicMs() >= deadlineMs) throw error;
-        this.#applyRedirect(redirect);
-        if (redirect.why === 'moved' && redirect.to !== '') continue;
-      }
-      await new Promise<void>((resolve) => void this.#clock.schedule(retryDelayMs, resolve));
-    }
-  }
 }
 
-function resultOf<R>(commandResult: CommandResult<R>): R {
-  if ('result' in commandResult) return commandResult.result;
-  throw new RaftError('RAFT_APPLY_THREW', 'done', commandResult.error);
+/** Whether a group has failed in a way that a removed group would. */
+function mayHaveMoved(error: unknown): boolean {
+  const code = (error as Partial<RaftError> | null | undefined)?.code;
+  return code === 'RAFT_TIMEOUT' || code === 'RAFT_STOPPED';
 }

@@ -30,8 +30,11 @@ export type PartReadResult<A> = IndexedResult<A> | 'elsewhere' | 'silent';
 
 export interface ReadTransactionOptions<Q, A, T> {
   readonly clock: Pick<Clock, 'schedule'>;
-  /** Splits the read by group. Called for each attempt, because shards move. */
-  parts(): readonly ReadPart<Q>[];
+  /**
+   * Splits the read by group. Called for each attempt, because shards move. Returns undefined if a
+   * move has left one query with shards in several groups.
+   */
+  parts(): readonly ReadPart<Q>[] | undefined;
   /** Reads one group's part. The first attempt may read stale state, but a retry must not. */
   readPart(part: ReadPart<Q>, isFirst: boolean, onRead: (result: PartReadResult<A>) => void): void;
   join(partResults: readonly A[]): T;
@@ -93,6 +96,7 @@ class ReadAttempt<Q, A, T> {
   begin(): void {
     const options = this.#options;
     const parts = options.parts();
+    if (parts === undefined) return this.#done({ type: 'changing' });
     const results: IndexedResult<A>[] = [];
     const onResponse = this.#collectResponses(parts.length, () => {
       this.#validate(parts, results, options.join(results.map(({ answer }) => answer)));

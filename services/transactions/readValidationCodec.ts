@@ -11,11 +11,52 @@ export interface ReadingsCodec<Q, A> {
   answer(unchanged: readonly boolean[]): A;
   /** Decodes a validation result. Returns undefined for other results, e.g. from older releases. */
   readAnswer(result: unknown): readonly boolean[] | undefined;
+  /** Without it, a client that does not see log indexes cannot read across groups. */
+  readonly indexed?: IndexedReadCodec<Q, A> | undefined;
+}
+
+/** The results of several queries, and the log index of the state that they were read from. */
+export interface IndexedAnswers {
+  /** 0 if the server does not know the index yet. */
+  readonly index: number;
+  readonly answers: readonly unknown[];
+}
+
+/** Encodes the read phase of a read-only transaction as one query for each group. */
+export interface IndexedReadCodec<Q, A> {
+  query(queries: readonly unknown[]): Q;
+  /** Decodes an indexed read. Returns undefined for any other query. */
+  readQuery(query: unknown): readonly unknown[] | undefined;
+  answer(answers: IndexedAnswers): A;
+  /** Decodes the result. Returns undefined for other results, e.g. from older releases. */
+  readAnswer(result: unknown): IndexedAnswers | undefined;
 }
 
 interface ReadingsEnvelope {
   readonly '@readings'?: unknown;
+  readonly '@read'?: unknown;
 }
+
+/** Each value is wrapped in an object, because JSON turns undefined in an array into null. */
+type Wrapped = readonly { readonly value?: unknown }[];
+const wrap = (values: readonly unknown[]): Wrapped => values.map((value) => ({ value }));
+const unwrap = (values: Wrapped) => values.map(({ value }) => value);
+
+const jsonIndexedReadCodec: IndexedReadCodec<unknown, unknown> = {
+  // A server of 0.2.0 takes this for an empty validation, and keeps it from its state machine.
+  query: (queries) => ({ '@readings': [], '@read': wrap(queries) }),
+  readQuery(query) {
+    const queries = (query as ReadingsEnvelope | null | undefined)?.['@read'];
+    return queries === undefined ? undefined : unwrap(queries as Wrapped);
+  },
+  answer: ({ index, answers }) => ({ '@read': { index, answers: wrap(answers) } }),
+  readAnswer(result) {
+    const read = (result as ReadingsEnvelope | null | undefined)?.['@read'] as
+      | IndexedAnswers
+      | undefined;
+    return read && { index: read.index, answers: unwrap(read.answers as Wrapped) };
+  },
+};
 
 export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
   query: (readings) => ({ '@readings': readings }),
@@ -28,6 +69,7 @@ export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
     (result as ReadingsEnvelope | null | undefined)?.['@readings'] as
       | readonly boolean[]
       | undefined,
+  indexed: jsonIndexedReadCodec,
 };
 
 /** The binary codec. Both opcodes must be below 128 and unused by the state machine. */

@@ -23,6 +23,11 @@ export class ShardChanges {
     this.#lastChangeIndexes = new Float64Array(shardCount);
   }
 
+  /** The index of the latest entry, or 0 if there has been none since tracking began. */
+  get currentIndex(): number {
+    return this.#currentIndex;
+  }
+
   /** Attributes subsequent changes to the entry at `index`. */
   beginEntry(index: number): void {
     this.#currentIndex = index;

@@ -49,8 +49,11 @@ import type {
 } from './transactionCommand.js';
 
 export interface TransactOptions<C, R> {
-  /** Splits the transaction by group. Called for each attempt, because shards move. */
-  readonly parts: () => readonly TransactionPart<C>[];
+  /**
+   * Splits the transaction by group. Called for each attempt, because shards move. Returns
+   * undefined if a move has left one command with shards in several groups.
+   */
+  readonly parts: () => readonly TransactionPart<C>[] | undefined;
   /** Called with a redirect when a shard is not in the expected group. */
   readonly onRedirect: (redirect: ShardObjection) => void;
   readonly probe: LivenessProbe<C, R>;
@@ -110,7 +113,10 @@ class RetryLoop<C, R> {
 
   startAttempt(): void {
     const { probe, parts: partsOf } = this.#options;
-    const parts = partsOf().toSorted((a, b) => (a.group < b.group ? -1 : 1));
+    const parts = partsOf()?.toSorted((a, b) => (a.group < b.group ? -1 : 1));
+    if (parts === undefined) {
+      return this.#finish({ type: 'invalid', reason: 'a command has shards in several groups' });
+    }
     const [{ group, commands }, ...others] = parts as [TransactionPart<C>, ...TransactionPart<C>[]];
     const onResponse = (response: ParticipantResponse<R>) => this.#onFirstResponse(parts, response);
     if (others.length === 0) return probe.send(group, { order: 'run', commands }, onResponse);

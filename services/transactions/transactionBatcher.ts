@@ -142,13 +142,18 @@ function transactAlone<C, R>(
 }
 
 function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void): void {
+  const splits = batch.map(({ options }) => options.parts());
+  if (splits.includes(undefined)) {
+    for (const member of batch) transactAlone(member);
+    return onSettledOrBlocked();
+  }
   /**
    * The commands of the whole batch, by group. `parts` records which of them belong to each
    * transaction.
    */
   const commands = new Map<string, C[]>();
-  const parts = batch.map(({ options }) =>
-    options.parts().map(({ group, commands: ownCommands }) => {
+  const parts = splits.map((split) =>
+    split!.map(({ group, commands: ownCommands }) => {
       const groupCommands = commands.get(group) ?? [];
       commands.set(group, groupCommands);
       const first = groupCommands.length;

@@ -1,11 +1,14 @@
 /**
- * The clients of a multi-group run. They follow redirects, and cache which group owns each part of
- * the data. The cache may become stale.
+ * The clients of a multi-group run. Each has a production shard router, whose routing table may
+ * become stale.
  */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
+import type { ShardObjection } from '../../services/shardable/shardable.js';
+import { RoutingTable } from '../../services/shards/routingTable.js';
+import { ShardRouter } from '../../services/shards/shardRouter.js';
 import { ClientPort } from '../clients/clientPort.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
 import type { Operation } from '../run.js';
@@ -90,8 +93,6 @@ export interface Directions {
   whereInstead(outcome: CallOutcome): string | undefined;
 }
 
-/** The delay before retrying the same group, in virtual ms. */
-const retryDelayMs = 5;
 /** The timeout of one request, in virtual ms. */
 const timeoutMs = 1_500;
 /** A client stops following redirects after this time, in virtual ms. */
@@ -105,16 +106,30 @@ export interface GroupClientsOptions {
   readonly first: string;
 }
 
+/** A client's request. */
+interface Call {
+  readonly input: unknown;
+  /** The number of the data partition, which the router treats as a shard. */
+  readonly shard: number;
+  /** Aborts the attempt in flight. */
+  abort: () => void;
+}
+
+interface CallResult {
+  readonly outcome: CallOutcome;
+  readonly redirect: ShardObjection | undefined;
+}
+
 interface RoutingClient {
   readonly client: GroupClient;
-  readonly owners: Map<number | string, string>;
+  readonly router: ShardRouter<Call, CallResult>;
 }
 
 export class GroupClients<C, R> {
   readonly history: Operation<C, R>[] = [];
-  redirected = 0;
   readonly #options: GroupClientsOptions;
   readonly #clients = new Map<number, RoutingClient>();
+  readonly #shardByPartition = new Map<number | string, number>();
 
   constructor(options: GroupClientsOptions) {
     this.#options = options;
@@ -125,8 +140,8 @@ export class GroupClients<C, R> {
     { client: id, command, query, group, abortAfterMs }: Omit<GroupLoadItem<C>, 'at'>,
     done: (operation: Operation<C, R>, outcome: CallOutcome) => void = () => {},
   ): void {
-    const { clock, directions, first } = this.#options;
-    const { client, owners } = this.#clientOf(id);
+    const { clock } = this.#options;
+    const { client, router } = this.#clientOf(id);
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C;
     const calledMs = clock.nowMs;
@@ -137,40 +152,66 @@ export class GroupClients<C, R> {
       called: calledMs,
       outcome: 'unknown',
     };
-    if (group === undefined) this.history.push(operation);
-    const dataPartition = directions.partOf(input);
-    let abort = () => {};
-    const sendTo = (target: string): void => {
-      abort = client.send(target, kind, input, (outcome) => {
-        const redirect = group === undefined ? directions.whereInstead(outcome) : undefined;
-        if (
-          redirect === undefined ||
-          clock.nowMs - calledMs > (abortAfterMs ?? redirectTimeoutMs)
-        ) {
-          if (group === undefined && redirect === undefined) owners.set(dataPartition, target);
-          recordOutcome(operation, outcome, redirect !== undefined, clock.nowMs);
-          return done(operation, outcome);
-        }
-        this.redirected++;
-        clock.schedule(redirect === '' ? retryDelayMs : 0, () => sendTo(redirect || target));
-      });
+    const call: Call = { input, shard: this.#shardOf(input), abort: () => {} };
+    const finish = ({ outcome, redirect }: CallResult) => {
+      recordOutcome(operation, outcome, redirect !== undefined, clock.nowMs);
+      done(operation, outcome);
     };
-    sendTo(group ?? owners.get(dataPartition) ?? first);
-    if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => abort());
+    if (group === undefined) {
+      this.history.push(operation);
+      router.route({
+        kind: kind === 'command' ? 'execute' : 'query',
+        message: call,
+        shards: [call.shard],
+        done: finish,
+        timeoutMs: abortAfterMs,
+      });
+    } else {
+      call.abort = client.send(group, kind, input, (outcome) =>
+        finish({ outcome, redirect: undefined }),
+      );
+    }
+    if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => call.abort());
   }
 
   get unsettled(): readonly Operation<C, R>[] {
     return this.history.filter(({ returned }) => returned === undefined);
   }
 
+  #shardOf(request: unknown): number {
+    const partition = this.#options.directions.partOf(request);
+    const shard = this.#shardByPartition.get(partition) ?? this.#shardByPartition.size;
+    this.#shardByPartition.set(partition, shard);
+    return shard;
+  }
+
   #clientOf(id: number): RoutingClient {
-    let routingClient = this.#clients.get(id);
-    if (routingClient !== undefined) return routingClient;
-    const { clock, groups } = this.#options;
-    const client = new GroupClient({ client: id, groups, clock: exactClock(clock), timeoutMs });
-    routingClient = { client, owners: new Map() };
-    this.#clients.set(id, routingClient);
-    return routingClient;
+    const existing = this.#clients.get(id);
+    if (existing !== undefined) return existing;
+    const { groups, directions, first } = this.#options;
+    const clock = exactClock(this.#options.clock);
+    const client = new GroupClient({ client: id, groups, clock, timeoutMs });
+    const router = new ShardRouter<Call, CallResult>({
+      routingTable: new RoutingTable({ defaultGroup: () => first }),
+      clock,
+      timeoutMs: redirectTimeoutMs,
+      send(group, { kind, message: call }, done) {
+        const { input, shard } = call;
+        call.abort = client.send(
+          group,
+          kind === 'execute' ? 'command' : 'query',
+          input,
+          (outcome) => {
+            const to = directions.whereInstead(outcome);
+            const why = to === '' ? 'busy' : 'moved';
+            done({ outcome, redirect: to === undefined ? undefined : { why, shard, to } });
+          },
+        );
+      },
+      redirectOf: ({ redirect }) => redirect,
+    });
+    this.#clients.set(id, { client, router });
+    return { client, router };
   }
 }
 

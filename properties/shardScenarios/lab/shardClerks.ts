@@ -1,12 +1,14 @@
 /**
- * The store clients of the scenarios, called clerks in the MIT labs. They route each key to its
- * group, follow redirects, and record a history that is checked at the end.
+ * The store clients of the scenarios, called clerks in the MIT labs. They send requests through the
+ * production shard router, and record a history that is checked at the end.
  */
+
+import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { encodeCommand, operation } from '../../../services/kv/store/kvCommand.js';
-import { slotCodec } from '../../../services/kv/store/slots.js';
-import { ownerOf } from '../../../services/shardable/shardRanges.js';
-import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
+import { decodeRedirect, slotCodec } from '../../../services/kv/store/slots.js';
+import { OwnerLoader } from '../../../services/shards/ownerLoader.js';
+import { ShardRouter } from '../../../services/shards/shardRouter.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { KvInput, KvValue } from '../../../sim/linearizability/kv.js';
 import { type Clerk, clerkOf } from '../../../sim/scenarios/clerks.js';
@@ -14,6 +16,7 @@ import { CallHistory } from '../../../sim/scenarios/lab/callHistory.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
+import { exactClock } from '../../../sim/time/exactClock.js';
 import { groupName } from './labController.js';
 import type { ShardLab } from './shardLab.js';
 
@@ -47,14 +50,8 @@ function parseReply(reply: string): KvValue {
   return reply.startsWith('$') ? reply.slice(1) : null;
 }
 
-/** How long a client waits for a read before it reloads the shard plan, in ms. */
+/** How long a client waits for a read before it reloads the owners, in ms. */
 const readTimeoutMs = 500;
-/** The delay before a retry or before following a redirect, in ms. */
-const retryDelayMs = 5;
-/**
- * The delay, in ms, before a client reloads the plan after getting a redirect that names no group.
- */
-const reloadDelayMs = 50;
 
 export class ShardClerks {
   readonly history: CallHistory;
@@ -68,8 +65,8 @@ export class ShardClerks {
 
   clerk(): Clerk {
     const client = this.#clerkCount++;
-    const router = new ClerkRouter(this.#lab);
-    return clerkOf((input) => this.history.record(client, input, router.send(input)));
+    const connection = new ClerkConnection(this.#lab);
+    return clerkOf((input) => this.history.record(client, input, connection.send(input)));
   }
 
   /**
@@ -78,91 +75,79 @@ export class ShardClerks {
    */
   pinnedClerk(group: number): Clerk {
     const client = this.#clerkCount++;
-    const router = new ClerkRouter(this.#lab, groupName(group));
-    return clerkOf((input) => this.history.record(client, input, router.send(input)));
+    const connection = new ClerkConnection(this.#lab, groupName(group));
+    return clerkOf((input) => this.history.record(client, input, connection.send(input)));
   }
 }
 
-/** Routes one clerk's requests to the groups that own the keys. */
-class ClerkRouter {
+/** One clerk's router, and its sessions with the groups. */
+class ClerkConnection {
   readonly #lab: ShardLab;
-  readonly #pinnedGroup: string | undefined;
   readonly #clients = new Map<string, LabClient>();
-  /** The slot owners learned from redirects since the plan was loaded. */
-  readonly #redirects = new Map<number, string>();
-  #plan: ShardConfiguration | undefined;
+  readonly #owners: OwnerLoader;
+  readonly #router: ShardRouter<Uint8Array, CallOutcome>;
 
   constructor(lab: ShardLab, pinnedGroup?: string) {
+    const clock = exactClock(lab.clock);
+    const names = lab.groups.map((_, group) => groupName(group));
     this.#lab = lab;
-    this.#pinnedGroup = pinnedGroup;
+    this.#owners = new OwnerLoader({
+      groups: () => (pinnedGroup === undefined ? names : [pinnedGroup]),
+      queryStatus: (group, done) =>
+        this.#sendTo(group, 'query', slotCodec.statusQuery, (outcome) =>
+          done(
+            outcome.type === 'done'
+              ? (slotCodec.readAnswer(outcome.bytes) as ShardStatus)
+              : undefined,
+          ),
+        ),
+      clock,
+    });
+    this.#router = new ShardRouter({
+      routingTable: this.#owners.routingTable,
+      clock,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      send: (group, { kind, message }, done) =>
+        this.#sendTo(pinnedGroup ?? group, kind === 'execute' ? 'command' : 'query', message, done),
+      redirectOf: (outcome) =>
+        outcome.type === 'done' ? decodeRedirect(outcome.bytes) : undefined,
+    });
   }
 
+  /** Runs an operation. A read that times out is repeated; a write has no timeout. */
   *send(input: KvInput): Task<KvValue> {
-    const slot = slotOf(input.key);
     for (;;) {
-      const group = this.#pinnedGroup ?? (yield* this.#groupOf(slot));
-      const reply = yield* this.#sendOnce(group, input);
-      if (reply === undefined) {
-        this.#clearRoutes();
-        continue;
-      }
-      if (reply.startsWith('-TRYAGAIN')) {
-        yield retryDelayMs;
-        continue;
-      }
-      const redirectMatch = /^-MOVED \d+ (\S*)/u.exec(reply);
-      if (redirectMatch === null) return parseReply(reply);
-      const [, to = ''] = redirectMatch;
-      if (to === '') this.#clearRoutes();
-      else this.#redirects.set(slot, to);
-      yield to === '' ? reloadDelayMs : retryDelayMs;
+      let outcome!: CallOutcome;
+      yield (resume) =>
+        this.#owners.whenLoaded(() =>
+          this.#route(input, (result) => {
+            outcome = result;
+            resume();
+          }),
+        );
+      if (outcome.type === 'done') return parseReply(new TextDecoder().decode(outcome.bytes));
+      assertThat(input.type === 'get', `${input.type}: ${outcome.type}`);
+      this.#owners.reload();
     }
   }
 
-  /**
-   * Sends one request. Returns undefined if a read times out. Writes have no timeout, because a
-   * write that timed out might still have been applied.
-   */
-  *#sendOnce(group: string, input: KvInput): Task<string | undefined> {
-    const kind = input.type === 'get' ? 'query' : 'command';
-    const timeoutMs = kind === 'query' ? readTimeoutMs : undefined;
-    const outcome = yield* this.#clientOf(group).sendRequest(kind, commandOf(input), timeoutMs);
-    if (outcome.type === 'done') return new TextDecoder().decode(outcome.bytes);
-    assertThat(kind === 'query', `${input.type}: ${outcome.type}`);
-    return undefined;
+  #route(input: KvInput, done: (outcome: CallOutcome) => void): void {
+    const [message, shards] = [commandOf(input), [slotOf(input.key)]];
+    if (input.type === 'get') this.#router.route({ kind: 'query', message, shards, done });
+    else this.#router.execute(message, shards, done);
   }
 
-  /**
-   * Returns the group that owns a slot. While there is no plan, the first group owns every slot.
-   */
-  *#groupOf(slot: number): Task<string> {
-    this.#plan ??= yield* this.#loadPlan();
-    return this.#redirects.get(slot) ?? ownerOf(this.#plan.ranges, slot) ?? groupName(0);
-  }
-
-  /** Asks the groups for the plan in turn, and returns the first plan received. */
-  *#loadPlan(): Task<ShardConfiguration> {
-    for (const group of this.#lab.groups.keys()) {
-      const client = this.#clientOf(groupName(group));
-      const outcome = yield* client.sendRequest('query', slotCodec.statusQuery, readTimeoutMs);
-      if (outcome.type !== 'done') continue;
-      const { plan } = slotCodec.readAnswer(outcome.bytes) as ShardStatus;
-      if (plan.number > 0) return plan;
-    }
-    return unplanned;
-  }
-
-  #clientOf(group: string): LabClient {
-    const existing = this.#clients.get(group);
-    if (existing !== undefined) return existing;
-    const client = this.#lab.clientOf(group);
+  #sendTo(
+    group: string,
+    kind: 'command' | 'query',
+    bytes: Uint8Array,
+    done: (outcome: CallOutcome) => void,
+  ): void {
+    const client = this.#clients.get(group) ?? this.#lab.clientOf(group);
     this.#clients.set(group, client);
-    return client;
-  }
-
-  /** Clears the routing information, so that the plan is reloaded. */
-  #clearRoutes(): void {
-    this.#plan = undefined;
-    this.#redirects.clear();
+    function* request(): Task {
+      done(yield* client.sendRequest(kind, bytes, kind === 'query' ? readTimeoutMs : undefined));
+    }
+    this.#lab.spawn(request());
   }
 }

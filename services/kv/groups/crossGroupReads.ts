@@ -106,8 +106,9 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     return this.#options.clock;
   }
 
-  parts(): readonly ReadPart<Uint8Array>[] {
-    this.#split ??= splitCommand(this.#command, this.#options.groupOf)!;
+  parts(): readonly ReadPart<Uint8Array>[] | undefined {
+    this.#split ??= splitCommand(this.#command, this.#options.groupOf);
+    if (this.#split === undefined) return undefined;
     return [...this.#split.parts].map(([group, [query]]) => ({
       group,
       query: query!,
@@ -133,7 +134,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     const redirect = decodeRedirect(result);
     if (redirect === undefined) return { index, answer: result };
     this.#split = undefined;
-    if (redirect.why === 'moved') this.#options.onRedirect(redirect);
+    this.#options.onRedirect(redirect);
     return 'elsewhere';
   }
 

@@ -14,13 +14,14 @@ import {
 } from '../../transactions/transactionBatcher.js';
 import { crossSlot } from '../protocol/errors.js';
 import { latin1 } from '../protocol/latin1.js';
-import { errorReply, type Reply } from '../protocol/reply.js';
+import { errorReply, ok, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
+import { outcomeWithReply } from './slotRouter.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
 
 export interface CrossGroupWritesOptions {
@@ -69,13 +70,13 @@ export class CrossGroupWrites {
     const initialSplit = splitCommand(command, groupOf);
     if (initialSplit === undefined) return done(outcomeWithReply(crossSlot));
     if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
-    let split = initialSplit;
+    let split: SplitCommand | undefined = initialSplit;
     let isSplitFresh = true;
     const options: BatchableOptions<Uint8Array, Reply> = {
       parts: () => {
-        if (!isSplitFresh) split = splitCommand(command, groupOf)!;
+        if (!isSplitFresh) split = splitCommand(command, groupOf);
         isSplitFresh = false;
-        return [...split.parts].map(([group, commands]) => ({ group, commands }));
+        return split && [...split.parts].map(([group, commands]) => ({ group, commands }));
       },
       onRedirect,
       probe: this.#livenessProbe,
@@ -116,11 +117,17 @@ function mayBatch(command: Uint8Array): boolean {
   return true;
 }
 
-function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): PortOutcome {
+function outcomeOf(
+  outcome: TransactionOutcome<Reply>,
+  split: SplitCommand | undefined,
+): PortOutcome {
+  if (split === undefined) return outcomeWithReply(crossSlot);
   if (outcome.type === 'refused') return outcomeWithReply(outcome.refusal);
   if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;
   if (type !== 'done') return { type, reason: outcome.reason };
+  // Merged commands have no replies of their own.
+  if (split.hasConstantReply) return outcomeWithReply(ok);
   const replies = Object.entries(outcome.answers).map(([group, results]) => {
     const groupReplies = results.map((result) =>
       'result' in result ? result.result : errorReply(`ERR ${result.error}`),
@@ -129,9 +136,3 @@ function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): Por
   });
   return outcomeWithReply(split.mergeReplies(new Map(replies)));
 }
-
-/**
- * Wraps a reply in a successful outcome. The log index is 0, because no single log entry produced
- * the reply.
- */
-const outcomeWithReply = (value: Reply): PortOutcome => ({ type: 'done', index: 0, value });

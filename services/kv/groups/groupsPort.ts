@@ -2,11 +2,8 @@
  * Request routing: the `CommandPort` of a process in a sharded cluster. Each command runs in the
  * Raft group that owns its slots, whether or not this process hosts a server of that group.
  *
- * - `shardRouter.ts` sends a request to the owner according to `routingTable.ts`, a cache that may
- *   be stale. A group redirects a request for slots that it does not serve, without any effect,
- *   and the router retries with backoff until `timeoutMs`.
- * - `slotSequencer.ts` allows one write entry in flight per slot, so that a retry cannot reorder
- *   commands, and batches the commands that wait.
+ * - The shard router (`services/shards/shardRouter.ts`) finds the owner, follows redirects, keeps
+ *   the order within each slot and batches commands. `slotRouter.ts` sets it up for the store.
  * - For keys of several groups, `splitCommand.ts` splits the command. Writes then use two-phase
  *   commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
  *   (`crossGroupReads.ts`).
@@ -23,18 +20,22 @@
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
+import { RoutingTable } from '../../shards/routingTable.js';
 import { crossSlot } from '../protocol/errors.js';
 import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
+import { slotCount } from '../store/keySlot.js';
 import { operation } from '../store/kvCommand.js';
-import { coversAllKeys, decodeRedirect, slotsOf } from '../store/slots.js';
+import { onlyReads } from '../store/operations/runOperation.js';
+import { coversAllKeys, slotsOf } from '../store/slots.js';
+import { CrossGroupReads } from './crossGroupReads.js';
+import { CrossGroupWrites } from './crossGroupWrites.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-import { RoutingTable } from './routingTable.js';
 import { ScatterGather } from './scatterGather.js';
-import { ShardRouter } from './shardRouter.js';
+import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotScan } from './slotScan.js';
-import { SlotSequencer } from './slotSequencer.js';
 
 export interface GroupsPortOptions {
   /**
@@ -54,32 +55,53 @@ export interface GroupsPortOptions {
   readonly timeoutMs?: number;
 }
 
+/** Minimum time between two searches for a slot's unknown owner, in ms. */
+const fetchIntervalMs = 250;
+
 export class GroupsPort implements CommandPort {
   readonly slots: SlotMap;
   readonly #options: GroupsPortOptions;
   readonly #singleGroupPath: SingleGroupPath;
-  readonly #router: ShardRouter;
-  readonly #sequencer: SlotSequencer;
+  readonly #router: SlotRouter;
   readonly #scatterGather: ScatterGather;
   readonly #scan: SlotScan;
+  #nextFetchMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, clock, timeoutMs = 5_000 } = options;
-    const routingTable = new RoutingTable(hosted);
+    const routingTable = new RoutingTable({
+      hosted,
+      shardCount: slotCount,
+      defaultGroup: () => hosted[0]!.name,
+      onOwnerUnknown: () => this.#fetchOwners(),
+    });
     const access = (name: string) =>
       hosted.find((group) => group.name === name)?.port ?? remote(name);
-    const router = new ShardRouter({ routingTable, access, clock, timeoutMs });
+    const router = slotRouter({
+      routingTable,
+      access,
+      clock,
+      timeoutMs,
+      flush: () => hosted.forEach(({ port }) => port.flush?.()),
+      runAcrossGroups: ({ message, done, whenRoom = runImmediately }) =>
+        whenRoom(() => (onlyReads(message) ? reads : writes).run(message, done)),
+    });
+    const crossGroupOptions = {
+      access,
+      clock,
+      groupOf: (slot: number) => routingTable.groupOf(slot),
+      onRedirect: (redirect: ShardObjection) => routingTable.learnRedirect(redirect),
+    };
+    const writes = new CrossGroupWrites({ ...crossGroupOptions, timeoutMs });
+    const reads = new CrossGroupReads({
+      ...crossGroupOptions,
+      transact: (command, done) => writes.run(command, done),
+    });
     this.#options = options;
     this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
       this.routeCommand(command, done),
     );
     this.#router = router;
-    this.#sequencer = new SlotSequencer({
-      route: (request) => router.route(request),
-      flush: () => hosted.forEach(({ port }) => port.flush?.()),
-      groupOf: (slot) => (routingTable.isMoving(slot) ? undefined : routingTable.groupOf(slot)),
-      clock,
-    });
     this.#scatterGather = new ScatterGather(router, routingTable);
     this.#scan = new SlotScan(router, routingTable);
     this.slots = new GroupsSlotMap({ hosted, routingTable, access, clock });
@@ -127,7 +149,7 @@ export class GroupsPort implements CommandPort {
     if (run !== undefined) return run(done);
     const slots = slotsOf(command);
     if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('execute', command, done);
-    else this.#sequencer.submit(command, slots, done);
+    else this.#router.execute(command, slots, done);
   }
 
   routeQuery(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
@@ -135,7 +157,7 @@ export class GroupsPort implements CommandPort {
     if (run !== undefined) return whenRoom(() => run(done));
     const slots = slotsOf(query);
     if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('query', query, done);
-    else this.#router.route({ kind: 'query', bytes: query, slots, done, whenRoom });
+    else this.#router.route({ kind: 'query', message: query, shards: slots, done, whenRoom });
   }
 
   /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
@@ -147,6 +169,14 @@ export class GroupsPort implements CommandPort {
     if (opcode === operation.scan) return (done) => this.#scan.run(command, done);
     // An EXEC that contains a command on the whole keyspace cannot run atomically across groups.
     return (done) => done({ type: 'done', index: 0, value: crossSlot });
+  }
+
+  /** Fetches the remote groups' slots into the routing table, as building the slot map does. */
+  #fetchOwners(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#nextFetchMs) return;
+    this.#nextFetchMs = nowMs + fetchIntervalMs;
+    this.slots.groups(() => {});
   }
 
   /** Runs a command that has no keys, such as a malformed one. Any group can run it. */
@@ -214,5 +244,5 @@ class SingleGroupPath {
 
 /** Whether a group rejected a request because its slots have moved or are migrating. */
 function isRedirect(outcome: PortOutcome): boolean {
-  return outcome.type === 'done' && decodeRedirect(outcome.value) !== undefined;
+  return redirectOf(outcome) !== undefined;
 }

@@ -3,13 +3,13 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { coalesceRanges, type Shards } from '../../shardable/shardRanges.js';
+import type { RoutingTable } from '../../shards/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import type { SlotGroup, SlotMap, SlotProcess } from '../redis/slotMap.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-import type { RoutingTable } from './routingTable.js';
 
 /** Timeout for a status query to a remote group, in ms. */
 const statusTimeoutMs = 1_000;

@@ -4,6 +4,7 @@
  * group owns every slot in that request. A rejected request is split in half and retried.
  */
 import type { Shards } from '../../shardable/shardRanges.js';
+import type { RoutingTable } from '../../shards/routingTable.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
@@ -13,13 +14,12 @@ import { CommandReader, commandFromFields, operation } from '../store/kvCommand.
 import { replyBytesMax } from '../store/operations/operation.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
-import type { RoutingTable } from './routingTable.js';
-import type { ShardRouter, SlotRequest } from './shardRouter.js';
+import type { SlotRouter } from './slotRouter.js';
 
 type Slots = readonly number[];
 
 interface ScatterRequest {
-  readonly kind: SlotRequest['kind'];
+  readonly kind: 'execute' | 'query';
   readonly slots: Slots;
   /** Encodes the command for a subset of the slots. */
   readonly encodeFor: (ranges: readonly Shards[]) => Uint8Array;
@@ -41,10 +41,10 @@ const scatteredOpcodes = new Set<number>([
 const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 export class ScatterGather {
-  readonly #router: ShardRouter;
+  readonly #router: SlotRouter;
   readonly #routingTable: RoutingTable;
 
-  constructor(router: ShardRouter, routingTable: RoutingTable) {
+  constructor(router: SlotRouter, routingTable: RoutingTable) {
     this.#router = router;
     this.#routingTable = routingTable;
   }
@@ -160,8 +160,8 @@ export class ScatterGather {
           finishPart();
         };
         const onRedirect = halfLength === 0 ? undefined : retryInHalves;
-        const bytes = encodeFor(rangesOf(groupSlots));
-        this.#router.route({ kind, bytes, slots: groupSlots, done: onPartOutcome, onRedirect });
+        const message = encodeFor(rangesOf(groupSlots));
+        this.#router.route({ kind, message, shards: groupSlots, done: onPartOutcome, onRedirect });
       }
     };
     scatter(requestedSlots);

@@ -4,6 +4,7 @@
  * the whole scan is returned exactly once, even if its slot migrates.
  */
 import type { Shards } from '../../shardable/shardRanges.js';
+import type { RoutingTable } from '../../shards/routingTable.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
@@ -11,8 +12,7 @@ import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
 import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
-import type { RoutingTable } from './routingTable.js';
-import type { ShardRouter } from './shardRouter.js';
+import type { SlotRouter } from './slotRouter.js';
 
 interface Scan {
   readonly pattern: Uint8Array;
@@ -25,7 +25,7 @@ interface Scan {
 }
 
 export class SlotScan {
-  readonly #router: ShardRouter;
+  readonly #router: SlotRouter;
   readonly #routingTable: RoutingTable;
   /**
    * Number of slots that one query covers. It is adjusted so that a query examines about COUNT
@@ -33,7 +33,7 @@ export class SlotScan {
    */
   #slotSpan = 64;
 
-  constructor(router: ShardRouter, routingTable: RoutingTable) {
+  constructor(router: SlotRouter, routingTable: RoutingTable) {
     this.#router = router;
     this.#routingTable = routingTable;
   }
@@ -65,7 +65,7 @@ export class SlotScan {
     const onRedirect =
       last === first ? undefined : () => this.#scanFrom(scan, cursor, slots.length >> 1);
     const done = (outcome: PortOutcome) => this.#onPage(scan, { first, last }, outcome);
-    this.#router.route({ kind: 'query', bytes, slots, done, onRedirect });
+    this.#router.route({ kind: 'query', message: bytes, shards: slots, done, onRedirect });
   }
 
   #onPage(

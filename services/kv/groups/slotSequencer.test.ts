@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
+import type { ShardRequest } from '../../shards/shardRequest.js';
+import { ShardSequencer } from '../../shards/shardSequencer.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText } from '../protocol/reply.js';
+import type { PortOutcome } from '../redis/commandPort.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
-import type { SlotRequest } from './shardRouter.js';
-import { SlotSequencer } from './slotSequencer.js';
+import { storeBatching } from './slotRouter.js';
 
 function keysOf(command: Uint8Array): string[] {
   const reader = new CommandReader(command);
@@ -16,12 +18,13 @@ function keysOf(command: Uint8Array): string[] {
 /** A key is a letter plus its slot. Slots from 5,000 on are in a second group; slot 0 migrates. */
 function setUp() {
   const deferred: (() => void)[] = [];
-  const requests: SlotRequest[] = [];
+  const requests: ShardRequest<Uint8Array, PortOutcome>[] = [];
   const results: string[] = [];
   let seenCount = 0;
-  const sequencer = new SlotSequencer({
+  const sequencer = new ShardSequencer({
     route: (request) => requests.push(request),
-    flush: () => {},
+    batching: storeBatching,
+    shardCount: 0,
     groupOf: (slot) => (slot === 0 ? undefined : `${slot < 5_000}`),
     clock: { defer: (run) => deferred.push(run) },
   });
@@ -38,7 +41,7 @@ function setUp() {
     for (const run of deferred.splice(0)) run();
     const newRequests = requests.slice(seenCount);
     seenCount = requests.length;
-    return newRequests.map(({ bytes }) => keysOf(bytes).join(' '));
+    return newRequests.map(({ message }) => keysOf(message).join(' '));
   };
   const completeBatch = (index: number, ...replies: string[]) =>
     requests[index]!.done({ type: 'done', index: 1, value: array(replies.map(bulkText)) });
@@ -61,7 +64,7 @@ it('batches short writes to one group, and returns each its own reply', () => {
   const { submit, sent, requests, completeBatch, results } = setUp();
   submit('a1 b5000 c2 d1 e5001');
   expect(sent()).toEqual(['a1 d1 c2', 'b5000 e5001']);
-  expect(requests[0]!.slots).toEqual([1, 2]);
+  expect(requests[0]!.shards).toEqual([1, 2]);
   submit('f2 g1');
   completeBatch(0, 'x', 'y', 'z');
   expect(results).toEqual(['a1$x', 'd1$y', 'c2$z']);

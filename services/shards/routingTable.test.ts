@@ -1,18 +1,17 @@
 import { expect, it } from 'vitest';
-import { unplanned } from '../../shards/shardConfiguration.js';
-import type { HostedGroup } from './hostedGroup.js';
-import { RoutingTable } from './routingTable.js';
+import { type LocalGroup, RoutingTable } from './routingTable.js';
+import { unplanned } from './shardConfiguration.js';
 
 /** A group whose local server, s1, believes that it owns slot 7. */
-function owner(name: string, leader: string, migratesTo?: string): HostedGroup {
+function owner(name: string, leader: string, migratesTo?: string): LocalGroup {
   const slots = { first: 7, last: 7 };
   const open = migratesTo === undefined ? [] : [{ ...slots, to: migratesTo, move: 1, at: 0 }];
   const status = { owned: [slots], open, plan: unplanned, fronts: {} };
-  const port = { execute() {}, query() {} };
-  return { name, serverId: 's1', port, shardStatus: () => status, leaderId: () => leader };
+  return { name, serverId: 's1', shardStatus: () => status, leaderId: () => leader };
 }
 
-const groupOf = (...hosted: HostedGroup[]) => new RoutingTable(hosted).groupOf(7);
+const groupOf = (...hosted: LocalGroup[]) =>
+  new RoutingTable({ hosted, defaultGroup: () => 'none' }).groupOf(7);
 
 it('routes to the source group until the destination is known to own the slot', () => {
   expect(groupOf(owner('west', 's1', 'east'))).toBe('west');

@@ -1,0 +1,76 @@
+/** Sets up the shard router for the store's commands: their redirects, errors and batches. */
+import type { ShardObjection } from '../../shardable/shardable.js';
+import { ShardRouter, type ShardRouterOptions } from '../../shards/shardRouter.js';
+import type { Batching } from '../../shards/shardSequencer.js';
+import { FieldReader } from '../protocol/fields.js';
+import { errorReply, type Reply, replyType } from '../protocol/reply.js';
+import type { PortOutcome } from '../redis/commandPort.js';
+import { mayHaveLongReply } from '../redis/replyWindow.js';
+import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
+import { decodeRedirect } from '../store/slots.js';
+import type { GroupAccess } from './hostedGroup.js';
+
+export type SlotRouter = ShardRouter<Uint8Array, PortOutcome>;
+
+export interface SlotRouterOptions
+  extends Pick<
+    ShardRouterOptions<Uint8Array, PortOutcome>,
+    'routingTable' | 'clock' | 'timeoutMs' | 'runAcrossGroups' | 'flush'
+  > {
+  readonly access: (group: string) => GroupAccess;
+}
+
+export function slotRouter({ access, ...options }: SlotRouterOptions): SlotRouter {
+  return new ShardRouter({
+    ...options,
+    send(group, { kind, message, whenRoom }, done) {
+      if (kind === 'execute') access(group).execute(message, done);
+      else access(group).query(message, done, whenRoom);
+    },
+    redirectOf,
+    annotate: (outcome, logName, wasRedirected) =>
+      outcome.type === 'done'
+        ? { type: 'done', index: outcome.index, value: outcome.value, logName, wasRedirected }
+        : outcome,
+    timedOut,
+    batching: storeBatching,
+  });
+}
+
+/** Returns the redirect if a group rejected a request because its slots moved or are busy. */
+export function redirectOf(outcome: PortOutcome): ShardObjection | undefined {
+  return outcome.type === 'done' ? decodeRedirect(outcome.value) : undefined;
+}
+
+/** Wraps a reply that no single log entry produced, so its log index is 0. */
+export function outcomeWithReply(value: Reply): PortOutcome {
+  return { type: 'done', index: 0, value };
+}
+
+function timedOut({ why, shard }: ShardObjection): PortOutcome {
+  const error =
+    why === 'busy'
+      ? `TRYAGAIN slot ${shard} is on its way`
+      : `CLUSTERDOWN no group was found that has slot ${shard}`;
+  return outcomeWithReply(errorReply(`${error}; nothing was done, try again`));
+}
+
+export const storeBatching: Batching<Uint8Array, PortOutcome> = {
+  sizeOf: (command) => command.length,
+  // Reads are safe to include, because a batch stops before its replies get too long.
+  mayBatch: (command) => command[0]! >= firstQueryOpcode || !mayHaveLongReply(command),
+  // The reply to a read can be megabytes long, and a batch would copy it on every server.
+  mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
+  join: (commands) => commandFromFields(operation.batch, 0, commands),
+  split(outcome, length) {
+    // If the batch failed, every command gets that failure.
+    if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {
+      return Array.from({ length }, () => outcome);
+    }
+    const outcomes: PortOutcome[] = [];
+    const { index, value } = outcome;
+    const reader = new FieldReader(value, 1);
+    while (reader.hasMore) outcomes.push({ type: 'done', index, value: reader.field() });
+    return outcomes;
+  },
+};

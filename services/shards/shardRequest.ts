@@ -1,0 +1,17 @@
+/** The request that a shard router carries. `M` is a command or query, and `O` is its outcome. */
+export interface ShardRequest<M, O> {
+  readonly kind: 'execute' | 'query' | 'watch';
+  readonly message: M;
+  /** The shards that the message accesses. There is at least one. */
+  readonly shards: readonly number[];
+  readonly done: (outcome: O) => void;
+  /** Backpressure: calls `run` when the caller can accept a long response. */
+  readonly whenRoom?: ((run: () => void) => void) | undefined;
+  /**
+   * If set, a redirect calls this function instead of `done`, and the request is not retried. The
+   * caller can then split the request.
+   */
+  readonly onRedirect?: (() => void) | undefined;
+  /** Overrides the router's `timeoutMs`. */
+  readonly timeoutMs?: number | undefined;
+}
