@@ -2,6 +2,7 @@
  * The CLI's minimal Redis client: it connects, sends a few commands, reads their replies and
  * disconnects. It supports neither array replies nor RESP3.
  */
+import { setMaxListeners } from 'node:events';
 import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
 import { lookup } from '../../actors/transport/tcp/nodeHostResolver.js';
@@ -14,19 +15,23 @@ import { addressText } from '../optionValues.js';
  */
 export const defaultReplyTimeoutMs = 10_000;
 
+/** The exit code for a request that is not known to have succeeded or failed. */
+export const undecidedExitCode = 3;
+
 /**
  * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
- * {@link CliError} on failure.
+ * {@link CliError} on failure, or when `signal` aborts.
  */
 export async function sendRedisCommands(
   address: Address,
   commands: readonly (readonly string[])[],
   password?: string,
   timeoutMs = defaultReplyTimeoutMs,
+  signal?: AbortSignal,
 ): Promise<readonly RedisReply[]> {
-  if (password === undefined) return sendPipeline(address, commands, timeoutMs);
+  if (password === undefined) return sendPipeline(address, commands, timeoutMs, signal);
   const pipeline = [['AUTH', password], ...commands];
-  const [authReply, ...replies] = await sendPipeline(address, pipeline, timeoutMs);
+  const [authReply, ...replies] = await sendPipeline(address, pipeline, timeoutMs, signal);
   assertNoError(address, authReply!);
   return replies;
 }
@@ -40,10 +45,13 @@ function sendPipeline(
   address: Address,
   commands: readonly (readonly string[])[],
   timeoutMs: number,
+  signal: AbortSignal | undefined,
 ): Promise<readonly RedisReply[]> {
   return new Promise((resolve, reject) => {
     const parser = new ReplyParser();
     let isSent = false;
+    // Each pending request listens to the signal, and a cluster may have many processes.
+    if (signal !== undefined) setMaxListeners(0, signal);
     const socket = connect({ ...address, lookup });
     const fail = (reason: string): void => {
       clearTimeout(timer);
@@ -62,7 +70,13 @@ function sendPipeline(
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
       fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
     );
-    socket.on('close', () => fail('it closed the connection'));
+    const onAbort = () => fail('the command has ended');
+    if (signal?.aborted) return onAbort();
+    signal?.addEventListener('abort', onAbort);
+    socket.on('close', () => {
+      signal?.removeEventListener('abort', onAbort);
+      fail('it closed the connection');
+    });
     socket.on('data', (chunk) => {
       const parseError = parser.push(chunk);
       if (parseError !== undefined) return fail(parseError);

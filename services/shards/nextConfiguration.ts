@@ -31,8 +31,22 @@ export type ShardsEvent =
   | { readonly type: 'locate'; readonly groups: ShardGroups }
   /**
    * Declares groups permanently lost. Shards with no surviving copy restart empty in other groups.
+   * The leaving groups in `reinstate` stay after all, because no other group would be left.
    */
-  | { readonly type: 'lose'; readonly groups: readonly string[] }
+  | {
+      readonly type: 'lose';
+      readonly groups: readonly string[];
+      readonly reinstate?: readonly string[];
+    }
+  /** Evens out the groups' shard counts with the fewest possible moves. */
+  | { readonly type: 'rebalance' }
+  /**
+   * Cancels the remaining moves of configuration `number`: assigns the shards in `owners` to the
+   * groups that own them. A leaving group that still owns shards stays.
+   */
+  | { readonly type: 'cancel'; readonly number: number; readonly owners: readonly ShardRange[] }
+  /** Limits the rate at which shards move, for all groups together. 0 removes the limit. */
+  | { readonly type: 'limit'; readonly bytesPerSecond: number }
   /**
    * Ends the recovery from lost groups that began at configuration number `seeking`. `has` holds
    * the shards and open moves that each surviving group reported.
@@ -58,6 +72,12 @@ export const groupsMax = 100;
 
 type EventOf<T extends ShardsEvent['type']> = Extract<ShardsEvent, { type: T }>;
 type ConfigurationChange = Partial<ShardConfiguration>;
+
+/** Whether servers below feature level 4 would apply the event differently. */
+export function needsLevel4(event: ShardsEvent): boolean {
+  if (event.type === 'lose') return event.reinstate !== undefined;
+  return ['rebalance', 'cancel', 'limit'].includes(event.type);
+}
 
 /** Returns the next configuration. Throws if the event is invalid or would change nothing. */
 export function nextConfiguration(
@@ -94,6 +114,12 @@ function changeFor(
       return applyLocate(latest, event);
     case 'lose':
       return applyLose(latest, event, shardCount);
+    case 'rebalance':
+      return applyRebalance(latest, shardCount);
+    case 'cancel':
+      return applyCancel(latest, event, shardCount);
+    case 'limit':
+      return applyLimit(latest, event);
     case 'found':
       return applyFound(latest, event);
     case 'emptied':
@@ -193,16 +219,61 @@ function applyLose(
   shardCount: number,
 ): ConfigurationChange {
   assertKnownGroups('lose', event.groups, { ...latest.leaving, ...latest.groups });
-  const groups = withoutGroups(latest.groups, event.groups);
+  const members = reinstated(latest, event.reinstate ?? []);
+  const groups = withoutGroups(members.groups, event.groups);
   const names = Object.keys(groups);
   if (names.length === 0) throw new Error('lose: no group would be left');
   return {
     groups,
-    leaving: withoutGroups(latest.leaving, event.groups),
+    leaving: withoutGroups(members.leaving, event.groups),
     lost: { ...latest.lost, ...addressesIn(latest, event.groups) },
     seeking: latest.number + 1,
     ranges: balanceShards(latest.ranges, names, shardCount),
   };
+}
+
+function applyRebalance(latest: ShardConfiguration, shardCount: number): ConfigurationChange {
+  const ranges = balanceShards(latest.ranges, Object.keys(latest.groups), shardCount);
+  if (ranges.every((range) => isOwnedBy(latest.ranges, range)))
+    throw new Error('rebalance: the shards are divided evenly already');
+  return { ranges };
+}
+
+function applyCancel(
+  latest: ShardConfiguration,
+  { number, owners }: EventOf<'cancel'>,
+  shardCount: number,
+): ConfigurationChange {
+  if (number !== latest.number) throw new Error(planChangedMessage);
+  if (latest.seeking !== undefined)
+    throw new Error('cancel: the groups are still recovering from a lost group');
+  const names = [...new Set(owners.map(({ group }) => group))];
+  assertKnownGroups('cancel', names, { ...latest.leaving, ...latest.groups });
+  if (owners.some(({ first, last }) => first < 0 || last < first || last >= shardCount))
+    throw new RangeError(`cancel: shards are numbered from 0 to ${shardCount - 1}`);
+  const ranges = owners.reduce(
+    (assigned, { first, last, group }) => reassignRange(assigned, { first, last, group }),
+    latest.ranges,
+  );
+  return { ...reinstated(latest, names), ranges, cancelled: latest.number + 1 };
+}
+
+/** The error of a `cancel` event that was made for an earlier configuration. */
+export const planChangedMessage = 'cancel: the plan has changed meanwhile';
+
+/** Returns the plan's groups after those leaving groups that are in `names` have become active. */
+function reinstated({ groups, leaving = {} }: ShardConfiguration, names: readonly string[]) {
+  const returning = Object.entries(leaving).filter(([name]) => names.includes(name));
+  return {
+    groups: { ...groups, ...Object.fromEntries(returning) },
+    leaving: withoutGroups(leaving, names),
+  };
+}
+
+function applyLimit(latest: ShardConfiguration, event: EventOf<'limit'>): ConfigurationChange {
+  if (event.bytesPerSecond === (latest.moveBytesPerSecond ?? 0))
+    throw new Error('limit: the limit is unchanged');
+  return { moveBytesPerSecond: event.bytesPerSecond || undefined };
 }
 
 function applyFound(latest: ShardConfiguration, event: EventOf<'found'>): ConfigurationChange {

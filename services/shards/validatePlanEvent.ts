@@ -11,7 +11,10 @@ const fieldChecksByEvent: Readonly<
   leave: { groups: isNameList },
   move: { first: Number.isSafeInteger, last: Number.isSafeInteger, group: isName },
   locate: { groups: isGroupMap },
-  lose: { groups: isNameList },
+  lose: { groups: isNameList, reinstate: (value) => value === undefined || isNameList(value) },
+  rebalance: {},
+  cancel: { number: Number.isSafeInteger, owners: isRangeList },
+  limit: { bytesPerSecond: (value) => Number.isSafeInteger(value) && (value as number) >= 0 },
   found: { seeking: Number.isSafeInteger, has: isObject },
   emptied: { groups: isNameList },
   learn: { configuration: isObject },
@@ -23,7 +26,7 @@ type FieldCheck = (value: unknown) => boolean;
 export function validatePlanEvent(event: unknown): string | undefined {
   const { type } = (event ?? {}) as { readonly type?: string };
   if (typeof type !== 'string' || !Object.hasOwn(fieldChecksByEvent, type)) {
-    const eventTypes = 'join, leave, move, locate and lose';
+    const eventTypes = 'join, leave, move, rebalance, cancel, limit, locate and lose';
     return `${JSON.stringify(type)} is not a plan event: expected one of ${eventTypes}`;
   }
   const checks = Object.entries(fieldChecksByEvent[type as ShardsEvent['type']]);
@@ -39,6 +42,12 @@ function isName(value: unknown): boolean {
 
 function isNameList(value: unknown): boolean {
   return Array.isArray(value) && value.length <= lengthMax && value.every(isName);
+}
+
+function isRangeList(value: unknown): boolean {
+  const isRange = ({ first, last, group }: Record<string, unknown>) =>
+    Number.isSafeInteger(first) && Number.isSafeInteger(last) && isName(group);
+  return Array.isArray(value) && value.every((range) => isObject(range) && isRange(range));
 }
 
 function isObject(value: unknown): boolean {

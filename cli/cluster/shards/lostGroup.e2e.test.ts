@@ -8,9 +8,9 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
+import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
 import { foundKvServer } from '../../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../../services/kv/nodeKvServer.js';
-import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import { freePorts } from '../../freePorts.js';
 import { outputOf } from '../inProcess.fixture.js';
 import { changeShards, showShards } from './shards.js';
@@ -60,10 +60,10 @@ afterAll(async () => {
 });
 
 const options = (portIndex = 1) => ({ connect: [{ host, port: ports[portIndex]! }] });
-const applyChange = (event: ShardsEvent, portIndex?: number) =>
+const applyChange = (event: PlanRequest, portIndex?: number) =>
   outputOf(() => changeShards(event, options(portIndex)));
 const statusOutput = () => outputOf(() => showShards(options()));
-const joinEvent = (): ShardsEvent => ({
+const joinEvent = (): PlanRequest => ({
   type: 'join',
   groups: { 'main/2': [`${host}:${ports[2]}`] },
 });

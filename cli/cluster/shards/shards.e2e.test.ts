@@ -85,7 +85,6 @@ describe('three processes with three groups', () => {
 describe('an invalid change', () => {
   it.each([
     [['move', '7', 'main/9'], /^main\/9 is no group here; these are: main, main\/2, main\/3$/u],
-    [['move', '0-99', 'main/2'], /^slots 0 to 99 are in main\/2 already$/u],
     [['remove', 'main/9'], /^main\/9 is no group here/u],
     [['remove', 'main/2', '--accept-loss'], /^main\/2 answers: remove it without a loss$/u],
   ])('is rejected in one line, and changes nothing: %j', async (args, reason) => {

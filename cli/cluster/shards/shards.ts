@@ -2,180 +2,144 @@
  * `raftchart shards`: shows or changes how slots are assigned to groups, and prints the progress.
  * The cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
-import type { Address } from '../../../actors/transport/address.js';
-import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
-import type { Shards } from '../../../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import { parseAddress } from '../../../actors/transport/address.js';
+import {
+  AdminClient,
+  type AdminReply,
+  type SendAdminCommand,
+} from '../../../services/kv/hosting/adminClient.js';
+import type { MovesPreview } from '../../../services/kv/hosting/movePreview.js';
+import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
+import {
+  type ProcedureOutcome,
+  ShardsProcedure,
+} from '../../../services/kv/hosting/shardsProcedure.js';
+import { type ShardsReport, unsettledSlots } from '../../../services/kv/hosting/shardsReport.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { repeatUntilAborted } from '../../polling.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
-import { assertNoError, sendRedisCommands } from '../redisClient.js';
+import { sendRedisCommands, undecidedExitCode } from '../redisClient.js';
 import type { ServersOptions } from '../serverReports.js';
-import { progressText, shardsTable, slotsToMove } from './shardsTable.js';
+import { outcomeLines, previewTable, progressText, shardsTable } from './shardsTable.js';
 
 export interface ShardsOptions extends ServersOptions {
   /** Prints one JSON document with the final state. */
   readonly json?: boolean;
+  /** Prints what the change would move, and changes nothing. */
+  readonly dryRun?: boolean;
+  /** The rate limit to set before the change, in bytes per second. 0 removes the limit. */
+  readonly rate?: number;
 }
-
-const pollIntervalMs = 200;
-/** The CLI's exit code for an operation that is not known to have succeeded or failed. */
-const undecidedExitCode = 3;
 
 /** Prints the groups and the slot moves in progress. Rejects with a {@link CliError} on failure. */
 export async function showShards(options: ShardsOptions): Promise<void> {
-  printView(await fetchShardsView(options), options);
+  const report = await withAdminClient(options, fetchReport);
+  print(report, shardsTable(report), options);
 }
 
 /**
- * Applies `event` to the shard plan, unless the plan already includes that change. Then waits until
- * all slots have moved. Rejects with a {@link CliError} if the change is invalid or a signal
- * interrupts the wait.
+ * Applies a change to the shard plan, unless the plan already includes it. Then waits until it has
+ * taken effect. Rejects with a {@link CliError} if the change fails or its outcome is undecided.
  */
-export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
-  const stopSignals = new StopSignals();
-  try {
-    const viewBefore = await fetchShardsView(options);
-    const isRequested = isPlanned(viewBefore, event);
-    if (isRequested && event.type === 'move' && ownsSlotsAlready(viewBefore, event)) {
-      throw new CliError(`${slotsWithVerb(event)} in ${event.group} already`);
+export async function changeShards(request: PlanRequest, options: ShardsOptions): Promise<void> {
+  const { dryRun, rate } = options;
+  await withAdminClient(options, async (client) => {
+    if (dryRun === true) {
+      const preview = await fetchPreview(client, request);
+      const limited = rate === undefined ? preview : { ...preview, bytesPerSecond: rate || null };
+      return print(limited, previewTable(limited), options);
     }
-    const planNumber = isRequested ? viewBefore.plan : await changePlan(event, viewBefore, options);
-    printView(await waitUntilSettled(planNumber, options, stopSignals.signal), options);
-  } finally {
-    stopSignals.dispose();
-  }
-}
-
-function printView({ from: _from, ...report }: ShardsView, { json }: ShardsOptions): void {
-  if (json === true) console.log(JSON.stringify(report));
-  else for (const line of shardsTable(report)) console.log(line);
-}
-
-/** Returns whether the plan already reflects `event`, as when the command is repeated. */
-function isPlanned({ groups, left }: ShardsView, event: ShardsEvent): boolean {
-  const isMember = (name: string) =>
-    groups.some((group) => group.name === name && !group.isLeaving);
-  switch (event.type) {
-    case 'join':
-      return Object.keys(event.groups).every(isMember);
-    case 'leave':
-    case 'lose':
-      return event.groups.every(
-        (name) =>
-          left.includes(name) || groups.some((group) => group.name === name && group.isLeaving),
-      );
-    case 'move':
-      return groups.some(
-        ({ name, rangesPlanned }) =>
-          name === event.group && rangesPlanned.some((range) => isWithin(event, range)),
-      );
-    default:
-      return false;
-  }
-}
-
-function ownsSlotsAlready(
-  { groups }: ShardsView,
-  event: Shards & { readonly group: string },
-): boolean {
-  const group = groups.find(({ name }) => name === event.group);
-  return group?.ranges.some((range) => isWithin(event, range)) ?? false;
-}
-
-function isWithin({ first, last }: Shards, range: Shards): boolean {
-  return range.first <= first && last <= range.last;
-}
-
-const slotsWithVerb = ({ first, last }: Shards): string =>
-  first === last ? `slot ${first} is` : `slots ${first} to ${last} are`;
-
-/**
- * Waits until the groups have carried out the shard plan with the given number, or a later plan.
- */
-async function waitUntilSettled(
-  planNumber: number,
-  options: ShardsOptions,
-  signal: AbortSignal,
-): Promise<ShardsView> {
-  const printProgress = options.json === true ? () => {} : createProgressPrinter();
-  const completion = new AbortController();
-  const startedMs = performance.now();
-  let totalSlots = 0;
-  let finalView: ShardsView | undefined;
-  await repeatUntilAborted(
-    pollIntervalMs,
-    AbortSignal.any([signal, completion.signal]),
-    async () => {
-      const view = await fetchShardsView(options);
-      totalSlots = Math.max(totalSlots, slotsToMove(view));
-      const text =
-        view.plan < planNumber
-          ? 'the plan is being sent to the groups'
-          : progressText(view, totalSlots, performance.now() - startedMs);
-      if (text !== undefined) return printProgress(text);
-      finalView = view;
-      completion.abort();
-    },
-  );
-  if (finalView !== undefined) return finalView;
-  const advice = 'see "raftchart shards status", or repeat the command to wait for it';
-  throw new CliError(`the slots keep moving in the background; ${advice}`, {
-    exitCode: undecidedExitCode,
+    if (rate !== undefined) {
+      // The preview rejects an invalid change before the limit is set.
+      await fetchPreview(client, request);
+      await runProcedure(client, { type: 'limit', bytesPerSecond: rate }, options);
+    }
+    const { report, wasDone } = await runProcedure(client, request, options);
+    print(report, [...outcomeLines(request, report, wasDone), ...shardsTable(report)], options);
   });
 }
 
-export interface ShardsView extends ShardsReport {
-  /** The address of the server process that sent this report. */
-  readonly from: Address;
+function print(document: object, lines: readonly string[], { json }: ShardsOptions): void {
+  if (json === true) console.log(JSON.stringify(document));
+  else for (const line of lines) console.log(line);
 }
 
-/** A long timeout, because a group without a majority delays the reply by a few seconds. */
-const replyTimeoutMs = 10_000;
-
-/**
- * Queries the processes in turn until one responds. Rejects with a {@link CliError} if none does.
- */
-async function fetchShardsView({ connect, password }: ServersOptions): Promise<ShardsView> {
-  let firstError: unknown;
-  for (const from of connect) {
-    try {
-      const report = (await requestJson(from, ['RAFTCHART', 'SHARDS'], password)) as ShardsReport;
-      return { ...report, from };
-    } catch (error) {
-      firstError ??= error;
-    }
+/** Runs `run` with a client of the cluster, and then closes the connections that are still open. */
+export async function withAdminClient<T>(
+  { connect, password }: ServersOptions,
+  run: (client: AdminClient) => Promise<T>,
+): Promise<T> {
+  const completion = new AbortController();
+  const send: SendAdminCommand = (address, command, timeoutMs, done) =>
+    void sendRedisCommands(
+      parseAddress(address)!,
+      [command],
+      password,
+      timeoutMs,
+      completion.signal,
+    )
+      .then(
+        ([reply]): AdminReply => {
+          if (reply!.type === 'error') return { type: 'error', text: reply!.text };
+          const bytes = reply!.type === 'bytes' ? reply!.bytes : undefined;
+          return { type: 'json', text: new TextDecoder().decode(bytes) };
+        },
+        (error: Error): AdminReply => ({ type: 'silent', text: error.message }),
+      )
+      .then(done);
+  try {
+    return await run(new AdminClient(connect.map(addressText), send));
+  } finally {
+    completion.abort();
   }
-  throw firstError;
+}
+
+async function fetchReport(client: AdminClient): Promise<ShardsReport> {
+  const report = await new Promise<ShardsReport | string>((resolve) => client.fetchReport(resolve));
+  if (typeof report === 'string') throw new CliError(report);
+  return report;
 }
 
 /**
- * Submits a change to the shard plan, and returns the new plan's number. Rejects with a {@link
+ * Sends a command to a process that responds, and returns its JSON reply. Rejects with a {@link
  * CliError} on failure.
  */
-async function changePlan(
-  event: ShardsEvent,
-  { from }: ShardsView,
-  { password }: ServersOptions,
-): Promise<number> {
-  const command = ['RAFTCHART', 'PLAN', JSON.stringify(event)];
-  const plan = (await requestJson(from, command, password)) as { readonly number: number };
-  return plan.number;
+export async function requestJson(
+  client: AdminClient,
+  command: readonly string[],
+): Promise<unknown> {
+  await fetchReport(client);
+  const reply = await new Promise<AdminReply>((resolve) => client.request(command, resolve));
+  if (reply.type !== 'json') throw new CliError(reply.text);
+  return JSON.parse(reply.text);
 }
 
-async function requestJson(
-  from: Address,
-  command: readonly string[],
-  password: string | undefined,
-): Promise<unknown> {
-  const [reply] = await sendRedisCommands(from, [command], password, replyTimeoutMs);
-  if (reply!.type === 'error' && /unknown (?:sub)?command/u.test(reply!.text)) {
-    const serverLabel = `the server at ${addressText(from)}`;
-    throw new CliError(`${serverLabel} runs a release without sharding; upgrade it first`);
-  }
-  if (reply!.type === 'error') throw new CliError(reply!.text.replace(/^ERR /u, ''));
-  assertNoError(from, reply!);
-  return JSON.parse(reply!.type === 'bytes' ? new TextDecoder().decode(reply!.bytes) : '{}');
+async function fetchPreview(client: AdminClient, request: PlanRequest): Promise<MovesPreview> {
+  const command = ['RAFTCHART', 'PREVIEW', JSON.stringify(request)];
+  return (await requestJson(client, command)) as MovesPreview;
+}
+
+async function runProcedure(
+  client: AdminClient,
+  request: PlanRequest,
+  { json }: ShardsOptions,
+): Promise<Extract<ProcedureOutcome, { type: 'done' }>> {
+  const printProgress = json === true ? () => {} : createProgressPrinter();
+  const startedMs = performance.now();
+  let totalSlots = 0;
+  const onProgress = (report: ShardsReport): void => {
+    totalSlots = Math.max(totalSlots, unsettledSlots(report));
+    printProgress(progressText(report, totalSlots, performance.now() - startedMs));
+  };
+  const stopSignals = new StopSignals();
+  const outcome = await new Promise<ProcedureOutcome>((resolve) => {
+    const options = { client, clock: systemClock(), onProgress };
+    const procedure = new ShardsProcedure(request, options, resolve);
+    stopSignals.signal.addEventListener('abort', () => procedure.interrupt());
+  }).finally(() => stopSignals.dispose());
+  if (outcome.type === 'done') return outcome;
+  const exitCode = outcome.type === 'undecided' ? undecidedExitCode : 1;
+  throw new CliError(outcome.message, { exitCode });
 }

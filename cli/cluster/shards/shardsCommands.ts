@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Shards } from '../../../services/shardable/shardRanges.js';
 import type { Actions } from '../../actions.js';
-import { addressesValue, addressText, groupValue } from '../../optionValues.js';
+import { addressesValue, addressText, groupValue, memorySizeValue } from '../../optionValues.js';
 import type { ShardsOptions } from './shards.js';
 
 type AddressesByGroup = Readonly<Record<string, readonly string[]>>;
@@ -28,10 +28,14 @@ export function addShardsCommands(
       '--json',
       'print the final state as one JSON document',
     );
+  const addChange = (name: string, description: string): Command =>
+    addSubcommand(name, description)
+      .option('--dry-run', 'print which slots and how many bytes would move, and change nothing')
+      .option('--rate <size>', 'first set the rate limit, as "shards limit" does', rateValue);
   addSubcommand('status', 'show the groups, their slots and the moves in progress').action(
     (options: ShardsOptions) => actions.showShards(options),
   );
-  addSubcommand('add', 'add a running group, and rebalance the slots')
+  addChange('add', 'add a running group, and rebalance the slots')
     .argument(
       '<name=addresses>',
       'the group and its servers: main/2=host:port,host:port,...',
@@ -40,22 +44,38 @@ export function addShardsCommands(
     .action((groups: AddressesByGroup, options: ShardsOptions) =>
       actions.changeShards({ type: 'join', groups }, options),
     );
-  addSubcommand('remove', 'move all slots of a group to the others, and remove it')
-    .argument('<group>', 'name of the group, such as main/2', groupValue)
+  addChange('remove', 'move all slots of a group to the others, remove it, and stop its servers')
+    .argument('<group...>', 'name of the group, such as main/2, or several', groupsValue)
     .option('--accept-loss', 'the group is permanently lost: abandon its keys')
-    .action((group: string, { acceptLoss, ...options }: RemoveOptions) =>
-      actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups: [group] }, options),
+    .action((groups: readonly string[], { acceptLoss, ...options }: RemoveOptions) =>
+      actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups }, options),
     );
-  addSubcommand(
-    'move',
-    'move slots to another group; adding or removing a group rebalances all slots',
-  )
+  addChange('move', 'move slots to another group; adding or removing a group rebalances all slots')
     .argument('<slots>', 'a slot or a range, such as 0-99', slotsValue)
     .argument('<group>', 'the destination group', groupValue)
     .action((slots: Shards, group: string, options: ShardsOptions) =>
       actions.changeShards({ type: 'move', ...slots, group }, options),
     );
+  addChange('rebalance', 'divide the slots evenly, with the fewest possible moves').action(
+    (options: ShardsOptions) => actions.changeShards({ type: 'rebalance' }, options),
+  );
+  addSubcommand('cancel', 'cancel the remaining moves; slots that have moved stay where they are')
+    .option('--dry-run', 'print which slots in flight would move back, and change nothing')
+    .action((options: ShardsOptions) => actions.changeShards({ type: 'cancel' }, options));
+  addSubcommand('limit', 'limit the rate of the current and all later moves')
+    .argument('<size>', 'bytes per second, such as 10mb; 0: no limit', rateValue)
+    .action((bytesPerSecond: number, options: ShardsOptions) =>
+      actions.changeShards({ type: 'limit', bytesPerSecond }, options),
+    );
 }
+
+/** Adds a group name to those of the preceding arguments. */
+function groupsValue(text: string, previous: readonly string[] = []): readonly string[] {
+  return [...new Set([...previous, groupValue(text)])];
+}
+
+/** Parses a rate in bytes per second: `10mb`, or `10mb/s`. */
+const rateValue = (text: string): number => memorySizeValue(text.replace(/\/s$/u, ''));
 
 /** Parses `main/2=host:port,host:port`. */
 export function newGroupValue(text: string): AddressesByGroup {

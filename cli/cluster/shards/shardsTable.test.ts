@@ -60,7 +60,6 @@ describe('the progress of a change', () => {
     expect(progressText(moving, 1_200, 9_000)).toBe(
       '900 of 1,200 slots moved, about 3 seconds left',
     );
-    expect(progressText(report(group('main'), group('main/2')), 1_200, 9_000)).toBe(undefined);
   });
 
   it('is not complete until a leaving group is removed', () => {

@@ -1,5 +1,13 @@
 /** Formats the assignment of slots to groups, and the progress of moves. */
-import type { ShardGroupReport, ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
+import type { MovesPreview } from '../../../services/kv/hosting/movePreview.js';
+import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
+import { areSlotsMoving } from '../../../services/kv/hosting/shardsProgress.js';
+import {
+  type ShardGroupReport,
+  type ShardsReport,
+  unsettledSlots,
+} from '../../../services/kv/hosting/shardsReport.js';
+import type { Shards } from '../../../services/shardable/shardRanges.js';
 import { countText } from '../../terminal/formatCount.js';
 import { textTable } from '../../terminal/textTable.js';
 
@@ -7,7 +15,7 @@ import { textTable } from '../../terminal/textTable.js';
  * Returns a table with a header and one line per group. Each unreachable group, slot move and
  * blocked transaction adds a further line.
  */
-export function shardsTable({ groups }: ShardsReport): string[] {
+export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] {
   const rows = groups.map(({ name, leaderId, slots, keys, servers }) => [
     name,
     leaderId ?? '-',
@@ -26,6 +34,7 @@ export function shardsTable({ groups }: ShardsReport): string[] {
     ...unreachableLines(groups),
     ...movingLines(groups),
     ...blockedTransactionLines(groups),
+    ...(bytesPerSecond ? [`moves are limited to ${sizeText(bytesPerSecond)}/s`] : []),
   ];
   return [...textTable(columns, rows), ...lines];
 }
@@ -39,8 +48,9 @@ function unreachableLines(groups: readonly ShardGroupReport[]): string[] {
 function movingLines(groups: readonly ShardGroupReport[]): string[] {
   const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
   return groups.flatMap(({ name, leaving }) =>
-    leaving.map(({ to, slots, now }) => {
-      const progress = unreachable.has(to) ? 'waiting for that group' : `${now} of them in flight`;
+    leaving.map(({ to, slots, now, paused }) => {
+      const activity = paused === undefined ? `${now} of them in flight` : `paused: ${paused}`;
+      const progress = unreachable.has(to) ? 'waiting for that group' : activity;
       return `${countText(slots, 'slot')} of ${name} moving to ${to}: ${progress}`;
     }),
   );
@@ -61,30 +71,89 @@ function blockedTransactionLines(groups: readonly ShardGroupReport[]): string[] 
   );
 }
 
-/** Counts the slots that still have to move. */
-export function slotsToMove({ groups }: ShardsReport): number {
-  return groups.flatMap(({ leaving }) => leaving).reduce((sum, { slots }) => sum + slots, 0);
-}
-
-/**
- * Describes what a change of the shard plan is waiting for. Returns undefined once the change is
- * complete.
- */
-export function progressText(report: ShardsReport, totalSlots: number, elapsedMs: number) {
-  const unreachable = report.groups.find(({ error }) => error !== null);
-  const remainingSlots = slotsToMove(report);
-  if (unreachable !== undefined)
-    return `${countText(remainingSlots, 'slot')} to move; ${unreachable.error}`;
-  const matchesPlan = report.groups.every(({ slots, slotsPlanned }) => slots === slotsPlanned);
-  const leavingGroup = report.groups.find(({ isLeaving }) => isLeaving);
-  if (remainingSlots === 0 && !matchesPlan) return 'the plan is being sent to the groups';
-  // Wait until the groups confirm that the leaving group is empty. If the leaving group's servers
-  // were stopped before this confirmation, the removal would stall.
-  if (remainingSlots === 0)
-    return leavingGroup && `the groups confirm that nothing is left in ${leavingGroup.name}`;
+/** Describes what an incomplete change of the shard plan is waiting for. */
+export function progressText(report: ShardsReport, totalSlots: number, elapsedMs: number): string {
+  const { groups, isRecovering } = report;
+  const remainingSlots = unsettledSlots(report);
+  if (!areSlotsMoving(report)) {
+    const causes = groups.flatMap(({ error, leaving }) => [
+      error,
+      ...leaving.map((it) => it.paused),
+    ]);
+    const cause = causes.find(Boolean);
+    if (cause) return `${countText(remainingSlots, 'slot')} to move; ${cause}`;
+    if (isRecovering) return 'the groups report which slots they have';
+    const leavingGroup = groups.find(({ isLeaving }) => isLeaving);
+    return remainingSlots === 0 && leavingGroup !== undefined
+      ? `the groups confirm that nothing is left in ${leavingGroup.name}`
+      : 'the plan is being sent to the groups';
+  }
   const movedSlots = Math.max(0, totalSlots - remainingSlots);
   const text = `${movedSlots.toLocaleString('en-US')} of ${countText(totalSlots, 'slot')} moved`;
   if (movedSlots === 0) return text;
   const seconds = Math.ceil((elapsedMs * remainingSlots) / movedSlots / 1_000);
   return `${text}, about ${countText(seconds, 'second')} left`;
+}
+
+/** Returns what the final table of a completed change does not show. */
+export function outcomeLines(
+  request: PlanRequest,
+  report: ShardsReport,
+  wasDone: boolean,
+): string[] {
+  if (request.type === 'cancel')
+    return [
+      wasDone ? 'no slots are moving: nothing to cancel' : 'the remaining moves are cancelled',
+    ];
+  if (request.type === 'limit' && request.bytesPerSecond === 0) return ['moves are not limited'];
+  const lines = wasDone ? ['already done'] : [];
+  if (request.type !== 'leave' && request.type !== 'lose') return lines;
+  const lost = request.groups.filter((name) => report.lost?.includes(name));
+  return [
+    ...lines,
+    ...lost.map((name) => `${name} was given up: the keys that only it had are lost`),
+  ];
+}
+
+/** Returns a table with one line for each pair of groups between which slots would move. */
+export function previewTable({ moves, bytesPerSecond }: MovesPreview): string[] {
+  if (moves.length === 0) return ['dry run: no slots would move'];
+  const rows = moves.map(({ from, to, slots, keys, bytes, ranges, isLost }) => [
+    from,
+    to,
+    String(slots),
+    ...[keys, bytes].map((figure) => String(figure ?? (isLost ? 'lost' : '-'))),
+    ranges.map(rangeText).join(', '),
+  ]);
+  const columns = ['FROM', 'TO', 'SLOTS', 'KEYS', 'BYTES', 'RANGES'].map(
+    (title) =>
+      ({ title, align: ['SLOTS', 'KEYS', 'BYTES'].includes(title) ? 'right' : 'left' }) as const,
+  );
+  const [moved, lost] = [false, true].map((isLost) => moves.filter((it) => it.isLost === isLost));
+  const slotsOf = (some: typeof moves) =>
+    countText(
+      some.reduce((sum, it) => sum + it.slots, 0),
+      'slot',
+    );
+  const bytes = moved!.reduce((sum, move) => sum + (move.bytes ?? 0), 0);
+  const size = `${moved!.some((move) => move.bytes === null) ? 'at least ' : ''}${sizeText(bytes)}`;
+  const duration = bytesPerSecond
+    ? `, in about ${countText(Math.ceil(bytes / bytesPerSecond), 'second')} at ${sizeText(bytesPerSecond)}/s`
+    : '';
+  const effects = [
+    ...(moved!.length > 0 ? [`${slotsOf(moved!)} with ${size} would move${duration}`] : []),
+    ...(lost!.length > 0 ? [`${slotsOf(lost!)} would start empty`] : []),
+  ];
+  return [...textTable(columns, rows), `dry run: ${effects.join('; ')}; nothing was changed`];
+}
+
+const rangeText = ({ first, last }: Shards): string =>
+  first === last ? String(first) : `${first}-${last}`;
+
+/** Formats a size in the largest binary unit that it reaches, such as `1.5 MiB`. */
+function sizeText(bytes: number): string {
+  const units = ['KiB', 'MiB', 'GiB'];
+  const index = units.findLastIndex((_, i) => bytes >= 1_024 ** (i + 1));
+  if (index < 0) return countText(bytes, 'byte');
+  return `${Number((bytes / 1_024 ** (index + 1)).toFixed(1))} ${units[index]}`;
 }

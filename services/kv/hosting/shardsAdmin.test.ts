@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
@@ -7,7 +7,8 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, integer } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { slotCodec } from '../store/slots.js';
-import { decodePlanEvent, type GroupClient, ShardsAdmin } from './shardsAdmin.js';
+import { decodePlanRequest, type PlanRequest } from './planRequests.js';
+import { type GroupClient, ShardsAdmin } from './shardsAdmin.js';
 
 const plan: ShardConfiguration = {
   number: 3,
@@ -51,14 +52,13 @@ function setUp(statuses: Readonly<Record<string, ShardStatus>>, ...results: Shar
     clock,
   });
   /** Runs a change past all timeouts. Resolves with the plan's number or the error message. */
-  const change = async (event: ShardsEvent) => {
-    const changing = admin.change(event).then(
-      ({ number }) => number,
-      (error: Error) => error.message,
-    );
-    for (let tick = 0; tick < 10; tick++) await Promise.resolve();
+  const change = (request: PlanRequest) => {
+    let result: string | number | undefined;
+    admin.change(request, (error, changed) => {
+      result = error ?? changed!.number;
+    });
     clock.advance(10_000);
-    return changing;
+    return result;
   };
   return { planned, change, clock, admin };
 }
@@ -68,36 +68,36 @@ const move = { type: 'move', first: 0, last: 9, group: 'main/2' } as const;
 describe('a change of the plan', () => {
   const allUp = { main: emptyStatus, 'main/2': emptyStatus, 'main/3': emptyStatus };
 
-  it('is applied by the group that holds the plan', async () => {
+  it('is applied by the group that holds the plan', () => {
     const redirect = { verdict: 'notPlanned', reason: 'ask there', planner: 'main/3' } as const;
     const configuration = { ...plan, number: 4 };
     const { change, planned } = setUp(allUp, redirect, { verdict: 'planned', configuration });
-    expect(await change(move)).toBe(4);
+    expect(change(move)).toBe(4);
     expect(planned).toEqual([
       ['main', move],
       ['main/3', move],
     ]);
   });
 
-  it('is applied by another group if the planner is lost', async () => {
+  it('is applied by another group if the planner is lost', () => {
     const configuration = { ...plan, number: 4 };
     const { change, planned } = setUp(
       { 'main/2': emptyStatus },
       { verdict: 'planned', configuration },
     );
     const lose = { type: 'lose', groups: ['main'] } as const;
-    expect(await change(lose)).toBe(4);
+    expect(change(lose)).toBe(4);
     expect(planned).toEqual([['main/2', lose]]);
   });
 
-  it("fails with the planner's reason, or with the error of an older server", async () => {
+  it("fails with the planner's reason, or with the error of an older server", () => {
     const rejection = { verdict: 'notPlanned', reason: 'main/9 is no group here' } as const;
     const { change } = setUp(allUp, rejection);
-    expect(await change({ ...move, group: 'main/9' })).toBe('main/9 is no group here');
-    expect(await change(move)).toBe('s2 is too old');
+    expect(change({ ...move, group: 'main/9' })).toBe('main/9 is no group here');
+    expect(change(move)).toBe('s2 is too old');
   });
 
-  it.each<[string, Partial<typeof allUp>, ShardsEvent, RegExp]>([
+  it.each<[string, Partial<typeof allUp>, PlanRequest, RegExp]>([
     [
       'to a group without a majority',
       { main: emptyStatus },
@@ -139,19 +139,21 @@ describe('a change of the plan', () => {
     ],
     [
       'by a group that has slots',
-      { 'main/4': { ...emptyStatus, owned: [{ first: 0, last: 9 }] } } as object,
+      { ...allUp, 'main/4': { ...emptyStatus, owned: [{ first: 0, last: 9 }] } } as object,
       { type: 'join', groups: { 'main/4': ['d:1'] } },
       /^main\/4 at d:1 has slots already/u,
     ],
-  ])('fails validation: %s', async (_, statuses, event, reason) => {
+  ])('fails validation: %s', (_, statuses, event, reason) => {
     const { change, planned } = setUp(statuses as typeof allUp);
-    expect(await change(event)).toMatch(reason);
+    expect(change(event)).toMatch(reason);
     expect(planned).toEqual([]);
   });
 
-  it('leaves no timer behind', async () => {
+  it('leaves no timer behind', () => {
     const { admin, clock } = setUp(allUp);
-    expect((await admin.report()).groups.map(({ keys }) => keys)).toEqual([5, 5, 5]);
+    const onReport = vi.fn();
+    admin.report(({ groups }) => onReport(groups.map(({ keys }) => keys)));
+    expect(onReport.mock.calls).toEqual([[[5, 5, 5]]]);
     expect(clock.timers).toBe(0);
   });
 });
@@ -164,7 +166,7 @@ it('accepts the events that operators may send', () => {
     { type: 'move', first: 0, last: 99, group: 'main/2' },
     { type: 'lose', groups: ['main/2'] },
   ]) {
-    expect(decodePlanEvent(JSON.stringify(event), 'main')).toEqual(event);
+    expect(decodePlanRequest(JSON.stringify(event), 'main')).toEqual(event);
   }
 });
 
@@ -182,5 +184,5 @@ it.each([
   ['{"type":"join"}', /^join: groups/u],
   ['{"type":"move","first":"0","last":1,"group":"main"}', /^move: first/u],
 ])('reports a one-line error for %s', (text, reason) => {
-  expect(decodePlanEvent(text, 'main')).toMatch(reason);
+  expect(decodePlanRequest(text, 'main')).toMatch(reason);
 });

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { unplanned } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { type GroupResponse, shardsReport } from './shardsReport.js';
+import type { GroupResponse } from './clusterSurvey.js';
+import { shardsReport } from './shardsReport.js';
 
 const plan = {
   number: 4,
@@ -33,7 +34,7 @@ describe('shardsReport', () => {
       ['main/3', responseWith({ owned: [{ first: 25, last: 29 }] })],
     ]);
     const { groups, ...rest } = shardsReport(plan, responses, 9_000);
-    expect(rest).toEqual({ plan: 4, left: ['main/4'] });
+    expect(rest).toMatchObject({ plan: 4, left: ['main/4'], isRecovering: false });
     expect(groups).toMatchObject([
       {
         name: 'main',

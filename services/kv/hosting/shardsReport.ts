@@ -1,9 +1,11 @@
 /** Builds the reply of RAFTCHART SHARDS: slot ownership and the progress of migrations. */
-import type { MembersReport } from '../../../actors/membersFormat.js';
+import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { type Shards, subtractRange } from '../../shardable/shardRanges.js';
+import { isWithin, type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import type { GroupResponse } from './clusterSurvey.js';
+import type { PlanRequest } from './planRequests.js';
 
 export interface ShardsReport {
   /**
@@ -14,12 +16,24 @@ export interface ShardsReport {
   readonly groups: readonly ShardGroupReport[];
   /** The names of the groups that have left the cluster and hold no slots. */
   readonly left: readonly string[];
+  /** Those of `left` that were given up as lost. Release 0.2.0 lacks this and the next fields. */
+  readonly lost?: readonly string[];
+  /** Whether the groups are still reporting their slots after a loss. No slot moves meanwhile. */
+  readonly isRecovering?: boolean;
+  /** The rate limit for moves, or null. */
+  readonly bytesPerSecond?: number | null;
+  /** The number of the last plan that cancelled moves, or null. */
+  readonly cancelled?: number | null;
 }
 
 export interface ShardGroupReport {
   readonly name: string;
   /** The Raft addresses of the group's servers. */
   readonly servers: readonly string[];
+  /** The Redis addresses of the group's servers. Absent, like `founding`, if they are unknown. */
+  readonly fronts?: readonly string[];
+  /** The fingerprint of the group's initial members. */
+  readonly founding?: string;
   readonly leaderId: ServerId | null;
   /** Why the group's state is unknown, or null. */
   readonly error: string | null;
@@ -40,6 +54,8 @@ export interface ShardGroupReport {
     readonly to: string;
     readonly slots: number;
     readonly now: number;
+    /** Why the moves to this destination are paused. Absent if they are not. */
+    readonly paused?: string;
   }[];
   /** Transactions that have locked slots for at least a second, blocking other commands. */
   readonly waiting: readonly {
@@ -57,11 +73,6 @@ export interface ShardGroupReport {
 /** Locks held for at least this long are reported, in ms. */
 const longLockMs = 1_000;
 
-/** A group's state, or the reason why it could not be fetched. */
-export type GroupResponse =
-  | { readonly status: ShardStatus; readonly keys: number; readonly members?: MembersReport }
-  | { readonly error: string };
-
 /** Builds the report from each group's response, keyed by group name. `nowMs` is Unix time. */
 export function shardsReport(
   plan: ShardConfiguration,
@@ -70,7 +81,57 @@ export function shardsReport(
 ): ShardsReport {
   const groups = [...responses].map(([name, response]) => groupReport(plan, name, response, nowMs));
   const removed = Object.keys({ ...plan.emptied, ...plan.lost });
-  return { plan: plan.number, groups, left: removed.filter((name) => !isMember(plan, name)) };
+  return {
+    plan: plan.number,
+    groups,
+    left: removed.filter((name) => !isMember(plan, name)),
+    lost: Object.keys(plan.lost ?? {}),
+    isRecovering: plan.seeking !== undefined,
+    bytesPerSecond: plan.moveBytesPerSecond ?? null,
+    cancelled: plan.cancelled ?? null,
+  };
+}
+
+/** Returns whether the plan already reflects a request, as when a command is repeated. */
+export function isPlanned(report: ShardsReport, request: PlanRequest): boolean {
+  const { groups, left } = report;
+  const active = groups.filter(({ isLeaving }) => !isLeaving);
+  const groupNamed = (name: string) => groups.find((group) => group.name === name);
+  // Without a plan, the report covers only the process's own group, which may not have joined yet.
+  if (report.plan === 0 && !groups[0]?.slots) return false;
+  switch (request.type) {
+    case 'join':
+      return Object.entries(request.groups).every(([name, addresses]) => {
+        const isListed = (server: string) => addresses.some((own) => isSameAddress(own, server));
+        return active.some((group) => group.name === name && group.servers.some(isListed));
+      });
+    case 'leave':
+      return request.groups.every((name) => left.includes(name) || groupNamed(name)?.isLeaving);
+    case 'lose':
+      return request.groups.every((name) => left.includes(name));
+    case 'move':
+      return groupNamed(request.group)?.rangesPlanned.some((it) => isWithin(request, it)) === true;
+    case 'rebalance':
+      return active.every((a) => active.every((b) => a.slotsPlanned - b.slotsPlanned <= 1));
+    case 'limit':
+      return (report.bytesPerSecond ?? 0) === request.bytesPerSecond;
+    default:
+      return unsettledSlots(report) === 0;
+  }
+}
+
+/**
+ * Counts the slots that are known not to be where the plan assigns them. A slot counts if a
+ * responding group has yet to hand it over or to receive it.
+ */
+export function unsettledSlots({ groups }: ShardsReport): number {
+  const outgoing = groups.flatMap(({ leaving }) => leaving);
+  const toSilent = outgoing.filter(({ to }) => groups.some((it) => it.name === to && it.error));
+  const missing = groups.flatMap(({ error, ranges, rangesPlanned }) =>
+    error === null ? ranges.reduce(subtractRange, rangesPlanned) : [],
+  );
+  const sumOf = (moves: typeof outgoing) => moves.reduce((sum, { slots }) => sum + slots, 0);
+  return Math.max(sumOf(outgoing), slotCountOf(missing) + sumOf(toSilent));
 }
 
 function groupReport(
@@ -103,6 +164,8 @@ function groupReport(
   return {
     ...commonFields,
     ...(voters && { servers: voters.map(({ address }) => address) }),
+    fronts: Object.values(status.fronts),
+    ...(members && { founding: members.founding }),
     leaderId: members?.leaderId ?? null,
     error: null,
     slots,
@@ -118,7 +181,7 @@ function groupReport(
 }
 
 function outgoingSlots(
-  { owned, open }: ShardStatus,
+  { owned, open, blocked = [] }: ShardStatus,
   { ranges }: ShardConfiguration,
   name: string,
 ): ShardGroupReport['leaving'] {
@@ -130,7 +193,9 @@ function outgoingSlots(
     // Count migrating slots once, whether or not the plan assigns them to this destination.
     const settledRanges = openMoves.reduce<readonly Shards[]>(subtractRange, owned);
     const slots = slotCountOf(openMoves) + slotCountOf(intersect(settledRanges, plannedRanges));
-    return slots === 0 ? [] : { to, slots, now: slotCountOf(openMoves) };
+    const reason = blocked.find((moves) => moves.to === to)?.reason;
+    const now = slotCountOf(openMoves);
+    return slots === 0 ? [] : { to, slots, now, ...(reason !== undefined && { paused: reason }) };
   });
 }
 
@@ -146,6 +211,6 @@ function intersect(left: readonly Shards[], right: readonly Shards[]): readonly 
 }
 
 /** The number of slots in the ranges. */
-function slotCountOf(shards: readonly Shards[]): number {
+export function slotCountOf(shards: readonly Shards[]): number {
   return shards.reduce((sum, { first, last }) => sum + last - first + 1, 0);
 }

@@ -46,21 +46,23 @@ const members: CommandHandler = (request, session) => {
   session.reply(report === undefined ? notRunningError : bulkText(toJson(report)));
 };
 
-/**
- * Handles RAFTCHART SHARDS, and replies asynchronously. The next handler does the same for
- * RAFTCHART PLAN `{"type":"leave","groups":["main/3"]}`.
- */
-const reportShards: CommandHandler = (_request, session) => {
-  const { admin } = session.frontEnd.port;
-  if (admin?.shards === undefined) return session.reply(noAdminError);
-  admin.shards(replyLater(session));
-};
+/** Returns the handler of a command about the whole cluster, which replies asynchronously. */
+function clusterReport(name: 'shards' | 'groups'): CommandHandler {
+  return (_request, session) => {
+    const report = session.frontEnd.port.admin?.[name];
+    if (report === undefined) return session.reply(noAdminError);
+    report(replyLater(session));
+  };
+}
 
-const changePlan: CommandHandler = (request, session) => {
-  const { admin } = session.frontEnd.port;
-  if (admin?.plan === undefined) return session.reply(noAdminError);
-  admin.plan(argumentText(request, 2), replyLater(session));
-};
+/** Returns the handler of a command whose argument is a change of the plan, as JSON. */
+function planRequest(name: 'plan' | 'preview'): CommandHandler {
+  return (request, session) => {
+    const handle = session.frontEnd.port.admin?.[name];
+    if (handle === undefined) return session.reply(noAdminError);
+    handle(argumentText(request, 2), replyLater(session));
+  };
+}
 
 /** Suspends the connection. Returns a callback that replies and resumes it. */
 function replyLater(session: RedisSession): (error: string | undefined, result?: object) => void {
@@ -153,7 +155,23 @@ export const operatorCommands: readonly RedisCommand[] = [
       asyncFlags,
       noKeys,
       'Returns the assignment of slots to groups as JSON.',
-      reportShards,
+      clusterReport('shards'),
+    ),
+    command(
+      'raftchart|groups',
+      2,
+      asyncFlags,
+      noKeys,
+      'Returns the servers of all groups and their addresses as JSON.',
+      clusterReport('groups'),
+    ),
+    command(
+      'raftchart|preview',
+      3,
+      asyncFlags,
+      noKeys,
+      'Returns the moves that a change of the shard plan would cause, as JSON.',
+      planRequest('preview'),
     ),
     command(
       'raftchart|plan',
@@ -161,7 +179,7 @@ export const operatorCommands: readonly RedisCommand[] = [
       asyncFlags,
       noKeys,
       'Changes the shard plan by an event, given as JSON.',
-      changePlan,
+      planRequest('plan'),
     ),
   ]),
 ];

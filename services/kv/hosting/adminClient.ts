@@ -1,0 +1,128 @@
+/**
+ * Sends the RAFTCHART commands about the whole cluster to any process that responds. It starts with
+ * the addresses that the operator gave, and learns those of the other processes from their reports.
+ */
+import { isLoopback, parseAddress } from '../../../actors/transport/address.js';
+import type { ShardsReport } from './shardsReport.js';
+
+/** The outcome of one Redis command. */
+export type AdminReply =
+  /** A bulk string. */
+  | { readonly type: 'json'; readonly text: string }
+  /** An error reply, with its prefix such as `ERR`. */
+  | { readonly type: 'error'; readonly text: string }
+  /** The connection failed or timed out, as `text` describes. The command may have run. */
+  | { readonly type: 'silent'; readonly text: string };
+
+/** Sends a Redis command to the process at `address`, and calls `done` within `timeoutMs`. */
+export type SendAdminCommand = (
+  address: string,
+  command: readonly string[],
+  timeoutMs: number,
+  done: (reply: AdminReply) => void,
+) => void;
+
+/** Timeouts in ms. A process waits 4 s for a silent group, and a change has up to three steps. */
+const reportTimeoutMs = 10_000;
+const requestTimeoutMs = 20_000;
+
+export class AdminClient {
+  readonly #send: SendAdminCommand;
+  readonly #given: readonly string[];
+  /** The processes to try, starting with the one that sent the last report. */
+  #addresses: readonly string[];
+  #lastReport: ShardsReport | undefined;
+
+  constructor(addresses: readonly string[], send: SendAdminCommand) {
+    this.#given = addresses;
+    this.#addresses = addresses;
+    this.#send = send;
+  }
+
+  /**
+   * Calls `done` with the first report that shows a working cluster. If there is none, `done` gets
+   * any report, or else the first error.
+   */
+  fetchReport(done: (report: ShardsReport | string) => void): void {
+    const [first, ...others] = this.#addresses;
+    const replies = new Map<string, ShardsReport | string>();
+    let isFinished = false;
+    const finish = (address: string): void => {
+      isFinished = true;
+      const reply = replies.get(address)!;
+      if (typeof reply !== 'string') this.#adopt(address, reply);
+      done(reply);
+    };
+    const ask = (address: string): void =>
+      this.#send(address, ['RAFTCHART', 'SHARDS'], reportTimeoutMs, (reply) => {
+        if (isFinished) return;
+        const report = this.#parseReport(address, reply);
+        replies.set(address, report);
+        if (typeof report !== 'string' && isInformative(report)) return finish(address);
+        if (replies.size > others.length)
+          return finish([...replies].find(([, it]) => typeof it !== 'string')?.[0] ?? first!);
+        if (replies.size === 1) for (const other of others) ask(other);
+      });
+    ask(first!);
+  }
+
+  /** Sends a command to the process that sent the last report. */
+  request(command: readonly string[], done: (reply: AdminReply) => void): void {
+    const [address = ''] = this.#addresses;
+    this.#send(address, command, requestTimeoutMs, (reply) =>
+      done(reply.type === 'error' ? { ...reply, text: errorMessage(address, reply.text) } : reply),
+    );
+  }
+
+  #parseReport(address: string, reply: AdminReply): ShardsReport | string {
+    if (reply.type === 'silent') return reply.text;
+    if (reply.type === 'error') return errorMessage(address, reply.text);
+    const report = parseJson(reply.text) as ShardsReport | undefined;
+    if (!Array.isArray(report?.groups)) return `the server at ${address} is not a raftchart server`;
+    if (this.#given.includes(address) || isSameCluster(report, this.#lastReport!)) return report;
+    return `the server at ${address} belongs to another cluster`;
+  }
+
+  #adopt(address: string, report: ShardsReport): void {
+    const learned = report.groups
+      .flatMap(({ fronts = [] }) => fronts)
+      .filter((front) => isUsableFrom(address, front));
+    this.#addresses = [...new Set([address, ...this.#addresses, ...learned])];
+    if (isInformative(report) || this.#lastReport === undefined) this.#lastReport = report;
+  }
+}
+
+/**
+ * Whether a client that reached a process at `via` can use an address that this process reports. A
+ * loopback address on another machine would name an unrelated program on the client's machine.
+ */
+export function isUsableFrom(via: string, reported: string): boolean {
+  const [viaAddress, address] = [parseAddress(via), parseAddress(reported)];
+  if (viaAddress === undefined || address === undefined) return false;
+  return isLoopback(viaAddress) || !isLoopback(address);
+}
+
+/** False for the report of a process that reaches no group, or whose group has not joined yet. */
+function isInformative({ plan, groups }: ShardsReport): boolean {
+  return groups.some(({ slots }) => slots !== null && (plan > 0 || slots > 0));
+}
+
+function isSameCluster(report: ShardsReport, other: ShardsReport): boolean {
+  return report.groups.some(
+    ({ name, founding }) =>
+      founding && other.groups.some((group) => group.name === name && group.founding === founding),
+  );
+}
+
+function errorMessage(address: string, text: string): string {
+  if (!/unknown (?:sub)?command|^ERR type: give/u.test(text)) return text.replace(/^ERR /u, '');
+  return `the server at ${address} runs a release without this command; upgrade it first`;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

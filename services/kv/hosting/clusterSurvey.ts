@@ -1,0 +1,168 @@
+/**
+ * Fetches the state of every group of a cluster. The process that asks may know an outdated plan,
+ * for example if its own group has lost its majority. So the survey continues with the newest plan
+ * that any group reports.
+ */
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import {
+  addressesOf,
+  isMember,
+  type ShardConfiguration,
+  supersedes,
+} from '../../shards/shardConfiguration.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import type { CommandPort } from '../redis/commandPort.js';
+import { encodeCommand, operation } from '../store/kvCommand.js';
+import { slotCodec } from '../store/slots.js';
+
+/** A client for one group, hosted or remote. */
+export interface GroupClient extends Pick<CommandPort, 'execute' | 'query'> {
+  /** Fetches the group's members. `done` receives undefined if no server responds. */
+  members(done: (report: MembersReport | undefined) => void): void;
+}
+
+/** How a process reaches the groups of its cluster. */
+export interface ClusterAccess {
+  /** The newest plan known to this process. */
+  readonly plan: () => ShardConfiguration;
+  /** The name of this process's first group. While there is no plan, no other group is known. */
+  readonly ownGroup: string;
+  readonly connectionTo: (group: string) => GroupClient;
+  /** Connects to a group at the given addresses. The caller must close the client. */
+  readonly openAt: (group: string, servers: readonly string[]) => GroupClient & { close(): void };
+  readonly clock: Clock;
+}
+
+/** A group's state, or the reason why it could not be fetched. */
+export type GroupResponse =
+  | { readonly status: ShardStatus; readonly keys: number; readonly members?: MembersReport }
+  | { readonly error: string };
+
+export interface ClusterSurvey {
+  /** The newest plan that this process or any responding group knows. */
+  readonly plan: ShardConfiguration;
+  /** The response of each group of that plan, including the leaving groups. */
+  readonly responses: ReadonlyMap<string, GroupResponse>;
+}
+
+/** A group that takes longer than this to respond has no majority or is overloaded. */
+export const responseTimeoutMs = 4_000;
+
+export const unreachableError = (group: string): string =>
+  `${group} does not answer: a majority of its servers must be up`;
+
+/** Queries all groups concurrently. A group that is silent for `timeoutMs` gets an error. */
+export function surveyCluster(
+  access: ClusterAccess,
+  done: (survey: ClusterSurvey) => void,
+  timeoutMs = responseTimeoutMs,
+): void {
+  let plan = access.plan();
+  const responses = new Map<string, GroupResponse | undefined>();
+  let isFinished = false;
+  const groupNames = () =>
+    plan.number === 0 ? [access.ownGroup] : Object.keys({ ...plan.groups, ...plan.leaving });
+  const queryRemainingGroups = (): void => {
+    for (const name of groupNames()) if (!responses.has(name)) queryGroup(name);
+    const names = groupNames();
+    if (isFinished || names.some((name) => responses.get(name) === undefined)) return;
+    isFinished = true;
+    done({ plan, responses: new Map(names.map((name) => [name, responses.get(name)!])) });
+  };
+  const queryGroup = (name: string): void => {
+    responses.set(name, undefined);
+    const client = openGroup(access, plan, name);
+    fetchGroupState({ name, client, clock: access.clock, timeoutMs }, (response) => {
+      client.close();
+      if (isFinished) return;
+      responses.set(name, response);
+      if ('status' in response && supersedes(response.status.plan, plan))
+        plan = response.status.plan;
+      queryRemainingGroups();
+    });
+  };
+  queryRemainingGroups();
+}
+
+/**
+ * Returns a client for a group of `plan`, which may be newer than the plan that the process knows.
+ * The caller must close the client.
+ */
+export function openGroup(
+  access: ClusterAccess,
+  plan: ShardConfiguration,
+  name: string,
+): GroupClient & { close(): void } {
+  const isKnown = name === access.ownGroup || isMember(access.plan(), name);
+  if (!isKnown && isMember(plan, name)) return access.openAt(name, addressesOf(plan, name));
+  const shared = access.connectionTo(name);
+  return {
+    execute: (command, done) => shared.execute(command, done),
+    query: (query, done) => shared.query(query, done),
+    members: (done) => shared.members(done),
+    close: () => {},
+  };
+}
+
+export interface GroupRequest {
+  readonly name: string;
+  readonly client: GroupClient;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+}
+
+/** Fetches a group's shard status, number of keys and members. */
+export function fetchGroupState(
+  { name, client, clock, timeoutMs }: GroupRequest,
+  done: (response: GroupResponse) => void,
+): void {
+  const unreachable = { error: unreachableError(name) };
+  const finish = withTimeout<GroupResponse>(clock, timeoutMs, unreachable, done);
+  client.query(slotCodec.statusQuery, (outcome) => {
+    if (outcome.type !== 'done') return finish(unreachable);
+    const status = slotCodec.readAnswer(outcome.value) as ShardStatus | undefined;
+    if (status === undefined)
+      return finish({ error: `${name} is led by a release that does not support groups` });
+    client.query(encodeCommand(operation.count, 0), (count) => {
+      if (count.type !== 'done') return finish(unreachable);
+      const keys = Number(new TextDecoder().decode(count.value.subarray(1)));
+      client.members((members) => finish({ status, keys, ...(members && { members }) }));
+    });
+  });
+}
+
+/** Returns a callback that calls `done` once: with its first argument, or late with `fallback`. */
+export function withTimeout<T>(
+  clock: Clock,
+  timeoutMs: number,
+  fallback: T,
+  done: (result: T) => void,
+): (result: T) => void {
+  let isFinished = false;
+  const finish = (result: T): void => {
+    if (isFinished) return;
+    isFinished = true;
+    cancelTimeout();
+    done(result);
+  };
+  const cancelTimeout = clock.schedule(timeoutMs, () => finish(fallback));
+  return finish;
+}
+
+/** Runs `run` for all items concurrently, and passes the results to `done` in the items' order. */
+export function collect<T, R>(
+  items: readonly T[],
+  run: (item: T, done: (result: R) => void) => void,
+  done: (results: readonly R[]) => void,
+): void {
+  const results: R[] = [];
+  let remainingCount = items.length;
+  if (remainingCount === 0) return done(results);
+  for (const [index, item] of items.entries()) {
+    run(item, (result) => {
+      results[index] = result;
+      if (--remainingCount === 0) done(results);
+    });
+  }
+}

@@ -1,0 +1,97 @@
+/**
+ * Lists the servers of all groups with their Redis addresses (RAFTCHART GROUPS), so that the CLI
+ * can reach every server from one address. It also covers groups that have no majority.
+ */
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { addressesOf, isMember } from '../../shards/shardConfiguration.js';
+import {
+  type ClusterAccess,
+  type ClusterSurvey,
+  collect,
+  surveyCluster,
+  withTimeout,
+} from './clusterSurvey.js';
+
+export interface GroupDirectory {
+  /** The groups of the plan. Empty while there is no plan. */
+  readonly groups: readonly DirectoryGroup[];
+  /** The groups that were removed from the plan. */
+  readonly left: readonly string[];
+}
+
+export interface DirectoryGroup {
+  readonly name: string;
+  /** The fingerprint of the group's initial members, or null if no server has responded. */
+  readonly founding: string | null;
+  readonly servers: readonly DirectoryServer[];
+}
+
+export interface DirectoryServer {
+  /** Null if no server of the group has responded. */
+  readonly id: ServerId | null;
+  /** The server's Raft address. */
+  readonly address: string;
+  /** The server's Redis address, or null if it is unknown. */
+  readonly front: string | null;
+}
+
+/** The wait for a group's leader, and then for its individual servers. */
+const timeoutMs = 1_500;
+
+export function fetchGroupDirectory(
+  access: ClusterAccess,
+  done: (directory: GroupDirectory) => void,
+): void {
+  if (access.plan().number === 0) return done({ groups: [], left: [] });
+  const onSurvey = (survey: ClusterSurvey): void => {
+    const { plan, responses } = survey;
+    const removed = Object.keys({ ...plan.emptied, ...plan.lost });
+    collect<string, DirectoryGroup>(
+      [...responses.keys()],
+      (name, onListed) => listServers(access, survey, name, onListed),
+      (groups) => done({ groups, left: removed.filter((name) => !isMember(plan, name)) }),
+    );
+  };
+  surveyCluster(access, onSurvey, timeoutMs);
+}
+
+function listServers(
+  access: ClusterAccess,
+  { plan, responses }: ClusterSurvey,
+  name: string,
+  done: (group: DirectoryGroup) => void,
+): void {
+  const response = responses.get(name)!;
+  const known = 'status' in response ? response : undefined;
+  const recordedFronts = known?.status.fronts ?? {};
+  const members = known?.members?.members;
+  const addresses = members?.map(({ address }) => address) ?? addressesOf(plan, name);
+  const isRecorded = (address: string) =>
+    members?.some((member) => member.address === address && member.id in recordedFronts) === true;
+  // A server reports its own Redis address even if its group has no leader to record it.
+  const askServer = (address: string, onReport: (report: MembersReport | undefined) => void) => {
+    const client = access.openAt(name, [address]);
+    const finish = withTimeout<MembersReport | undefined>(
+      access.clock,
+      timeoutMs,
+      undefined,
+      (report) => {
+        client.close();
+        onReport(report);
+      },
+    );
+    client.members(finish);
+  };
+  const unrecorded = addresses.filter((address) => !isRecorded(address));
+  collect(unrecorded, askServer, (replies) => {
+    const reports = [known?.members, ...replies].flatMap((report) => report ?? []);
+    const [newest] = reports.toSorted((a, b) => b.index - a.index);
+    const frontOf = (id: ServerId) =>
+      recordedFronts[id] ?? reports.map(({ fronts }) => fronts?.[id]).find(Boolean) ?? null;
+    const servers =
+      newest?.members.map(({ id, address }) => ({ id, address, front: frontOf(id) })) ??
+      addresses.map((address) => ({ id: null, address, front: null }));
+    done({ name, founding: newest?.founding ?? null, servers });
+  });
+}

@@ -1,0 +1,105 @@
+/**
+ * Finds the hosted groups that were removed from the cluster, so that the process can stop their
+ * servers. The planner does not notify a removed group. Instead, each process asks the other groups
+ * while one of its own is drained or has no leader. So a server also learns of the removal after
+ * its peers have stopped.
+ */
+import type { Cancel } from '../../../actors/time/clock.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { isGroupLost, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import { type ClusterAccess, type ClusterSurvey, surveyCluster } from './clusterSurvey.js';
+
+export interface RemovableGroup {
+  readonly name: string;
+  shardStatus(): ShardStatus;
+  leaderId(): ServerId | undefined;
+}
+
+export interface GroupRemovalOptions<G> extends ClusterAccess {
+  /** Returns the groups whose servers run in this process. */
+  readonly groups: () => readonly G[];
+  /** Called with the groups whose servers must stop. */
+  readonly onRemoved: (groups: readonly G[]) => void;
+}
+
+const checkIntervalMs = 500;
+const surveyTimeoutMs = 1_000;
+
+/**
+ * How long a removed group keeps running. Meanwhile its processes can still report the end of
+ * `shards remove`, and `shards add` can take the group back.
+ */
+export const removalGraceMs = 2_000;
+
+export class GroupRemoval<G extends RemovableGroup> {
+  readonly #options: GroupRemovalOptions<G>;
+  /** When each group was first found to be removed, in monotonic ms. */
+  #removedSinceMs = new Map<G, number>();
+  #cancelNextCheck: Cancel | undefined;
+  #isStopped = false;
+
+  constructor(options: GroupRemovalOptions<G>) {
+    this.#options = options;
+  }
+
+  /** Checks the groups at regular intervals until `stop` is called. */
+  start(): void {
+    if (this.#isStopped) return;
+    this.#cancelNextCheck = this.#options.clock.schedule(checkIntervalMs, () => this.#check());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelNextCheck?.();
+  }
+
+  #check(): void {
+    const plan = this.#options.plan();
+    const mayBeRemoved = (group: G): boolean => {
+      const isDrained = group.shardStatus().owned.length === 0;
+      const isActive = Object.hasOwn(plan.groups, group.name);
+      return group.leaderId() === undefined || (!isActive && (isDrained || isRemoved(plan, group)));
+    };
+    if (plan.number === 0 || this.#stoppable(mayBeRemoved).length === 0) {
+      this.#removedSinceMs.clear();
+      return this.start();
+    }
+    const onSurvey = (survey: ClusterSurvey): void => {
+      if (this.#isStopped) return;
+      this.#evaluate(survey);
+      this.start();
+    };
+    surveyCluster(this.#options, onSurvey, surveyTimeoutMs);
+  }
+
+  #evaluate({ plan, responses }: ClusterSurvey): void {
+    // Only the planner knows for certain that the group has not joined again.
+    if (!('status' in (responses.get(plan.planner ?? '') ?? {}))) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    const removed = this.#stoppable((group) => isRemoved(plan, group));
+    const sinceMs = (group: G) => this.#removedSinceMs.get(group) ?? nowMs;
+    this.#removedSinceMs = new Map(removed.map((group) => [group, sinceMs(group)]));
+    const isDue = (group: G) => removed.includes(group) && nowMs - sinceMs(group) >= removalGraceMs;
+    const due = this.#stoppable(isDue);
+    if (due.length > 0) this.#options.onRemoved(due);
+  }
+
+  /**
+   * Returns the matching groups. The process's first group stops only together with all others,
+   * because new servers join the process's other groups through its address.
+   */
+  #stoppable(matches: (group: G) => boolean): readonly G[] {
+    const groups = this.#options.groups();
+    if (groups.every(matches)) return groups;
+    return groups.filter((group) => group.name !== this.#options.ownGroup && matches(group));
+  }
+}
+
+/** A new group may reuse the name of a drained one. It differs in that it has never had a plan. */
+function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
+  const { name } = group;
+  if (isGroupLost(plan, name)) return true;
+  const wasDrained = !isMember(plan, name) && Object.hasOwn(plan.emptied ?? {}, name);
+  return wasDrained && group.shardStatus().plan.number > 0;
+}
