@@ -337,6 +337,13 @@ class Sharded<C, R, Q, A> {
   }
 
   #query(query: Q): A {
+    const indexed = this.#codec.readings?.indexed;
+    const queries = indexed?.readQuery(query) as readonly Q[] | undefined;
+    if (queries !== undefined) {
+      const answers = queries.map((part) => this.#query(part));
+      const index = this.#shardChanges?.currentIndex ?? 0;
+      return indexed!.answer({ index, answers }) as unknown as A;
+    }
     const readings = this.#codec.readings?.readQuery(query);
     if (readings !== undefined) {
       return this.#codec.readings!.answer(
