@@ -32,6 +32,7 @@ import { checkRedisAuth } from './checkRedisAuth.js';
 import { GroupConnections } from './hosting/groupConnections.js';
 import { firstGroup } from './hosting/groupName.js';
 import { GroupReconciler } from './hosting/groupReconciler.js';
+import { GroupRemoval } from './hosting/groupRemoval.js';
 import { type HostOptions, KvGroupServer } from './hosting/groupServer.js';
 import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
 import type { KvPlatform } from './hosting/platform.js';
@@ -75,10 +76,15 @@ export interface KvServer {
    */
   onFailure(listener: (error: Error) => void): void;
   /**
-   * Registers a listener that is called when the server has been removed from all its groups and
-   * has stopped permanently.
+   * Registers a listener that is called when no group is left: this server was removed from each
+   * group, or the group from the cluster. The listener should call `stop`.
    */
   onRemoval(listener: () => void): void;
+  /**
+   * Registers a listener that is called when a group has been removed from the cluster, just before
+   * its server in this process stops.
+   */
+  onGroupRemoval(listener: (group: string) => void): void;
   /** Registers a listener for notices to the operator, such as an unreachable or rejected peer. */
   onNotice(listener: (notice: Notice) => void): void;
 }
@@ -102,6 +108,11 @@ export class KvProcess implements KvServer {
   readonly #redisServer: RedisServer;
   readonly #reconciler: GroupReconciler;
   readonly #remoteMemory: RemoteMemory;
+  readonly #groupRemoval: GroupRemoval<KvGroupServer>;
+  /** The groups whose servers have stopped for good. */
+  readonly #removedGroups = new Set<KvGroupServer>();
+  readonly #removalListeners: (() => void)[] = [];
+  readonly #groupRemovalListeners: ((group: string) => void)[] = [];
   readonly #noticeListeners: ((notice: Notice) => void)[] = [];
   readonly #stopCallbacks: (() => void)[] = [];
   #state: 'new' | 'stopping' | 'stopped' = 'new';
@@ -134,7 +145,13 @@ export class KvProcess implements KvServer {
     const openAt = (group: string, servers: readonly string[]) =>
       connections.openAt(group, () => servers);
     const groupNames = { firstGroup: firstGroup(options.cluster), ownGroup: options.cluster };
-    const shardsAdmin = new ShardsAdmin({ ...groupNames, plan, connectionTo, openAt, clock });
+    const access = { ...groupNames, plan, connectionTo, openAt, clock };
+    const shardsAdmin = new ShardsAdmin(access);
+    this.#groupRemoval = new GroupRemoval({
+      ...access,
+      groups: () => this.#groups.filter((group) => !this.#removedGroups.has(group)),
+      onRemoved: (removed) => this.#stopRemovedGroups(removed, hosted),
+    });
     const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !hosted.has(name));
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
     const [activeGroups, remoteMemory] = [this.#activeGroups, this.#remoteMemory];
@@ -156,6 +173,7 @@ export class KvProcess implements KvServer {
         for (const { memory } of this.#groups) memory.start();
         this.#remoteMemory.start();
         this.#reconciler.start();
+        this.#groupRemoval.start();
         done(undefined);
       });
     });
@@ -169,6 +187,7 @@ export class KvProcess implements KvServer {
     for (const { memory } of this.#groups) memory.stop();
     this.#remoteMemory.stop();
     this.#reconciler.stop();
+    this.#groupRemoval.stop();
     this.#redisServer.close(() => {
       const stop = (group: KvGroupServer, stopped: () => void) => group.stop(stopped);
       forEachConcurrently(this.#groups, stop, () =>
@@ -192,7 +211,7 @@ export class KvProcess implements KvServer {
 
   snapshot(done: AdminCallback): void {
     forEachConcurrently(
-      this.#groups,
+      this.#activeGroups,
       (group, onTaken) => group.adminCommands.snapshot(onTaken),
       done,
     );
@@ -203,7 +222,7 @@ export class KvProcess implements KvServer {
   }
 
   statuses(): Readonly<Record<string, Status>> {
-    return Object.fromEntries(this.#groups.map((group) => [group.name, group.status()]));
+    return Object.fromEntries(this.#activeGroups.map((group) => [group.name, group.status()]));
   }
 
   onChange(listener: (status: Status, group: string) => void): void {
@@ -223,12 +242,11 @@ export class KvProcess implements KvServer {
   }
 
   onRemoval(listener: () => void): void {
-    let remainingCount = this.#groups.length;
-    for (const { actor } of this.#groups) {
-      actor.events$.subscribe(
-        ({ type }) => type === 'removed' && --remainingCount === 0 && listener(),
-      );
-    }
+    this.#removalListeners.push(listener);
+  }
+
+  onGroupRemoval(listener: (group: string) => void): void {
+    this.#groupRemovalListeners.push(listener);
   }
 
   onNotice(listener: (notice: Notice) => void): void {
@@ -256,11 +274,26 @@ export class KvProcess implements KvServer {
    */
   #dropRemovedGroups(hosted: Map<string, KvGroupServer>): void {
     for (const group of this.#groups) {
-      group.events$.subscribe(({ type }) => {
-        if (type !== 'removed' || this.#activeGroups.length === 1) return;
-        this.#activeGroups.splice(this.#activeGroups.indexOf(group), 1);
-        hosted.delete(group.name);
-      });
+      group.events$.subscribe(({ type }) => type === 'removed' && this.#dropGroup(group, hosted));
+    }
+  }
+
+  #stopRemovedGroups(groups: readonly KvGroupServer[], hosted: Map<string, KvGroupServer>): void {
+    for (const group of groups) {
+      this.#log(this.#options.id, `${group.name} was removed from the cluster: its server stops`);
+      for (const listener of this.#groupRemovalListeners) listener(group.name);
+      this.#dropGroup(group, hosted);
+      if (!this.#activeGroups.includes(group)) group.stop(() => {});
+    }
+  }
+
+  #dropGroup(group: KvGroupServer, hosted: Map<string, KvGroupServer>): void {
+    this.#removedGroups.add(group);
+    if (this.#removedGroups.size === this.#groups.length) {
+      for (const listener of this.#removalListeners) listener();
+    } else if (this.#activeGroups.length > 1 && this.#activeGroups.includes(group)) {
+      this.#activeGroups.splice(this.#activeGroups.indexOf(group), 1);
+      hosted.delete(group.name);
     }
   }
 
@@ -272,11 +305,7 @@ export class KvProcess implements KvServer {
       groups: this.#activeGroups,
       clock: this.#clock,
       plan,
-      changePlan: (event, done) =>
-        void shardsAdmin.changeUnchecked(event).then(
-          () => done(undefined),
-          (error: Error) => done(error.message),
-        ),
+      changePlan: (event, done) => shardsAdmin.changeUnchecked(event, done),
       log: (line) => this.#log(id, line),
     });
   }

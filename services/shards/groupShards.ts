@@ -130,7 +130,8 @@ function successorOf(
   { groups }: ShardConfiguration,
 ): string | undefined {
   if (event.type !== 'lose' || !event.groups.includes(planner)) return undefined;
-  return Object.keys(groups).find((name) => !event.groups.includes(name));
+  const candidates = [...Object.keys(groups), ...(event.reinstate ?? [])];
+  return candidates.find((name) => !event.groups.includes(name));
 }
 
 export interface PackedGroupShards extends PackedShardTable {

@@ -43,6 +43,10 @@ export interface ShardConfiguration {
    * element is the number of the last configuration that is known from that planner.
    */
   readonly takeovers?: readonly number[];
+  /** The most that all groups together send per second when shards move. Absent: no limit. */
+  readonly moveBytesPerSecond?: number;
+  /** The number of the last configuration that cancelled moves. */
+  readonly cancelled?: number;
 }
 
 /** The configuration before the first group joins. */

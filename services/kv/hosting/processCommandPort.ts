@@ -3,12 +3,10 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
 import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import type { KvReport } from '../server/kvReport.js';
-import { firstGroup } from './groupName.js';
 import type { KvGroupServer } from './groupServer.js';
 import type { RemoteMemory } from './groupsMemoryLimit.js';
 import { GroupsMemory } from './groupsMemoryLimit.js';
 import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
-import { decodePlanEvent } from './shardsAdmin.js';
 
 export interface ProcessPortOptions {
   /** The hosted groups, starting with the process's first one. */
@@ -60,29 +58,19 @@ function createProcessAdmin(
   groups: readonly KvGroupServer[],
   shardsAdmin: ShardsAdmin,
 ): ProcessAdmin {
-  const first = groups[0]!;
+  // A group leaves `groups` when its server stops for good.
+  const first = () => groups[0]!;
   return {
-    ...first.admin,
-    servers: new Map(groups.map((group) => [group.name, group.admin])),
-    snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
-    report: () => (groups.length === 1 ? first.report() : combinedReportOf(groups)),
-    shards: (done) => toCallback(shardsAdmin.report(), done),
-    plan(text, done) {
-      const event = decodePlanEvent(text, firstGroup(first.name));
-      if (typeof event === 'string') done(event);
-      else toCallback(shardsAdmin.change(event), done);
+    transfer: (to) => first().admin.transfer(to),
+    members: () => first().admin.members(),
+    changeMembers: (change, done) => first().admin.changeMembers(change, done),
+    get servers() {
+      return new Map(groups.map((group) => [group.name, group.admin]));
     },
+    snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
+    report: () => (groups.length === 1 ? first().report() : combinedReportOf(groups)),
+    ...shardsAdmin.commands,
   };
-}
-
-function toCallback(
-  result: Promise<object>,
-  done: (error: string | undefined, result?: object) => void,
-): void {
-  result.then(
-    (value) => done(undefined, value),
-    (error: Error) => done(error.message),
-  );
 }
 
 function combinedReportOf(groups: readonly KvGroupServer[]): KvReport {
