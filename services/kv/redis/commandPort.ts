@@ -89,6 +89,8 @@ export interface ProcessAdmin extends ServerAdmin {
    * migrations happen afterwards, and `shards` shows their progress.
    */
   plan?(event: string, done: (error: string | undefined, plan?: object) => void): void;
+  /** Reports faults of slot ownership and how to repair them, as a JSON-serializable object. */
+  check?(done: (error: string | undefined, report?: object) => void): void;
 }
 
 /**

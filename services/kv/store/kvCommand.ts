@@ -73,6 +73,8 @@ export const reservedOpcodes = {
   transactionControl: 121,
   /** The query that validates a cross-group read. */
   readValidation: 122,
+  /** The prefix that names the group for which a request is meant; see `identityStamp.ts`. */
+  identityStamp: 123,
   /**
    * The query that asks which servers are over their memory limit; see `MemoryLimit`. Its argument
    * is the sender's id, and flag 1 means that the sender is full.
