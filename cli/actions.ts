@@ -1,7 +1,7 @@
 /** The interface between the command-line parser and the implementations of the commands. */
 
 import type { MembersChange } from '../actors/membersFormat.js';
-import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
+import type { PlanRequest } from '../services/kv/hosting/planRequests.js';
 import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import type { MemberOptions } from './cluster/members/member.js';
@@ -28,7 +28,7 @@ export interface Actions {
   listMembers(options: MemberOptions): Promise<void>;
   changeMembers(change: MembersChange, options: MemberOptions): Promise<void>;
   showShards(options: ShardsOptions): Promise<void>;
-  changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void>;
+  changeShards(request: PlanRequest, options: ShardsOptions): Promise<void>;
   recover(options: RecoverOptions): Promise<void>;
   status(options: StatusOptions): Promise<void>;
   transfer(options: TransferOptions): Promise<void>;
