@@ -89,6 +89,10 @@ export interface ProcessAdmin extends ServerAdmin {
    * migrations happen afterwards, and `shards` shows their progress.
    */
   plan?(event: string, done: (error: string | undefined, plan?: object) => void): void;
+  /** Reports the moves that `plan` would cause with the same event. Changes nothing. */
+  preview?(event: string, done: (error: string | undefined, moves?: object) => void): void;
+  /** Lists the servers of all groups, with their Raft and Redis addresses. */
+  groups?(done: (error: string | undefined, directory?: object) => void): void;
   /** Reports faults of slot ownership and how to repair them, as a JSON-serializable object. */
   check?(done: (error: string | undefined, report?: object) => void): void;
 }
