@@ -3,14 +3,18 @@
  * covers each internal, so an incompatible XState release fails those tests first.
  */
 import {
+  type AnyActorLogic,
+  type AnyActorRef,
   type AnyActorScope,
   type AnyMachineSnapshot,
   type AnyStateMachine,
   type AnyStateNode,
   type AnyTransitionDefinition,
   createActor,
+  createEmptyActor,
   createMachine,
   type EventObject,
+  type InspectionEvent,
 } from 'xstate';
 
 /** An action as XState passes it to the action executor. */
@@ -55,6 +59,8 @@ export function onTransitionsTaken(
 
 /** The fields of an active state node that this package reads. */
 export interface ActiveNode {
+  readonly id: string;
+  readonly states: object;
   readonly after: readonly { readonly eventType: string; readonly delay: number | string }[];
   readonly invoke: readonly { readonly id: string }[];
 }
@@ -267,3 +273,234 @@ export function isPromiseLogic(logic: unknown): boolean {
 export function observersOf(actor: object): Iterable<{ error?: (error: unknown) => void }> {
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }
+
+/** Returns the actions of a state and of its transitions. */
+export function actionsOf(node: AnyStateNode): readonly unknown[] {
+  const transitions = [...transitionsByEvent(node).values(), node.always ?? []].flat();
+  const ofTransitions = transitions.flatMap(({ actions }) => actions as readonly unknown[]);
+  return [node.entry, node.exit, node.initial.actions, ofTransitions].flat();
+}
+
+/** Returns the type of the event that an `after` of this state raises. It is also the timer's id. */
+export function afterEventType(stateId: string, delay: number | string): string {
+  return `xstate.after.${delay}.${stateId}`;
+}
+
+/** The parts of a machine's snapshot that its state value does not determine. */
+export interface SnapshotParts {
+  readonly status: string;
+  readonly context: unknown;
+  readonly output: unknown;
+  readonly error: unknown;
+  readonly children: object;
+  /** For each history state, the states to return to. */
+  readonly history: object;
+  /** The active states, if their order differs from the template's. */
+  readonly nodes: readonly unknown[] | undefined;
+}
+
+/** Builds a snapshot in the same states as `template`. This is much faster than `resolveState`. */
+export function snapshotLike(
+  template: AnyMachineSnapshot,
+  parts: SnapshotParts,
+): AnyMachineSnapshot {
+  return {
+    status: parts.status,
+    output: parts.output,
+    error: parts.error,
+    machine: template.machine,
+    context: parts.context,
+    _nodes: parts.nodes ?? template._nodes,
+    value: template.value,
+    tags: template.tags,
+    children: parts.children,
+    historyValue: parts.history,
+    matches: template.matches,
+    hasTag: template.hasTag,
+    can: template.can,
+    getMeta: template.getMeta,
+    toJSON: template.toJSON,
+  } as unknown as AnyMachineSnapshot;
+}
+
+/** An action, bound to its arguments, as an actor executes it. */
+export interface BoundAction extends ExecutedAction {
+  readonly info: unknown;
+  /** Undefined if the action's name has no implementation. */
+  readonly exec: ((info: unknown, params: unknown) => unknown) | undefined;
+}
+
+/** What XState's actors ask of their system. */
+export interface SystemHost {
+  /** Returns the session id of an actor that is being created. */
+  nextSessionId(): string;
+  /** Called for a new actor, before its initial snapshot is computed. */
+  onCreated(actor: AnyActorRef): void;
+  /** Called after each microstep, with the number of transitions that it took. */
+  onMicrostep(actor: AnyActorRef, event: EventObject, transitionCount: number): void;
+  /** Sends an event. It must not throw, because XState would rethrow the error globally. */
+  relay(target: AnyActorRef, event: EventObject): void;
+  schedule(timer: ScheduledEvent): void;
+  cancel(source: AnyActorRef, id: string): void;
+  cancelAll(source: AnyActorRef): void;
+}
+
+export interface ScheduledEvent {
+  readonly source: AnyActorRef;
+  readonly target: AnyActorRef;
+  readonly event: EventObject;
+  readonly delay: number;
+  readonly id: string | undefined;
+}
+
+let defaultLogger: unknown;
+
+/** Replaces XState's actor system, so that `host` decides about ids, delivery and time. */
+export class HostedSystem {
+  readonly host: SystemHost;
+  readonly #bySystemId = new Map<string, AnyActorRef>();
+
+  constructor(host: SystemHost) {
+    this.host = host;
+  }
+
+  /** Creates an actor of this system that has no parent. */
+  createRoot(logic: AnyActorLogic, id: string, input: unknown): AnyActorRef {
+    return createActor(logic, { id, input, parent: { system: this } as never });
+  }
+
+  get(systemId: string): AnyActorRef | undefined {
+    return this.#bySystemId.get(systemId);
+  }
+
+  getAll(): Record<string, AnyActorRef> {
+    return Object.fromEntries(this.#bySystemId);
+  }
+
+  /** Returns the `systemId` under which the actor can be looked up at present. */
+  systemIdOf(actor: AnyActorRef): string | undefined {
+    const { systemId } = internalsOf(actor);
+    return systemId !== undefined && this.get(systemId) === actor ? systemId : undefined;
+  }
+
+  // XState calls the following members.
+
+  get scheduler(): this {
+    return this;
+  }
+
+  get _logger(): unknown {
+    return (defaultLogger ??= createEmptyActor().system._logger);
+  }
+
+  start(): void {}
+
+  schedule(
+    source: AnyActorRef,
+    target: AnyActorRef,
+    event: EventObject,
+    delay: number,
+    id: string | undefined,
+  ): void {
+    this.host.schedule({ source, target, event, delay, id });
+  }
+
+  cancel(source: AnyActorRef, id: string): void {
+    this.host.cancel(source, id);
+  }
+
+  cancelAll(source: AnyActorRef): void {
+    this.host.cancelAll(source);
+  }
+
+  _bookId(): string {
+    return this.host.nextSessionId();
+  }
+
+  _register(): void {}
+
+  _unregister(actor: AnyActorRef): void {
+    const systemId = this.systemIdOf(actor);
+    if (systemId !== undefined) this.#bySystemId.delete(systemId);
+  }
+
+  _set(systemId: string, actor: AnyActorRef): void {
+    if ((this.get(systemId) ?? actor) !== actor) {
+      throw new Error(`Actor with system ID '${systemId}' already exists.`);
+    }
+    this.#bySystemId.set(systemId, actor);
+  }
+
+  _relay(_source: unknown, target: AnyActorRef, event: EventObject): void {
+    this.host.relay(target, event);
+  }
+
+  _sendInspectionEvent(inspected: InspectionEvent): void {
+    if (inspected.type === '@xstate.microstep') {
+      const { actorRef, event, _transitions } = inspected;
+      this.host.onMicrostep(actorRef as AnyActorRef, event, _transitions.length);
+    } else if (inspected.type === '@xstate.actor') {
+      const actor = internalsOf(inspected.actorRef as AnyActorRef);
+      // `createRoot` passes a stand-in parent, because an actor takes its system from its parent.
+      if (actor._parent?.sessionId === undefined) actor._parent = undefined;
+      this.host.onCreated(inspected.actorRef as AnyActorRef);
+    }
+  }
+}
+
+interface ActorInternals {
+  logic: AnyActorLogic;
+  _snapshot: unknown;
+  _parent: AnyActorRef | undefined;
+  _processingStatus: number;
+  readonly _syncSnapshot: boolean | undefined;
+  readonly systemId: string | undefined;
+  readonly _actorScope: {
+    actionExecutor: (action: BoundAction) => void;
+    emit: (event: EventObject) => void;
+  };
+  _send(event: EventObject): void;
+}
+
+function internalsOf(actor: AnyActorRef): ActorInternals {
+  return actor as unknown as ActorInternals;
+}
+
+const processingStatus = { running: 1, stopped: 2 } as const;
+
+/** Access to an actor of a {@link HostedSystem}. */
+export const hostedActor = {
+  logicOf: (actor: AnyActorRef): AnyActorLogic => internalsOf(actor).logic,
+  parentOf: (actor: AnyActorRef): AnyActorRef | undefined => internalsOf(actor)._parent,
+  /** Whether the actor sends its snapshots to its parent. */
+  isSynced: (actor: AnyActorRef): boolean => internalsOf(actor)._syncSnapshot === true,
+  isRunning: (actor: AnyActorRef): boolean =>
+    internalsOf(actor)._processingStatus === processingStatus.running,
+  isStopped: (actor: AnyActorRef): boolean =>
+    internalsOf(actor)._processingStatus === processingStatus.stopped,
+  setLogic(actor: AnyActorRef, logic: AnyActorLogic): void {
+    internalsOf(actor).logic = logic;
+  },
+  setSnapshot(actor: AnyActorRef, snapshot: unknown): void {
+    internalsOf(actor)._snapshot = snapshot;
+  },
+  /** Stops an actor that was never started, without an event. */
+  markStopped(actor: AnyActorRef): void {
+    internalsOf(actor)._processingStatus = processingStatus.stopped;
+  },
+  /** Puts an event into the actor's mailbox. An idle actor processes it at once. */
+  enqueue(actor: AnyActorRef, event: EventObject): void {
+    internalsOf(actor)._send(event);
+  },
+  /** Passes the actor's actions through `mapAction`, and its emitted events to `emit`. */
+  intercept(
+    actor: AnyActorRef,
+    mapAction: (action: BoundAction) => BoundAction,
+    emit: (event: EventObject) => void,
+  ): void {
+    const scope = internalsOf(actor)._actorScope;
+    const execute = scope.actionExecutor;
+    scope.actionExecutor = (action) => execute(mapAction(action));
+    scope.emit = emit;
+  },
+};

@@ -73,13 +73,10 @@ export function stepDraft(
   const { stepContext, rules } = options;
   const state = migratedStateOf(release, base, stepContext);
   if (state.status !== 'active') throw inactiveInstanceError(base);
-  const machine = release.machines.get(parseAddress(base.address).machine)!;
-  const result = machine.deliver(
-    { state, activities: base.activities },
-    delivery,
-    stepContext,
-    rules,
-  );
+  const { machine: name, key } = parseAddress(base.address);
+  const machine = release.machines.get(name)!;
+  const { timers, activities } = base;
+  const result = machine.deliver({ key, state, timers, activities }, delivery, stepContext, rules);
   if (result.state.status === 'error' && rules > 1) {
     const cause = unpackError(result.state.error);
     throw new UnhandledActivityError(cause.message, { cause });
@@ -168,7 +165,7 @@ function applyTimerCommands(
   let timers = before;
   for (const command of commands) {
     if (command.type === 'cancelAll') {
-      timers = timers.filter(({ actor }) => actor !== command.actor);
+      timers = cancelTimersOf(timers, command.actor);
       continue;
     }
     if (command.type === 'cancel' || rules === 1) timers = cancelTimer(timers, command);
@@ -196,8 +193,20 @@ function cancelTimer(timers: readonly Timer[], name: TimerName): readonly Timer[
   return latest === undefined ? timers : removeTimer(timers, latest);
 }
 
-/** Removes a timer. As in XState, other timers with the same id can then no longer be cancelled. */
+/** Cancels the timers of a stopped child, except those that XState cannot cancel any more. */
+function cancelTimersOf(timers: readonly Timer[], actor: number): readonly Timer[] {
+  const isReplaced = (timer: Timer) =>
+    timers.some((other) => other.number > timer.number && hasSameName(timer, other));
+  return timers.filter((timer) => timer.actor !== actor || isReplaced(timer));
+}
+
+/**
+ * Removes a timer. As in XState, other timers with the same id can then no longer be cancelled, by
+ * that id or by the end of their actor.
+ */
 export function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
   const others = timers.filter((timer) => timer !== removed);
-  return others.map((timer) => (hasSameName(timer, removed) ? { ...timer, id: undefined } : timer));
+  return others.map((timer) =>
+    hasSameName(timer, removed) ? { ...timer, id: undefined, actor: undefined } : timer,
+  );
 }

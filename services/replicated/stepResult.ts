@@ -2,6 +2,7 @@
 import type { EventObject } from 'xstate';
 import { type Packed, pack } from './packing/pack.js';
 import type { PackedState } from './packing/packedState.js';
+import { limits } from './sandbox/limits.js';
 import type { Activity, Timer } from './state/instance.js';
 
 /** An event for one actor of an instance. It is JSON, so it can be stored and proposed. */
@@ -13,7 +14,10 @@ export interface Delivery {
 
 /** What a step starts from. */
 export interface StepBase {
+  /** The instance's key, which is the id of its root actor. */
+  readonly key: string;
   readonly state: PackedState;
+  readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
 }
 
@@ -38,6 +42,13 @@ export type TimerCommand =
   | { readonly type: 'cancel'; readonly id: string; readonly actor?: number | undefined }
   /** Cancels the timers of an actor that has stopped. */
   | { readonly type: 'cancelAll'; readonly actor: number };
+
+/** Rounds a delay to whole milliseconds. Throws if it exceeds the limit. */
+export function timerDelayMs(delay: number): number {
+  const { delayMsMax } = limits;
+  if (delay <= delayMsMax) return Math.max(0, Math.ceil(delay));
+  throw new Error(`a delay of ${delay} ms exceeds the limit of ${delayMsMax}`);
+}
 
 export type StartedActivity = Pick<Activity, 'id' | 'source' | 'input' | 'actor'>;
 

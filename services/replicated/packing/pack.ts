@@ -15,7 +15,7 @@
  * | `{ $map: 1 }`       | `{ "$object": { "$map": 1 } }`      |
  *
  * Anything else (functions, symbols, class instances, sparse arrays, cycles) would not survive
- * replication, and is rejected with its path.
+ * replication, and is rejected with its path, unless an {@link Extension} encodes it.
  */
 import { limits } from '../sandbox/limits.js';
 import { createDate, RealDate } from '../sandbox/nondeterminismGuards.js';
@@ -85,12 +85,29 @@ export class NotPackable extends Error {
   }
 }
 
+/** Encodes and decodes further classes. Both functions return undefined to decline. */
+export interface Extension {
+  pack(value: object, path: string, packPart: PackPart): Packed | undefined;
+  unpack(tag: string, content: unknown, unpackPart: (part: unknown) => unknown): object | undefined;
+}
+
+export type PackPart = (part: unknown, path: string) => Packed;
+
+/** The extension of the running `pack` or `unpack`. */
+let extension: Extension | undefined;
+
 /**
  * Encodes a value as JSON, without copying the parts that are plain already. `path` names the value
  * in errors. Throws {@link NotPackable}.
  */
-export function pack(value: unknown, path: string): Packed {
-  return packAt(value, path, 0);
+export function pack(value: unknown, path: string, withExtension?: Extension): Packed {
+  const outer = extension;
+  extension = withExtension;
+  try {
+    return packAt(value, path, 0);
+  } finally {
+    extension = outer;
+  }
 }
 
 function packAt(value: unknown, path: string, depth: number): Packed {
@@ -132,6 +149,8 @@ function packObject(value: object, path: string, depth: number): Packed {
     return { $date: Number.isNaN(ms) ? null : ms };
   }
   if (value instanceof Uint8Array) return { $bytes: encodeBase64(value) };
+  const extended = extension?.pack(value, path, (part, partPath) => packAt(part, partPath, depth));
+  if (extended !== undefined) return extended;
   const name = (value.constructor as { name?: string } | undefined)?.name || 'a class';
   throw new NotPackable(path, `an object of ${name} cannot be replicated; keep its plain fields`);
 }
@@ -181,8 +200,9 @@ function isPlainNumber(value: number): boolean {
   return Number.isFinite(value) && !Object.is(value, -0);
 }
 
-/** Whether a value is a string, a boolean or null, and so needs no encoding. */
-function isPlainLeaf(value: unknown): value is string | boolean | null {
+/** Whether a value is a JSON primitive, and so needs no encoding. */
+function isPlainLeaf(value: unknown): value is string | number | boolean | null {
+  if (typeof value === 'number') return isPlainNumber(value);
   return typeof value === 'string' || typeof value === 'boolean' || value === null;
 }
 
@@ -208,8 +228,14 @@ function assertDepth(path: string, depth: number, max: number): void {
 const packedDepthMax = 4 * depthMax;
 
 /** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */
-export function unpack(packed: unknown, path: string): unknown {
-  return unpackAt(packed, path, 0);
+export function unpack(packed: unknown, path: string, withExtension?: Extension): unknown {
+  const outer = extension;
+  extension = withExtension;
+  try {
+    return unpackAt(packed, path, 0);
+  } finally {
+    extension = outer;
+  }
 }
 
 function unpackAt(packed: unknown, path: string, depth: number): unknown {
@@ -281,7 +307,10 @@ function unpackTagged(tag: string, content: unknown, path: string, depth: number
       if (typeof content !== 'object' || content === null) throw malformedError();
       return unpackRecord(content as Record<string, unknown>, path, depth);
     default:
-      throw new NotPackable(path, `${tag} is not a type tag that this release supports`);
+      return (
+        extension?.unpack(tag, content, (part) => unpackAt(part, path, depth)) ??
+        fail(new NotPackable(path, `${tag} is not a type tag that this release supports`))
+      );
   }
 }
 

@@ -1,12 +1,14 @@
 /** Converts XState snapshots and errors to and from the JSON that instances store. */
 
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import { historyStateIds } from '../../../machines/xstateInternals.js';
+import { activeNodes, historyStateIds, snapshotLike } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
-import { type Packed, pack, unpack } from './pack.js';
+import { childLogicsOf, isMachine } from './childLogic.js';
+import { asData, withActors, withErrors } from './extensions.js';
+import { type Extension, type Packed, pack, unpack } from './pack.js';
 
-/** The complete state of an instance, as it is stored and sent to clients. */
-export interface PackedState {
+/** The state of one actor that runs a machine. */
+export interface PackedMachineState {
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly value: Packed;
   readonly context: Packed;
@@ -14,44 +16,195 @@ export interface PackedState {
   readonly error?: Packed;
   /** For each history state, the ids of the states to return to. */
   readonly history?: { readonly [id: string]: readonly string[] };
+  /**
+   * The ids of the active states in the order of their entry, in which XState tries the eventless
+   * transitions of parallel regions. Absent unless the order matters and `value` does not imply it.
+   */
+  readonly order?: readonly string[];
+  /** The id and the actor number of each child, in the order of `snapshot.children`. */
+  readonly childIds?: readonly (readonly [id: string, number: number])[];
 }
 
-/** Builds an XState snapshot from a packed state. Throws if the machine lacks that state. */
-export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
-  const history = Object.entries(state.history ?? {}).map(([id, targets]) => [
-    id,
-    targets.map((target) => machine.getStateNodeById(target)),
-  ]);
-  return machine.resolveState({
-    status: state.status,
-    value: state.value as never,
-    context: unpack(state.context, 'context') as never,
-    output: unpack(state.output, 'output') as never,
-    error: unpack(state.error, 'error'),
-    historyValue: Object.fromEntries(history) as never,
+/** The complete state of an instance, as it is stored and sent to clients. */
+export interface PackedState extends PackedMachineState {
+  /** The actors other than the root, in the order of their numbers. */
+  readonly actors?: readonly PackedActor[];
+  /** The highest actor number assigned so far. The root has the number 0. */
+  readonly lastActor?: number;
+}
+
+/** An invoked or spawned actor. It is stored while it runs or another actor refers to it. */
+export interface PackedActor {
+  readonly number: number;
+  readonly parent: number;
+  readonly id: string;
+  /** The name of the actor's logic in its parent's machine; see `childLogic.ts`. */
+  readonly src: string;
+  readonly systemId?: string | undefined;
+  /** Set if the actor sends its snapshots to its parent. */
+  readonly isSynced?: true | undefined;
+  /** Set if the actor receives no more events. */
+  readonly hasEnded?: true | undefined;
+  /** The state of a machine. */
+  readonly state?: PackedMachineState;
+  /** The snapshot of any other logic. */
+  readonly snapshot?: Packed;
+}
+
+export function sessionIdOf(actorNumber: number): string {
+  return `x:${actorNumber}`;
+}
+
+/** The most state values per machine whose resolved states are cached. */
+const templatesMax = 1_000;
+
+const templatesByMachine = new WeakMap<AnyStateMachine, Map<string, AnyMachineSnapshot>>();
+
+/** Returns a snapshot with this state value and no context. Throws if the machine lacks it. */
+export function templateOf(machine: AnyStateMachine, value: Packed): AnyMachineSnapshot {
+  let templates = templatesByMachine.get(machine);
+  if (templates === undefined) templatesByMachine.set(machine, (templates = new Map()));
+  const key = typeof value === 'string' ? `"${value}` : JSON.stringify(value);
+  let template = templates.get(key);
+  if (template === undefined) {
+    template = machine.resolveState({ value: value as never, context: {} as never });
+    if (templates.size < templatesMax) templates.set(key, template);
+  }
+  return template;
+}
+
+/** How the references in a state are resolved. */
+export interface References {
+  readonly extension: Extension;
+  referenceTo(actorNumber: number): object;
+}
+
+/** Builds the snapshot of one actor. Throws if the machine lacks its state. */
+export function resolveMachineState(
+  machine: AnyStateMachine,
+  state: PackedMachineState,
+  { extension, referenceTo }: References,
+): AnyMachineSnapshot {
+  const template = templateOf(machine, state.value);
+  const nodesOf = (ids: readonly string[]) => ids.map((id) => machine.getStateNodeById(id));
+  const history = Object.entries(state.history ?? {}).map(([id, ids]) => [id, nodesOf(ids)]);
+  return snapshotLike(template, {
+    status: template.status === 'done' ? 'done' : state.status,
+    context: unpack(state.context, 'context', extension) || {},
+    output: unpack(state.output, 'output', extension),
+    error: unpack(state.error, 'error', extension),
+    children: Object.fromEntries(
+      state.childIds?.map(([id, number]) => [id, referenceTo(number)]) ?? [],
+    ),
+    history: Object.fromEntries(history),
+    nodes: state.order === undefined ? undefined : orderedNodes(template, state.order),
   });
 }
 
+/** Returns undefined if `order` belongs to another version of the machine. */
+function orderedNodes(template: AnyMachineSnapshot, order: readonly string[]) {
+  const nodes = activeNodes(template);
+  const ordered = order.map((id) => nodes.find((node) => node.id === id));
+  return ordered.length === nodes.length && !ordered.includes(undefined) ? ordered : undefined;
+}
+
 /**
- * Converts an XState snapshot to its stored JSON form. Throws if it has an unserializable value, or
- * a child actor that is not an activity.
+ * Builds an XState snapshot from a packed state, with read-only references to its children. Throws
+ * if the machine lacks that state.
  */
+export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
+  const actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
+  const views = new Map<number, ChildView>();
+  const logicOf = (actor: PackedActor | undefined): unknown => {
+    if (actor === undefined) return undefined;
+    const parent = actor.parent === 0 ? machine : logicOf(actors.get(actor.parent));
+    return isMachine(parent) ? childLogicsOf(parent).get(actor.src) : undefined;
+  };
+  const snapshotOf = (number: number): unknown => {
+    if (number === 0) return root;
+    const actor = actors.get(number);
+    const logic = logicOf(actor);
+    if (actor?.state !== undefined && isMachine(logic)) {
+      return resolveMachineState(logic, actor.state, references);
+    }
+    const packed = actor?.snapshot ?? actor?.state ?? { status: 'stopped' };
+    return unpack(packed, 'snapshot', references.extension);
+  };
+  const referenceTo = (number: number): ChildView => {
+    if (!views.has(number))
+      views.set(number, new ChildView(number, actors.get(number), snapshotOf));
+    return views.get(number)!;
+  };
+  const references = { extension: withActors(() => undefined, referenceTo), referenceTo };
+  const root = resolveMachineState(machine, state, references);
+  if (state.actors !== undefined) statesByChildren.set(root.children, state);
+  return root;
+}
+
+/** A child actor as a client sees it: its state at the time of the enclosing snapshot. */
+class ChildView {
+  readonly id: string;
+  readonly sessionId: string;
+  readonly src: string | undefined;
+  readonly #number: number;
+  readonly #resolve: (number: number) => unknown;
+  #snapshot: unknown;
+
+  constructor(number: number, actor: PackedActor | undefined, resolve: (n: number) => unknown) {
+    this.sessionId = sessionIdOf(number);
+    this.id = actor?.id ?? this.sessionId;
+    this.src = actor?.src;
+    this.#number = number;
+    this.#resolve = resolve;
+  }
+
+  static numberOf(value: object): number | undefined {
+    return #number in value ? value.#number : undefined;
+  }
+
+  // The methods are bound, because hooks such as `useSelector` detach them.
+  readonly getSnapshot = (): unknown => (this.#snapshot ??= this.#resolve(this.#number));
+
+  /** Never notifies: the instance's next snapshot has new references. */
+  readonly subscribe = (): { unsubscribe(): void } => ({ unsubscribe() {} });
+
+  readonly send = (): never => {
+    const remedy = 'send the event to the instance, and pass it on with sendTo or forwardTo';
+    throw new Error(`${this.id} is a child of a replicated instance: ${remedy}`);
+  };
+
+  /** The form in which XState serializes a reference. */
+  toJSON(): object {
+    return { xstate$$type: 1, id: this.id };
+  }
+}
+
+/** Packs the values of a snapshot from `resolveSnapshot`, including its references. */
+export const withChildViews: Extension = withActors(ChildView.numberOf, () => ({}));
+
+const statesByChildren = new WeakMap<object, PackedState>();
+
+/** Returns the children of a snapshot from `resolveSnapshot`, as fields of a packed state. */
+export function packedChildrenOf(
+  snapshot: AnyMachineSnapshot,
+): Pick<PackedState, 'childIds' | 'actors'> {
+  const state = statesByChildren.get(snapshot.children);
+  return state === undefined ? {} : { childIds: state.childIds ?? [], actors: state.actors! };
+}
+
+/** Converts an XState snapshot, without its children, to JSON. Throws if a value is not data. */
 export function packSnapshot(
   snapshot: AnyMachineSnapshot,
-  isActivity: (id: string) => boolean = () => false,
-): PackedState {
-  const { status, value, context, output, error, children } = snapshot;
-  for (const id of Object.keys(children)) {
-    if (isActivity(id)) continue;
-    throw new Error(`child actor ${id} would run on every server; do its work outside the machine`);
-  }
+  extension?: Extension,
+): PackedMachineState {
+  const { status, value, context, output, error } = snapshot;
   const history = historyStateIds(snapshot);
   return {
     status,
     value: value as Packed,
-    context: pack(context, 'context'),
-    ...(output === undefined ? {} : { output: pack(output, 'output') }),
-    ...(error === undefined ? {} : { error: pack(error, 'error') }),
+    context: pack(context, 'context', extension),
+    ...(output === undefined ? {} : { output: pack(output, 'output', extension) }),
+    ...(error === undefined ? {} : { error: pack(error, 'error', extension) }),
     ...(Object.keys(history).length === 0 ? {} : { history }),
   };
 }
@@ -81,13 +234,18 @@ export function packError(error: unknown): Packed {
 export function unpackError(packed: unknown): Error {
   if (packed instanceof Error) return packed;
   if (typeof packed === 'string') return new Error(packed);
+  if (Object(packed).$error !== undefined) return unpack(packed, 'error', withErrors) as Error;
   const { name = 'Error', message = 'unknown', code } = Object(packed) as Partial<NodeError>;
   return Object.assign(new Error(message), { name }, code === undefined ? {} : { code });
 }
 
 type NodeError = Error & { readonly code: string };
 
-/** Unpacks a stored event for a report to clients. */
+/** Unpacks a stored event for a report to clients. Errors and actors become plain objects. */
 export function describeEvent(event: Packed): EventObject {
-  return unpack(event, 'event') as EventObject;
+  const withIds = withActors(
+    () => undefined,
+    (number) => ({ sessionId: sessionIdOf(number) }),
+  );
+  return unpack(pack(unpack(event, 'event', withIds), 'event', asData), 'event') as EventObject;
 }

@@ -1,8 +1,11 @@
 /**
- * Traps: throwing stand-ins for sources of nondeterminism. During a step of a replicated machine,
- * using the platform's clock, randomness or time zone throws an error that says what to use
- * instead. The originals are restored after each step.
+ * Stand-ins for the platform's clock, randomness and time zone, which differ between servers. They
+ * are installed for one step of a replicated machine, and the originals are restored afterwards.
+ *
+ * - `withLogTime`: the stand-ins give log time, seeded random values and UTC.
+ * - `withTraps`: they throw, and name a replacement. Rules 1 and 2 use them in development.
  */
+import { SeededBits, type SeedSource } from './seededBits.js';
 
 const localDateMethods = [
   ...['Date', 'Day', 'FullYear', 'Hours', 'Minutes', 'Month', 'TimezoneOffset'].map(
@@ -98,8 +101,10 @@ const randomRemedy = 'random() from raftchart';
 
 interface Replacement {
   readonly holder: GlobalObject;
+  /** The holder, or the prototype from which it inherits the property. */
+  readonly owner: GlobalObject;
   readonly name: string;
-  readonly trap: unknown;
+  readonly standIn: unknown;
 }
 
 /** The original Date constructor, even while the trap is installed. */
@@ -151,7 +156,7 @@ function rejectLocalTime(time: unknown): void {
   throwNondeterministic(`Date of ${time}, which has no time zone,`, 'a time that ends in Z');
 }
 
-const replacements: readonly Replacement[] = [
+const traps: readonly Replacement[] = [
   ...replacementsFor(platform, { Date: dateTrap }),
   ...replacementsFor(platform['Math'], { random: trap('Math.random()', randomRemedy) }),
   ...replacementsFor(platform['performance'], { now: trap('performance.now()', nowRemedy) }),
@@ -176,28 +181,28 @@ export function areTrapsEnabled(
   return option ?? (isSimulated || isDevelopmentBuild);
 }
 
-/**
- * Recorded in place of a property's original value if the object inherited that property before a
- * trap replaced it.
- */
-const inheritedMarker = Symbol('inherited');
-
 export function withTraps<T>(step: () => T): T {
-  const originals = replacements.map(({ holder, name }) =>
-    Object.hasOwn(holder, name) ? holder[name] : inheritedMarker,
-  );
-  for (const { holder, name, trap } of replacements) holder[name] = trap;
   const endStep = dateTraps.beginStep();
+  try {
+    return withReplacements(traps, step);
+  } finally {
+    endStep();
+  }
+}
+
+function withReplacements<T>(replacements: readonly Replacement[], step: () => T): T {
+  const saved: unknown[] = [];
+  for (const { holder, owner, name, standIn } of replacements) {
+    // Replace an inherited method on its prototype: adding and deleting a property is slow.
+    const target = holder === owner || Object.hasOwn(holder, name) ? holder : owner;
+    saved.push(target, target[name]);
+    target[name] = standIn;
+  }
   try {
     return step();
   } finally {
-    endStep();
     for (let index = 0; index < replacements.length; index++) {
-      const { holder, name } = replacements[index]!;
-      const original = originals[index];
-      // Deleting the trap exposes the inherited property again.
-      if (original === inheritedMarker) Reflect.deleteProperty(holder, name);
-      else holder[name] = original;
+      (saved[2 * index] as GlobalObject)[replacements[index]!.name] = saved[2 * index + 1];
     }
   }
 }
@@ -211,15 +216,152 @@ function throwNondeterministic(call: string, replacement: string): never {
   throw new NotDeterministic(reason, replacement);
 }
 
-/** Returns the traps in `byName` whose properties exist on `holder` and are replaceable. */
+/** Returns the stand-ins in `byName` whose properties exist on `holder` and are writable. */
 function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
   if (typeof holder !== 'object' || holder === null) return [];
-  return Object.entries(byName)
-    .filter(([name]) => name in holder && isReplaceable(holder, name))
-    .map(([name, trap]) => ({ holder: holder as GlobalObject, name, trap }));
+  return Object.entries(byName).flatMap(([name, standIn]) => {
+    let owner = holder as GlobalObject | null;
+    while (owner !== null && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
+    if (owner === null || Object.getOwnPropertyDescriptor(owner, name)!.writable !== true)
+      return [];
+    return { holder: holder as GlobalObject, owner, name, standIn };
+  });
 }
 
-function isReplaceable(holder: object, name: string): boolean {
-  const descriptor = Object.getOwnPropertyDescriptor(holder, name);
-  return descriptor === undefined ? Object.isExtensible(holder) : descriptor.writable === true;
+// ---- log time
+
+/** The source of time and randomness of the running step. */
+let current:
+  | { readonly at: number; readonly bits: SeededBits; readonly isUtc: boolean }
+  | undefined;
+
+/**
+ * Runs `step` with a clock that stands at `source.at`, and with random values that derive from
+ * `source`. With `isUtc`, the time zone is UTC and the default locale of dates is en-US.
+ */
+export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T): T {
+  const outer = current;
+  current = { at: source.at, bits: new SeededBits(source), isUtc };
+  try {
+    return withReplacements(isUtc ? logTimeInUtc : logTime, step);
+  } finally {
+    current = outer;
+  }
 }
+
+// A stand-in may be kept beyond its step, for example by a module that loads during the step. It
+// then falls back to the platform.
+const realRandom = Math.random;
+const nowMs = (): number => current?.at ?? RealDate.now();
+const randomWord = (): number => current?.bits.next() ?? Math.floor(realRandom() * 2 ** 32);
+
+const logDate: DateConstructor = new Proxy(RealDate, {
+  apply: () => new RealDate(nowMs()).toString(),
+  construct(target, args: unknown[], newTarget): object {
+    return Reflect.construct(
+      target,
+      dateArguments(args),
+      newTarget === logDate ? target : newTarget,
+    );
+  },
+  get(target, name, receiver) {
+    if (name === 'now') return nowMs;
+    return name === 'parse' ? parseDate : (Reflect.get(target, name, receiver) as unknown);
+  },
+});
+
+function dateArguments(args: readonly unknown[]): readonly unknown[] {
+  if (args.length === 0) return [nowMs()];
+  if (current?.isUtc !== true) return args;
+  if (args.length > 1) return [Reflect.apply(RealDate.UTC, undefined, args)];
+  return typeof args[0] === 'string' ? [parseDate(args[0])] : args;
+}
+
+function parseDate(value: string): number {
+  const text = String(value).trim();
+  const hasZone = zoneIndependentPattern.test(text) || /\b[ECMP][SD]T$/u.test(text);
+  if (hasZone || current?.isUtc !== true) return RealDate.parse(value);
+  return RealDate.parse(/\dT\d/iu.test(text) ? `${text}Z` : `${text} UTC`);
+}
+
+function hrtime([seconds, nanoseconds] = [0, 0]): [number, number] {
+  const elapsedNs = hrtime.bigint() - BigInt(seconds) * 1_000_000_000n - BigInt(nanoseconds);
+  return [Number(elapsedNs / 1_000_000_000n), Number(elapsedNs % 1_000_000_000n)];
+}
+hrtime.bigint = (): bigint => BigInt(Math.floor(nowMs())) * 1_000_000n;
+
+function getRandomValues<View extends ArrayBufferView>(view: View): View {
+  const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
+  for (let index = 0; index < bytes.length; index++) bytes[index] = randomWord() >>> 24;
+  return view;
+}
+
+/** Returns a version 4 UUID (RFC 9562). */
+function randomUUID(): string {
+  return 'xxxxxxxx-xxxx-4xxx-vxxx-xxxxxxxxxxxx'.replaceAll(/[xv]/gu, (digit) =>
+    (digit === 'x' ? randomWord() >>> 28 : 8 + (randomWord() >>> 30)).toString(16),
+  );
+}
+
+const logTime: readonly Replacement[] = [
+  ...replacementsFor(platform, { Date: logDate }),
+  ...replacementsFor(platform['Math'], {
+    random: () => ((randomWord() >>> 11) * 2 ** 32 + randomWord()) / 2 ** 53,
+  }),
+  ...replacementsFor(platform['performance'], { now: nowMs }),
+  ...replacementsFor(platform['process'], { hrtime, uptime: () => nowMs() / 1_000 }),
+  ...replacementsFor(platform['crypto'], { getRandomValues, randomUUID }),
+];
+
+type DateMethod = (this: Date, first?: unknown, second?: unknown) => unknown;
+const realDateMethods = RealDate.prototype as unknown as Readonly<Record<string, DateMethod>>;
+
+/** Returns what the local method `name` of dates does on a server whose time zone is UTC. */
+function inUtc(name: string): DateMethod {
+  if (name === 'getTimezoneOffset') {
+    return function () {
+      return Number.isNaN(this.getTime()) ? Number.NaN : 0;
+    };
+  }
+  if (!name.startsWith('to')) return realDateMethods[name.replace(/^.et/u, '$&UTC')]!;
+  const original = realDateMethods[name]!;
+  return function (locales, options) {
+    if (name.startsWith('toLocale')) return original.call(this, locales ?? 'en-US', zoned(options));
+    if (Number.isNaN(this.getTime())) return original.call(this);
+    const [weekday, day, month, year, time] = this.toUTCString().split(/,? /u);
+    const dateText = `${weekday} ${month} ${day} ${year}`;
+    const timeText = `${time} GMT+0000 (Coordinated Universal Time)`;
+    if (name === 'toString') return `${dateText} ${timeText}`;
+    return name === 'toDateString' ? dateText : timeText;
+  };
+}
+
+function zoned(options: unknown): Intl.DateTimeFormatOptions {
+  const given = options as Intl.DateTimeFormatOptions | undefined;
+  return { ...given, timeZone: given?.timeZone ?? 'UTC' };
+}
+
+const RealDateTimeFormat = Intl.DateTimeFormat;
+
+function createDateTimeFormat([locales, options]: unknown[]): Intl.DateTimeFormat {
+  const formatter = new RealDateTimeFormat((locales as string) ?? 'en-US', zoned(options));
+  for (const name of ['format', 'formatToParts'] as const) {
+    const format = formatter[name].bind(formatter);
+    Object.defineProperty(formatter, name, { value: (date = nowMs()) => format(date) });
+  }
+  return formatter;
+}
+
+const logTimeInUtc: readonly Replacement[] = [
+  ...logTime,
+  ...replacementsFor(
+    RealDate.prototype,
+    Object.fromEntries(localDateMethods.map((name) => [name, inUtc(name)])),
+  ),
+  ...replacementsFor(Intl, {
+    DateTimeFormat: new Proxy(RealDateTimeFormat, {
+      apply: (_, __, args) => createDateTimeFormat(args),
+      construct: (_, args) => createDateTimeFormat(args),
+    }),
+  }),
+];

@@ -13,11 +13,9 @@ import {
   log,
   not,
   raise,
-  sendParent,
   sendTo,
   setup,
   spawnChild,
-  stopChild,
 } from 'xstate';
 import { replicate } from '../replicate.js';
 import { NotReplicable } from './notReplicable.js';
@@ -59,10 +57,18 @@ describe('validateMachine', () => {
 
   it.each([
     ['invoke', { invoke: { id: 'job', src: work } }, 'm: invokes'],
-    ['sendTo', { entry: sendTo('x', { type: 'y' }) }, 'm, entry: an event to an actor'],
-    ['sendParent', { exit: sendParent({ type: 'y' }) }, 'm, exit: an event to an actor'],
-    ['spawnChild', { on: { go: { actions: spawnChild(work) } } }, 'm, on go: a child actor'],
-    ['stopChild', { entry: stopChild('x') }, 'm, entry: there are no child actors'],
+    ['spawnChild', { on: { go: { actions: spawnChild(work) } } }, 'm, on go: invokes inline'],
+    ['a missing child', { entry: spawnChild('job') }, 'm, entry: actor job has no implementation'],
+    [
+      'a missing delay of sendTo',
+      { entry: sendTo('x', { type: 'y' }, { delay: 'soon' as never }) },
+      'm, entry: delay soon has no implementation',
+    ],
+    [
+      'a problem in a child',
+      { invoke: { id: 'job', src: createMachine({ id: 'inner', entry: 'pay' }) } },
+      'm, child job, inner, entry: action pay has no implementation',
+    ],
     ['log', { entry: log('x') }, 'm, entry: every server would log it'],
     ['a function', { entry: () => {} }, 'm, entry: action entry is a plain function'],
     ['an action without a name', { entry: [() => {}] }, 'an inline action is a plain function'],
@@ -116,14 +122,18 @@ describe('validateMachine', () => {
 });
 
 it.each([
-  ['a promise', fromPromise(async () => 1), 'activity()'],
-  ['a ticker', fromCallback(({ sendBack }) => sendBack({ type: 'tick' })), '`after`'],
-  ['an observable', fromObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })), '`after`'],
-  ['a reducer', fromTransition((state) => state, {}), '`after`'],
-  ['a machine', createMachine({}), 'a machine of its own'],
-])('the error for invoking %s suggests a replacement', (_, src, remedy) => {
+  ['a promise', fromPromise(async () => 1)],
+  ['a callback', fromCallback(({ sendBack }) => sendBack({ type: 'tick' }))],
+  ['an observable', fromObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) }))],
+])('invoking %s needs the effects option', (_, src) => {
   const machine = createMachine({ invoke: { src: src as never } });
-  const [finding] = validateMachine('order', machine);
-  expect(finding!.remedy).toContain(remedy);
-  expect(finding!.remedy.includes('activity()')).toBe(remedy === 'activity()');
+  expect(validateMachine('order', machine)[0]!.remedy).toContain("effects: 'leader'");
+  expect(validateMachine('order', machine, 'leader')).toEqual([]);
+});
+
+it.each([
+  ['a reducer', fromTransition((state) => state, {})],
+  ['a machine', createMachine({})],
+])('invoking %s needs no option', (_, src) => {
+  expect(validateMachine('order', createMachine({ invoke: { src: src as never } }))).toEqual([]);
 });

@@ -1,9 +1,9 @@
 /**
  * Static validation of a machine before a cluster starts. It finds constructs that would differ
  * between servers or run once on each of them. Actions that appear only at run time
- * (`enqueueActions`) are rejected by `hostedMachine.ts`.
+ * (`enqueueActions`), and logic that `spawn` starts, are checked by the step.
  */
-import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import {
   type BuiltInFunction,
   builtInActionTypes,
@@ -16,38 +16,55 @@ import {
   transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
 import { type ActivityWork, activityFunctionOf } from '../activities/activity.js';
+import { isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
-const activityRemedy = 'invoke an activity(), or send an event from outside';
-const emitRemedy = 'emit() an event, and run the side effect in a listener';
+/** What to do about an action or an actor that has side effects. */
+export const effectsRemedy = "give replicate() the option effects: 'leader'";
 
-/** The built-in actions that cannot be replicated, each with a reason and a remedy. */
-const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  [builtInActionTypes.sendTo]: ['an event to an actor would stay on one server', activityRemedy],
-  [builtInActionTypes.spawnChild]: [
-    'a child actor runs on every server, and is lost at a restart',
-    activityRemedy,
-  ],
-  [builtInActionTypes.stopChild]: ['there are no child actors', 'remove it'],
-  [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitRemedy],
-};
+const { sendTo, spawnChild, stopChild } = builtInActionTypes;
+const childActionTypes = new Set<unknown>([sendTo, spawnChild, stopChild]);
 
+/** Validates a machine and the machines that it invokes or spawns with `spawnChild`. */
 export function validateMachine(
   name: string,
   machine: AnyStateMachine,
-  _effects?: 'leader',
+  effects?: 'leader',
 ): readonly Finding[] {
-  return new MachineValidator(name, machine).findings;
+  return new MachineValidator({ name, effects, visited: new Set() }, machine).findings;
+}
+
+/** Whether a machine has a feature for which the releases without rules 4 refuse it. */
+export function needsActorSystem(machine: AnyStateMachine): boolean {
+  const options = { name: '', effects: undefined, visited: new Set<AnyStateMachine>() };
+  return new MachineValidator(options, machine).needsActorSystem;
+}
+
+/** Classifies logic. Logic other than a machine has side effects if it has a `start` function. */
+export function logicKindOf(logic: AnyActorLogic): 'machine' | 'reducer' | 'activity' | 'effect' {
+  if (isMachine(logic)) return 'machine';
+  if (activityFunctionOf(logic) !== undefined) return 'activity';
+  return logic.start === undefined ? 'reducer' : 'effect';
+}
+
+interface ValidatorOptions {
+  /** The name under which the root machine is replicated. */
+  readonly name: string;
+  readonly effects: 'leader' | undefined;
+  /** The machines that have been validated. A machine may be its own descendant. */
+  readonly visited: Set<AnyStateMachine>;
 }
 
 class MachineValidator {
   readonly findings: Finding[] = [];
-  readonly #machineName: string;
+  needsActorSystem = false;
+  readonly #options: ValidatorOptions;
   readonly #implementations: ReturnType<typeof implementationsOf>;
 
-  constructor(name: string, machine: AnyStateMachine) {
-    this.#machineName = name;
+  constructor(options: ValidatorOptions, machine: AnyStateMachine) {
+    this.#options = options;
+    options.visited.add(machine);
     this.#implementations = implementationsOf(machine);
     this.#checkContext(machine);
     this.#checkInvocations(machine);
@@ -55,7 +72,7 @@ class MachineValidator {
   }
 
   #report(state: string, reason: string, remedy: string): void {
-    this.findings.push({ machine: this.#machineName, state, reason, remedy });
+    this.findings.push({ machine: this.#options.name, state, reason, remedy });
   }
 
   #checkContext({ id, config }: AnyStateMachine): void {
@@ -70,16 +87,23 @@ class MachineValidator {
   }
 
   #checkInvocations(machine: AnyStateMachine): void {
-    for (const { state, id, source, work, logic, isMissing, systemId } of invocationsOf(machine)) {
-      const label = isInline(source) ? id : source;
-      if (isMissing) this.#reportMissing(state, 'actor', label);
-      else if (work === undefined) {
-        const reason = `invokes ${label}, which would run on every server`;
-        this.#report(state, reason, remedyFor(logic));
-      }
-      if (systemId === undefined) continue;
-      const reason = `${label} has the systemId ${systemId}`;
-      this.#report(state, reason, 'remove it: no actor can look it up');
+    for (const { state, id, source, work, logic, systemId } of invocationsOf(machine)) {
+      this.needsActorSystem ||= work === undefined || systemId !== undefined;
+      this.#checkChild(state, isInline(source) ? id : source, logic as AnyActorLogic | undefined);
+    }
+  }
+
+  #checkChild(location: string, label: string, logic: AnyActorLogic | undefined): void {
+    if (logic === undefined) return this.#reportMissing(location, 'actor', label);
+    if (logicKindOf(logic) === 'effect' && this.#options.effects === undefined) {
+      const remedy = isPromiseLogic(logic)
+        ? `wrap it in activity(), or ${effectsRemedy}`
+        : effectsRemedy;
+      this.#report(location, `invokes ${label}, which would run on every server`, remedy);
+    }
+    if (!isMachine(logic) || this.#options.visited.has(logic)) return;
+    for (const { state, reason, remedy } of new MachineValidator(this.#options, logic).findings) {
+      this.#report(`${location}, child ${label}, ${state}`, reason, remedy);
     }
   }
 
@@ -119,15 +143,27 @@ class MachineValidator {
     const name = nameOf(action);
     const implementation = name === undefined ? action : this.#implementations.actions[name];
     if (implementation === undefined) return this.#reportMissing(location, 'action', name!);
-    const { type, delay } = implementation as BuiltInFunction;
+    const { type, delay, src } = implementation as BuiltInFunction;
     if (!isBuiltInAction(implementation)) {
       const label = name ?? ((implementation as { name?: string }).name || 'an inline action');
       const reason = `action ${label} is a plain function: it would run on every server`;
-      return this.#report(location, reason, emitRemedy);
+      return this.#checkSideEffect(location, reason);
     }
-    const forbidden = forbiddenActions[String(type)];
-    if (forbidden !== undefined) this.#report(location, ...forbidden);
-    if (type === builtInActionTypes.raise && delay !== undefined) this.#checkDelay(location, delay);
+    if (type === builtInActionTypes.log) {
+      this.#checkSideEffect(location, 'every server would log it, and again at each replay');
+    }
+    this.needsActorSystem ||= childActionTypes.has(type);
+    if (delay !== undefined) this.#checkDelay(location, delay);
+    if (type !== spawnChild) return;
+    const isNamed = typeof src === 'string';
+    const logic = isNamed ? this.#implementations.actors[src] : src;
+    this.#checkChild(location, isNamed ? src : 'inline logic', logic as AnyActorLogic | undefined);
+  }
+
+  #checkSideEffect(location: string, reason: string): void {
+    this.needsActorSystem = true;
+    if (this.#options.effects !== undefined) return;
+    this.#report(location, reason, `emit() an event for a listener, or ${effectsRemedy}`);
   }
 
   #checkGuard(location: string, guard: unknown): void {
@@ -156,15 +192,6 @@ function nameOf(action: unknown): string | undefined {
   return typeof action === 'object' ? (action as { type: string }).type : undefined;
 }
 
-/** Suggests a replacement for an invoked actor that is not an activity. */
-function remedyFor(logic: unknown): string {
-  if (isPromiseLogic(logic)) return 'wrap it in activity(), which runs only on the leader';
-  if (Object(logic).root !== undefined) {
-    return 'replicate it as a machine of its own, and send it events from outside';
-  }
-  return 'use `after` for timers, and send external events with execute()';
-}
-
 export interface MachineInvocation {
   readonly state: string;
   readonly id: string;
@@ -172,7 +199,6 @@ export interface MachineInvocation {
   /** The activity's function; undefined if the actor is not an activity. */
   readonly work: ActivityWork | undefined;
   readonly logic: unknown;
-  readonly isMissing: boolean;
   readonly systemId: string | undefined;
 }
 
@@ -189,9 +215,8 @@ function invocationsUnder(
     const source = src as string;
     const nameOrLogic = invoked[index];
     const logic = typeof nameOrLogic === 'string' ? actors[nameOrLogic] : nameOrLogic;
-    const isMissing = logic === undefined;
     const work = activityFunctionOf(logic);
-    return { state: node.id, id, source, work, logic, isMissing, systemId };
+    return { state: node.id, id, source, work, logic, systemId };
   });
   const nestedInvocations = Object.values(node.states).flatMap((child) =>
     invocationsUnder(child, actors),

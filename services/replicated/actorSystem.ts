@@ -1,0 +1,668 @@
+/**
+ * Runs one step of an instance under rules 4, where an instance is a system of actors.
+ *
+ * The actors are XState's own, so mailboxes, `sendTo`, `stopChild` and error propagation behave as
+ * under `createActor`. Only their surroundings are replaced:
+ *
+ * - Actors are rebuilt from the stored state before the step, and packed again after it. Each has a
+ *   number that is unique in its instance; references and timers are stored with these numbers.
+ * - Delayed events become timer commands.
+ * - Logic with side effects is replaced by a stand-in, which is driven by the activity's reports.
+ * - Plain function actions are collected for the leader instead of being run.
+ *
+ * An error in a child goes to its parent, as in XState. An error that reaches the root, a value
+ * that is not data, and an exceeded limit refuse the whole step.
+ */
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyActorScope,
+  type AnyMachineSnapshot,
+  createActor,
+  type EventObject,
+} from 'xstate';
+import {
+  activeNodes,
+  type BoundAction,
+  builtInActionTypes,
+  HostedSystem,
+  hostedActor,
+  parseBuiltInEvent,
+  type ScheduledEvent,
+  type SystemHost,
+} from '../../machines/xstateInternals.js';
+import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
+import { childLogicsOf } from './packing/childLogic.js';
+import { asData, withActors } from './packing/extensions.js';
+import { type Packed, pack, unpack } from './packing/pack.js';
+import {
+  type PackedActor,
+  type PackedMachineState,
+  type PackedState,
+  packSnapshot,
+  type References,
+  resolveMachineState,
+  sessionIdOf,
+  templateOf,
+} from './packing/packedState.js';
+import type { Activity } from './state/instance.js';
+import {
+  type ActivityEvent,
+  activityEventTypes,
+  type Delivery,
+  type LeaderAction,
+  type StartedActivity,
+  type StepBase,
+  type StepResult,
+  type TimerCommand,
+  timerDelayMs,
+} from './stepResult.js';
+import { now } from './validation/stepContext.js';
+import { effectsRemedy } from './validation/validateMachine.js';
+
+/** Limits on the actors of one instance. A step that exceeds one is refused. */
+export const systemLimits = {
+  actorsMax: 1_000,
+  /** How deeply children may be nested, and how long a chain of sends may be. Both use the stack. */
+  depthMax: 64,
+  /** The most events that actors may send each other in one step. */
+  sendsMax: 10_000,
+} as const;
+
+export interface SystemOptions {
+  readonly root: HostedChart;
+  /** The `effects` option of `replicate`. */
+  readonly effects: 'leader' | undefined;
+}
+
+/** A child that an upgrade starts. */
+export interface NewInvocation {
+  readonly parent: number;
+  readonly id: string;
+  readonly src: string;
+  readonly systemId: string | undefined;
+  readonly isSynced: boolean;
+  input(snapshot: AnyMachineSnapshot, self: AnyActorRef): unknown;
+}
+
+interface Member {
+  readonly number: number;
+  readonly actor: AnyActorRef;
+  readonly parent: Member | undefined;
+  readonly src: string;
+  /** Undefined if the actor has ended and this version of the machine lacks its logic. */
+  readonly logic: HostedLogic | undefined;
+  /** The snapshot from before the step. Undefined if the step created the actor. */
+  before?: unknown;
+  /** The stored form of an ended actor whose snapshot this version cannot resolve. */
+  opaque?: PackedActor;
+}
+
+type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
+
+/** The type of the emitted events that are messages to other instances. */
+const messageType = 'xstate.replicated.message';
+
+export class ActorSystem implements SystemHost {
+  readonly #options: SystemOptions;
+  readonly #key: string;
+  readonly #system = new HostedSystem(this);
+  readonly #members = new Map<number, Member>();
+  readonly #references: References;
+  readonly #emitted: EventObject[] = [];
+  readonly #timers: PendingTimer[] = [];
+  readonly #effects: LeaderAction[] = [];
+  readonly #activityEvents: ActivityEvent[] = [];
+  #phase: 'restoring' | 'stepping' | 'over' = 'stepping';
+  #lastActor = -1;
+  #nextNumber = 0;
+  #sendCount = 0;
+  #sendDepth = 0;
+  #delivered: EventObject | undefined;
+  #receiver: AnyActorRef | undefined;
+  #isHandled = false;
+  /** The first reason to refuse the step. XState would catch it if it were only thrown. */
+  #refusal: Error | undefined;
+  /** The actors that the state being packed refers to. */
+  #reached: Set<Member> | undefined;
+  /** Where the events go that leader actions send after the step. */
+  #sendLater: ((delivery: Delivery) => void) | undefined;
+
+  /** A system runs one step: call one of `begin`, `deliver` and `invoke`, once. */
+  constructor(options: SystemOptions, key: string) {
+    this.#options = options;
+    this.#key = key;
+    const referenceTo = (number: number) => this.#referenceTo(number);
+    const extension = withActors((value) => this.#reach(value), referenceTo);
+    this.#references = { extension, referenceTo };
+  }
+
+  begin(input: unknown): StepResult {
+    const root = this.#system.createRoot(this.#options.root.machine, this.#key, input);
+    root.subscribe(errorObserver);
+    root.start();
+    return this.#finish(undefined);
+  }
+
+  deliver(base: StepBase, { event, to = 0 }: Delivery): StepResult {
+    const restored = this.#restore(base);
+    this.#receiver = this.#members.get(to)?.actor;
+    this.#delivered = unpack(event, 'event', this.#references.extension) as EventObject;
+    const { type, value } = this.#delivered as ReportEvent;
+    if (this.#receiver === undefined) return this.#finish(restored);
+    if (type !== activityEventTypes.event) this.relay(this.#receiver, this.#delivered);
+    else if (hostedActor.isRunning(this.#receiver)) {
+      this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
+    }
+    return this.#finish(restored);
+  }
+
+  /** Starts children in states that are active already. */
+  invoke(base: StepBase, invocations: readonly NewInvocation[]): StepResult {
+    const restored = this.#restore(base);
+    const children = invocations.map(({ parent: number, id, src, systemId, isSynced, input }) => {
+      const { actor: parent, logic } = this.#members.get(number)!;
+      const snapshot = parent.getSnapshot() as AnyMachineSnapshot;
+      const options = { id, src, parent, systemId, syncSnapshot: isSynced };
+      const child = createActor(childLogic(logic, src)!.original, {
+        ...options,
+        input: input(snapshot, parent),
+      } as never);
+      hostedActor.setSnapshot(parent, {
+        ...snapshot,
+        children: { ...snapshot.children, [id]: child },
+      });
+      return child;
+    });
+    for (const child of children) if (!hostedActor.isStopped(child)) child.start();
+    return this.#finish(restored);
+  }
+
+  // ---- restoring
+
+  /** Rebuilds the actors. Returns `base`, with an actor number for each activity. */
+  #restore(base: StepBase): StepBase {
+    this.#phase = 'restoring';
+    const { state, activities } = withActivityActors(base);
+    const { actors = [], lastActor = 0 } = state;
+    this.#lastActor = lastActor;
+    const actor = this.#system.createRoot(blankLogic, this.#key, undefined);
+    actor.subscribe(errorObserver);
+    actor.start();
+    const { root: logic } = this.#options;
+    const root = this.#add({ number: 0, actor, parent: undefined, src: '', logic });
+    for (const packed of actors) this.#restoreChild(packed);
+    // Contexts may refer to any actor, so the snapshots are resolved once all actors exist.
+    this.#setSnapshot(root, resolveMachineState(logic.machine, state, this.#references));
+    for (const packed of actors) this.#restoreSnapshot(packed, activities);
+    this.#phase = 'stepping';
+    return { ...base, activities };
+  }
+
+  #restoreChild({ number, parent: parentNumber, id, src, ...flags }: PackedActor): Member {
+    const parent = this.#members.get(parentNumber)!;
+    const logic = childLogic(parent.logic, src);
+    if (logic === undefined && flags.hasEnded !== true) {
+      throw new Error(`the child ${id} runs ${src}, which this version of the machine lacks`);
+    }
+    this.#nextNumber = number;
+    const { systemId, isSynced: syncSnapshot } = flags;
+    const options = { id, src, parent: parent.actor, systemId, syncSnapshot };
+    const actor = createActor(blankLogic, options as never);
+    if (flags.hasEnded === true) hostedActor.markStopped(actor);
+    else actor.start();
+    return this.#add({ number, actor, parent, src, logic });
+  }
+
+  #restoreSnapshot(packed: PackedActor, activities: readonly Activity[]): void {
+    const member = this.#members.get(packed.number)!;
+    const { logic } = member;
+    const { extension } = this.#references;
+    if (packed.state === undefined) {
+      const input = activities.find(({ actor }) => actor === packed.number)?.input;
+      const stored = {
+        ...blankSnapshot,
+        ...Object(unpack(packed.snapshot, 'snapshot', extension)),
+      };
+      const restored = logic?.kind === 'reducer' ? restoreReducer(logic.original, stored) : stored;
+      if (input !== undefined) Object.assign(restored, { input: unpack(input, 'input') });
+      return this.#setSnapshot(member, restored);
+    }
+    try {
+      const { machine } = logic as HostedChart;
+      this.#setSnapshot(member, resolveMachineState(machine, packed.state, this.#references));
+    } catch (error) {
+      if (packed.hasEnded !== true) throw error;
+      const { status, value, context, output } = packed.state;
+      const fields = { status, value, context, ...(output === undefined ? {} : { output }) };
+      const { state: _, ...header } = packed;
+      member.opaque = { ...header, snapshot: fields };
+      this.#setSnapshot(member, unpack(fields, 'snapshot', extension));
+    }
+  }
+
+  #setSnapshot(member: Member, snapshot: unknown): void {
+    hostedActor.setSnapshot(member.actor, snapshot);
+    member.before = snapshot;
+  }
+
+  /** Resolves a reference. An event from the leader may refer to an actor that is no longer stored. */
+  #referenceTo(number: number): AnyActorRef {
+    const known = this.#members.get(number);
+    if (known !== undefined) return known.actor;
+    const phase = this.#phase;
+    this.#phase = 'restoring';
+    const id = sessionIdOf(number);
+    const member = this.#restoreChild({ number, parent: 0, id, src: '', hasEnded: true });
+    this.#phase = phase;
+    this.#setSnapshot(member, { ...blankSnapshot, status: 'stopped' });
+    return member.actor;
+  }
+
+  #add(member: Member): Member {
+    const { actor, logic, number } = member;
+    this.#members.set(number, member);
+    if (logic === undefined) return member;
+    if (logic.kind === 'machine') hostedActor.setLogic(actor, logic.machine);
+    else if (logic.kind === 'reducer') hostedActor.setLogic(actor, isolatedReducer(logic.original));
+    else hostedActor.setLogic(actor, this.#activityStandIn(number));
+    hostedActor.intercept(
+      actor,
+      (action) => this.#mapAction(action),
+      (event) => this.#emit(number, event),
+    );
+    return member;
+  }
+
+  // ---- what XState's actors ask of their system
+
+  nextSessionId(): string {
+    if (this.#phase !== 'restoring') this.#nextNumber = ++this.#lastActor;
+    return sessionIdOf(this.#nextNumber);
+  }
+
+  onCreated(actor: AnyActorRef): void {
+    if (this.#phase === 'restoring') return;
+    const number = this.#nextNumber;
+    if (number === 0) {
+      this.#add({ number, actor, parent: undefined, src: '', logic: this.#options.root });
+      return;
+    }
+    try {
+      this.#add(this.#describeChild(actor, number));
+    } catch (error) {
+      this.#refusal ??= error as Error;
+      throw error;
+    }
+  }
+
+  #describeChild(actor: AnyActorRef, number: number): Member {
+    const parent = this.#memberOf(hostedActor.parentOf(actor))!;
+    const src = typeof actor.src === 'string' ? actor.src : nameOfLogic(parent, actor);
+    const logic = childLogic(parent.logic, src)!;
+    if (logic.kind === 'effect' && this.#options.effects === undefined) {
+      throw new Error(`child actor ${actor.id} would run on every server; ${effectsRemedy}`);
+    }
+    const member = { number, actor, parent, src, logic };
+    const { depthMax, actorsMax } = systemLimits;
+    if (pathOf(member).length > depthMax) {
+      throw new Error(`children are nested more than ${depthMax} deep`);
+    }
+    // Actors that end in this step still count here, so `#packState` checks the exact limit.
+    if (this.#members.size > 2 * actorsMax) throw tooManyActors();
+    return member;
+  }
+
+  onMicrostep(actor: AnyActorRef, event: EventObject, transitionCount: number): void {
+    if (actor !== this.#receiver) return;
+    // The first microstep is the event's own. Eventless transitions carry the same event.
+    this.#isHandled = event === this.#delivered && transitionCount > 0;
+    this.#receiver = undefined;
+  }
+
+  relay(target: AnyActorRef, event: EventObject): void {
+    if (this.#phase === 'restoring' || this.#refusal !== undefined) return;
+    const to = this.#memberOf(target)?.number;
+    if (this.#phase === 'over') {
+      const packed = pack(event, 'event', this.#references.extension);
+      return this.#sendLater?.({ event: packed, ...(to === 0 ? {} : { to }) });
+    }
+    const { sendsMax, depthMax } = systemLimits;
+    if (to === undefined) return this.#refuse(foreignTarget(event));
+    if (++this.#sendCount > sendsMax) {
+      return this.#refuse(`the actors sent each other more than ${sendsMax} events in one step`);
+    }
+    if (this.#sendDepth > 2 * depthMax) {
+      return this.#refuse(`an event was passed along more than ${2 * depthMax} actors in one step`);
+    }
+    if (hostedActor.isStopped(target)) return;
+    this.#sendDepth++;
+    try {
+      hostedActor.enqueue(target, event);
+    } finally {
+      this.#sendDepth--;
+    }
+  }
+
+  schedule(timer: ScheduledEvent): void {
+    if (this.#memberOf(timer.target) === undefined) this.#refuse(foreignTarget(timer.event));
+    else this.#timers.push(timer);
+  }
+
+  cancel(source: AnyActorRef, id: string): void {
+    this.#timers.push({ type: 'cancel', id, actor: this.#numberOf(source) });
+  }
+
+  cancelAll(source: AnyActorRef): void {
+    const actor = this.#numberOf(source);
+    if (actor !== undefined) this.#timers.push({ type: 'cancelAll', actor });
+  }
+
+  #refuse(reason: string): void {
+    this.#refusal ??= new Error(reason);
+  }
+
+  #memberOf(value: unknown): Member | undefined {
+    const sessionId = (value as Partial<AnyActorRef> | undefined)?.sessionId;
+    if (typeof sessionId !== 'string') return undefined;
+    const member = this.#members.get(Number(sessionId.slice(2)));
+    return member?.actor === value ? member : undefined;
+  }
+
+  /** Returns an actor's number as timers store it: undefined for the root. */
+  #numberOf(actor: AnyActorRef): number | undefined {
+    return this.#memberOf(actor)!.number || undefined;
+  }
+
+  /** Lets XState execute its own actions, and keeps the others for the leader. */
+  #mapAction(action: BoundAction): BoundAction {
+    const { type, exec, info, params } = action;
+    if (replicatedActionTypes.has(type)) return action;
+    if (exec === undefined) this.#refuse(`action ${type} has no implementation`);
+    else if (this.#options.effects === undefined) {
+      this.#refuse(`action ${type} would happen on every server; ${effectsRemedy}`);
+    }
+    const effect: LeaderAction = (send) => {
+      this.#sendLater = send;
+      return exec!(info, params);
+    };
+    return { ...action, exec: () => this.#effects.push(effect) };
+  }
+
+  #emit(actorNumber: number, event: Partial<EventObject> | undefined): void {
+    if (typeof event?.type !== 'string') {
+      this.#refuse('an emitted event must be an object with a type');
+    }
+    // As in XState, the listeners of the root do not receive what its children emit.
+    else if (actorNumber === 0 || event.type === messageType)
+      this.#emitted.push(event as EventObject);
+  }
+
+  /** Returns logic whose snapshots follow the reports of an activity that the leader runs. */
+  #activityStandIn(actor: number): AnyActorLogic {
+    const transition = (snapshot: object, event: ReportEvent, { self }: AnyActorScope): object => {
+      if (event.type === 'xstate.stop') return { ...snapshot, status: 'stopped', input: undefined };
+      const type = event === this.#delivered && self === this.#receiver ? event.type : '';
+      switch (parseBuiltInEvent(type)?.kind ?? type) {
+        case 'done':
+          return { ...snapshot, status: 'done', output: event.output, input: undefined };
+        case 'error':
+          return { ...snapshot, status: 'error', error: event.error, input: undefined };
+        case activityEventTypes.snapshot:
+          return { ...snapshot, context: event.value };
+        default:
+          this.#activityEvents.push({ actor, event });
+          return snapshot;
+      }
+    };
+    const getInitialSnapshot = (_: unknown, input: unknown) => ({ ...blankSnapshot, input });
+    return { ...blankLogic, transition, getInitialSnapshot } as AnyActorLogic;
+  }
+
+  // ---- packing
+
+  #finish(base: StepBase | undefined): StepResult {
+    this.#phase = 'over';
+    if (this.#refusal !== undefined) throw this.#refusal;
+    const root = this.#members.get(0)!;
+    const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
+    if (status === 'error' && !this.#isActivityError(error)) throw error;
+    const isChanged = base === undefined || this.#hasChanges();
+    const activities = base?.activities ?? [];
+    const activityEvents = this.#activityEvents;
+    // An event for an activity may hold references, through which the activity sends later.
+    if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
+    this.#reached = new Set();
+    const timers = this.#timers.map((timer) => ('type' in timer ? timer : this.#packTimer(timer)));
+    return {
+      state: isChanged ? this.#packState(root, base?.timers ?? []) : base.state,
+      isChanged,
+      handled: this.#isHandled,
+      emitted: this.#emitted.map((event) => copyAsData(event, 'an emitted event')),
+      timers,
+      kept: activities.every(this.#isRunning) ? activities : activities.filter(this.#isRunning),
+      started: this.#startedActivities(),
+      effects: this.#effects,
+      activityEvents,
+    };
+  }
+
+  readonly #isRunning = ({ actor }: Activity): boolean =>
+    hostedActor.isRunning(this.#members.get(actor!)!.actor);
+
+  /** Whether an error is the one that the delivered event reports, so no `onError` handled it. */
+  #isActivityError(error: unknown): boolean {
+    const event = this.#delivered as ReportEvent | undefined;
+    return parseBuiltInEvent(event?.type ?? '')?.kind === 'error' && event!.error === error;
+  }
+
+  #hasChanges(): boolean {
+    if (this.#emitted.length + this.#timers.length > 0) return true;
+    for (const { actor, before } of this.#members.values()) {
+      if (actor.getSnapshot() !== before) return true;
+    }
+    return false;
+  }
+
+  #packTimer({ source, target, event, delay, id }: ScheduledEvent): TimerCommand {
+    const [actor, to] = [this.#numberOf(source), this.#numberOf(target)];
+    const builtIn = parseBuiltInEvent(event.type);
+    const isNamedAfter = builtIn?.kind === 'after' && !builtIn.about.startsWith(`${delay}.`);
+    return {
+      type: 'arm',
+      id,
+      delayMs: timerDelayMs(delay),
+      event: pack(event, `the event of timer ${id ?? event.type}`, this.#references.extension),
+      ...(actor === undefined ? {} : { actor }),
+      ...(to === undefined ? {} : { to }),
+      ...(isNamedAfter ? { armedMs: now() } : {}),
+    };
+  }
+
+  #startedActivities(): readonly StartedActivity[] {
+    const started: StartedActivity[] = [];
+    for (const member of this.#members.values()) {
+      const { actor, before, logic, number } = member;
+      if (before !== undefined || logic?.kind === 'machine' || logic?.kind === 'reducer') continue;
+      if (!hostedActor.isRunning(actor)) continue;
+      const { id } = actor;
+      const { input } = actor.getSnapshot() as { readonly input: unknown };
+      const packed =
+        input === undefined ? {} : { input: pack(input, `the input of ${id}`, asData) };
+      started.push({ id, source: activitySource(pathOf(member)), ...packed, actor: number });
+    }
+    return started;
+  }
+
+  /** Returns the number of an actor of this instance, and notes that the state refers to it. */
+  #reach(value: object): number | undefined {
+    const member = this.#memberOf(value);
+    if (member !== undefined) this.#reached!.add(member);
+    return member?.number;
+  }
+
+  #packState(root: Member, timers: StepBase['timers']): PackedState {
+    const state = this.#packMachine(root);
+    if (this.#lastActor === 0) return state;
+    const reached = this.#reached!;
+    // The event of a pending timer may hold the last reference to an actor that has ended.
+    const { extension } = this.#references;
+    for (const { event } of timers) pack(unpack(event, 'event', extension), 'event', extension);
+    for (const member of this.#members.values()) {
+      const { actor } = member;
+      if (hostedActor.isRunning(actor) || this.#system.systemIdOf(actor) !== undefined) {
+        reached.add(member);
+      }
+    }
+    const actors: PackedActor[] = [];
+    // Packing an actor adds the actors that it refers to, and the loop then visits them too.
+    for (const member of reached) if (member !== root) actors.push(this.#packChild(member));
+    if (actors.length > systemLimits.actorsMax) throw tooManyActors();
+    actors.sort((a, b) => a.number - b.number);
+    return { ...state, ...(actors.length === 0 ? {} : { actors }), lastActor: this.#lastActor };
+  }
+
+  #packChild(member: Member): PackedActor {
+    const { number, actor, src, logic, opaque } = member;
+    const systemId = this.#system.systemIdOf(actor);
+    const header = {
+      number,
+      parent: this.#reach(member.parent!.actor)!,
+      id: actor.id,
+      src,
+      ...(systemId === undefined ? {} : { systemId }),
+      ...(hostedActor.isSynced(actor) ? { isSynced: true as const } : {}),
+      ...(hostedActor.isRunning(actor) ? {} : { hasEnded: true as const }),
+    };
+    if (opaque !== undefined) return opaque;
+    try {
+      const hasStates = logic?.kind === 'machine' && 'machine' in actor.getSnapshot();
+      if (hasStates) return { ...header, state: this.#packMachine(member) };
+      return { ...header, snapshot: this.#packOtherSnapshot(member) };
+    } catch (error) {
+      if (error instanceof Error) error.message = `child ${actor.id}: ${error.message}`;
+      throw error;
+    }
+  }
+
+  #packMachine({ actor, logic }: Member): PackedMachineState {
+    const snapshot = actor.getSnapshot() as AnyMachineSnapshot;
+    const state = packSnapshot(snapshot, this.#references.extension);
+    const order = (logic as HostedChart).isOrderSensitive ? entryOrderOf(snapshot) : undefined;
+    const children = Object.entries(snapshot.children as object).map(([id, child]) => {
+      if (child === undefined) throw new Error(`the child ${id} has no implementation`);
+      return [id, this.#reach(child)!] as const;
+    });
+    if (order === undefined && children.length === 0) return state;
+    return {
+      ...state,
+      ...(order === undefined ? {} : { order }),
+      ...(children.length === 0 ? {} : { childIds: children }),
+    };
+  }
+
+  #packOtherSnapshot({ actor, logic }: Member): Packed {
+    const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
+    let fields: object = { ...snapshot, input: undefined };
+    if (logic?.kind === 'reducer') fields = logic.original.getPersistedSnapshot(snapshot);
+    // The outcome of an `activity()` may be large or secret, and clients receive the state.
+    if (logic?.kind === 'activity') fields = { status: snapshot['status'] };
+    const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
+    return pack(Object.fromEntries(defined), 'snapshot', this.#references.extension);
+  }
+}
+
+interface ReportEvent extends EventObject {
+  readonly output?: unknown;
+  readonly error?: unknown;
+  readonly value?: unknown;
+}
+
+const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
+
+/** The logic with which a stored actor is started, so that its own logic does not start again. */
+const blankLogic: AnyActorLogic = {
+  transition: (snapshot) => snapshot,
+  getInitialSnapshot: () => blankSnapshot,
+  getPersistedSnapshot: (snapshot) => snapshot,
+};
+
+/** Without an error observer, XState throws the error of a root actor globally. */
+const errorObserver = { error: () => {} };
+
+const { cancel, emit, raise, sendTo, spawnChild, stopChild } = builtInActionTypes;
+const replicatedActionTypes = new Set<string>([cancel, emit, raise, sendTo, spawnChild, stopChild]);
+
+/** Gives actors to the activities that began under rules 1 and 2, which the state does not list. */
+function withActivityActors(base: StepBase): StepBase {
+  if (base.activities.every(({ actor }) => actor !== undefined)) return base;
+  const actors = [...(base.state.actors ?? [])];
+  const children = [...(base.state.childIds ?? [])];
+  let lastActor = base.state.lastActor ?? 0;
+  const activities = base.activities.map((activity) => {
+    if (activity.actor !== undefined) return activity;
+    const { id, source: src } = activity;
+    actors.push({ number: ++lastActor, parent: 0, id, src, snapshot: { status: 'active' } });
+    children.push([id, lastActor]);
+    return { ...activity, actor: lastActor };
+  });
+  return { ...base, state: { ...base.state, childIds: children, actors, lastActor }, activities };
+}
+
+/** Finds the name of logic that was passed to `spawn` or `spawnChild` as an object. */
+function nameOfLogic({ logic }: Member, actor: AnyActorRef): string {
+  const spawned = hostedActor.logicOf(actor);
+  if (logic?.kind === 'machine') {
+    for (const [name, known] of childLogicsOf(logic.original)) if (known === spawned) return name;
+  }
+  const reason = `the logic of child ${actor.id} has no name, so no server could find it again`;
+  throw new Error(`${reason}; list it in setup({ actors })`);
+}
+
+function pathOf(member: Member): string[] {
+  return member.parent === undefined ? [] : [...pathOf(member.parent), member.src];
+}
+
+function entryOrderOf(snapshot: AnyMachineSnapshot): readonly string[] | undefined {
+  if (snapshot.status !== 'active') return undefined;
+  const atomicIds = (of: AnyMachineSnapshot) =>
+    activeNodes(of).flatMap((node) => (Object.keys(node.states).length === 0 ? node.id : []));
+  const implied = atomicIds(templateOf(snapshot.machine, snapshot.value));
+  const isImplied = atomicIds(snapshot).every((id, index) => id === implied[index]);
+  return isImplied ? undefined : activeNodes(snapshot).map(({ id }) => id);
+}
+
+/** Wraps a reducer, so that its actors do not share an initial context that they may mutate. */
+function isolatedReducer(logic: AnyActorLogic): AnyActorLogic {
+  return {
+    ...logic,
+    transition: (snapshot, event, scope) => logic.transition(snapshot, event, scope),
+    getInitialSnapshot: (scope, input) => copyPlainParts(logic.getInitialSnapshot(scope, input)),
+  };
+}
+
+/** Copies arrays, plain objects, Maps and Sets deeply, and shares everything else. */
+function copyPlainParts<T>(value: T): T {
+  if (Array.isArray(value)) return value.map(copyPlainParts) as T;
+  if (value instanceof Map) return new Map(copyPlainParts([...value])) as T;
+  if (value instanceof Set) return new Set(copyPlainParts([...value])) as T;
+  if (typeof value !== 'object' || value?.constructor !== Object) return value;
+  return Object.fromEntries(copyPlainParts(Object.entries(value))) as T;
+}
+
+function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): object {
+  return logic.restoreSnapshot?.(persisted, undefined as never) ?? persisted;
+}
+
+/** Checks that an event can leave its instance, and turns its errors into plain objects. */
+function copyAsData(event: EventObject, path: string): EventObject {
+  return unpack(pack(event, path, asData), path) as EventObject;
+}
+
+function foreignTarget({ type }: EventObject): string {
+  return `the target of the event ${type} is not an actor of this instance`;
+}
+
+function tooManyActors(): Error {
+  return new Error(`an instance has more than ${systemLimits.actorsMax} children`);
+}

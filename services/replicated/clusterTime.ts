@@ -1,0 +1,19 @@
+/** Lets the guards that `snapshot.can` evaluates see the cluster's time instead of the client's. */
+import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { withLogTime } from './sandbox/nondeterminismGuards.js';
+import { withStepContext } from './validation/stepContext.js';
+
+/**
+ * Returns a copy of a snapshot whose `can` runs as a step would at `clusterNowMs()`. A guard that
+ * draws random values gets other ones than the step will.
+ */
+export function withClusterTime<S extends AnyMachineSnapshot>(
+  snapshot: S,
+  clusterNowMs: () => number,
+): S {
+  const can = (event: EventObject): boolean => {
+    const source = { at: clusterNowMs(), seed: 0, salt: '' };
+    return withStepContext(source, () => withLogTime(source, true, () => snapshot.can(event)));
+  };
+  return { ...snapshot, can };
+}

@@ -1,0 +1,57 @@
+/** Detects steps whose result does not follow from their input. */
+import { pack } from './packing/pack.js';
+import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
+import type { StepResult } from './stepResult.js';
+
+/**
+ * How many kinds of step the determinism check remembers. A limit is needed because clients may
+ * send any number of event types.
+ */
+const checkedKindsMax = 1_000;
+
+type Step = () => StepResult;
+
+/**
+ * Runs the first step of each kind twice and compares the results. This catches nondeterminism that
+ * `nondeterminismGuards.ts` cannot, such as an imported random generator or a variable outside the
+ * machine.
+ */
+export class DeterminismCheck {
+  readonly #checkedKinds = new Set<string>();
+
+  /**
+   * Runs `step`. If no step of this `kind` has passed the check yet, runs it a second time and
+   * throws if the two results differ.
+   */
+  run(kind: string, step: Step, prepareRepeat: () => Step): StepResult {
+    if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
+    // Copy the input for the second run first, because the first run may mutate it.
+    const repeat = prepareRepeat();
+    const first = step();
+    const secondResult = repeat();
+    if (serializeResult(first) !== serializeResult(secondResult))
+      throw new NotDeterministic(describeDifference(first, secondResult), determinismRemedy);
+    this.#checkedKinds.add(kind);
+    return first;
+  }
+}
+
+const determinismRemedy = 'the global Date, Math.random() and crypto, and no outside state';
+
+function serializeResult(result: StepResult): string {
+  return JSON.stringify({
+    ...result,
+    effects: result.effects.length,
+    activityEvents: result.activityEvents.map(({ actor, event }) => [actor, event.type]),
+    emitted: result.emitted.map((event) => pack(event, 'event')),
+  });
+}
+
+function describeDifference(first: StepResult, second: StepResult): string {
+  const [left, right] = [first, second].map((result) => Object(result.state.context) as object);
+  const differs = (name: string) =>
+    JSON.stringify(Reflect.get(left!, name)) !== JSON.stringify(Reflect.get(right!, name));
+  const name = Object.keys(left!).find(differs);
+  const subject = name === undefined ? 'the result' : `context.${name}`;
+  return `${subject} differs when the same step is repeated, so servers would diverge`;
+}

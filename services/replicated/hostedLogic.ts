@@ -1,0 +1,81 @@
+/** Prepares the logic of an instance's actors for hosting: the root's, and that of any child. */
+import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
+import { reconfigured } from '../../machines/xstateInternals.js';
+import { childLogicsOf, isMachine } from './packing/childLogic.js';
+import { withErrors } from './packing/extensions.js';
+import { pack, unpack } from './packing/pack.js';
+import { limits } from './sandbox/limits.js';
+import { logicKindOf } from './validation/validateMachine.js';
+
+export type HostedLogic =
+  | {
+      readonly kind: 'machine';
+      readonly original: AnyStateMachine;
+      /** The copy that runs. */
+      readonly machine: AnyStateMachine;
+      /** Whether the order in which states were entered can affect a later step. */
+      readonly isOrderSensitive: boolean;
+    }
+  /** Pure logic such as `fromTransition`, which every server runs. */
+  | { readonly kind: 'reducer'; readonly original: AnyActorLogic }
+  /** Logic with side effects, which only the leader runs: `activity()`, or any other. */
+  | { readonly kind: 'activity' | 'effect'; readonly original: AnyActorLogic };
+
+export type HostedChart = HostedLogic & { readonly kind: 'machine' };
+
+const hostedByOriginal = new WeakMap<AnyActorLogic, HostedLogic>();
+
+export function hostLogic(original: AnyActorLogic): HostedLogic {
+  let hosted = hostedByOriginal.get(original);
+  if (hosted !== undefined) return hosted;
+  hosted = isMachine(original)
+    ? {
+        kind: 'machine',
+        original,
+        machine: isolatedCopy(original),
+        isOrderSensitive: hasEventlessRegion(original.root, false),
+      }
+    : { kind: logicKindOf(original) as 'reducer', original };
+  hostedByOriginal.set(original, hosted);
+  return hosted;
+}
+
+/** Returns the logic that a parent has under this name. */
+export function childLogic(parent: HostedLogic | undefined, src: string): HostedLogic | undefined {
+  if (parent?.kind !== 'machine') return undefined;
+  const logic = childLogicsOf(parent.original).get(src);
+  return logic === undefined ? undefined : hostLogic(logic);
+}
+
+/** Returns the `source` of an activity, from the `src` of each actor between it and the root. */
+export function activitySource(path: readonly string[]): string {
+  return path.length === 1 ? path[0]! : JSON.stringify(path);
+}
+
+/** The inverse of `activitySource`. Returns undefined if this machine has no such logic. */
+export function logicAtSource(root: HostedChart, source: string): HostedLogic | undefined {
+  const direct = childLogic(root, source);
+  if (direct !== undefined || !source.startsWith('["')) return direct;
+  return (JSON.parse(source) as string[]).reduce<HostedLogic | undefined>(childLogic, root);
+}
+
+function hasEventlessRegion(node: AnyStateNode, isInParallel: boolean): boolean {
+  if (isInParallel && node.always !== undefined) return true;
+  const areRegions = isInParallel || node.type === 'parallel';
+  return Object.values(node.states).some((child) => hasEventlessRegion(child, areRegions));
+}
+
+/** Copies a machine, with a fresh initial context per actor and a limit on microsteps. */
+function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
+  const { config } = machine;
+  const context = config.context as unknown;
+  const { microstepsMax } = limits;
+  const { maxIterations = microstepsMax } = config.options ?? {};
+  const options = { ...config.options, maxIterations: Math.min(maxIterations, microstepsMax) };
+  if (typeof context === 'function' || context === undefined) {
+    return reconfigured(machine, { options });
+  }
+  const text = JSON.stringify(pack(context, 'context', withErrors));
+  const freshContext = () => unpack(JSON.parse(text), 'context', withErrors);
+  return reconfigured(machine, { options, context: freshContext });
+}

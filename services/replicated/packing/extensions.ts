@@ -1,0 +1,77 @@
+/**
+ * Extensions of `pack` for the values that rules 4 add:
+ *
+ * | value                       | as JSON                                                   |
+ * | --------------------------- | --------------------------------------------------------- |
+ * | an `Error`                  | `{ "$error": { "name", "message", "cause", its fields } }` |
+ * | a reference to an actor     | `{ "$actor": 3 }`, the actor's number within its instance |
+ */
+import { type Extension, NotPackable, type Packed, type PackPart } from './pack.js';
+
+/** Keeps errors, without their stack and their fields that are not data. */
+export const withErrors: Extension = {
+  pack: (value, path, packPart) =>
+    value instanceof Error ? { $error: errorFields(value, path, packPart) } : undefined,
+  unpack: (tag, content, unpackPart) =>
+    tag === '$error' ? reviveError(Object(unpackPart(content))) : undefined,
+};
+
+/** For values that leave their instance: errors become plain objects, and actors are refused. */
+export const asData: Extension = {
+  pack(value, path, packPart) {
+    if (value instanceof Error) return errorFields(value, path, packPart);
+    if (!('sessionId' in value && 'getSnapshot' in value)) return undefined;
+    throw new NotPackable(path, 'an actor reference cannot leave its instance; pass its id');
+  },
+  unpack: () => undefined,
+};
+
+/** Keeps errors, and the references for which `numberOf` returns a number. */
+export function withActors(
+  numberOf: (value: object) => number | undefined,
+  referenceTo: (number: number) => object,
+): Extension {
+  return {
+    pack(value, path, packPart) {
+      const number = numberOf(value);
+      return number === undefined ? withErrors.pack(value, path, packPart) : { $actor: number };
+    },
+    unpack: (tag, content, unpackPart) =>
+      tag === '$actor' && Number.isSafeInteger(content)
+        ? referenceTo(content as number)
+        : withErrors.unpack(tag, content, unpackPart),
+  };
+}
+
+/** The errors that are being packed. A field that leads back to one of them is left out. */
+const openErrors = new Set<Error>();
+
+function errorFields(error: Error, path: string, packPart: PackPart): Packed {
+  if (openErrors.has(error)) throw new NotPackable(path, 'a circular error');
+  const fields: Record<string, Packed> = { name: `${error.name}`, message: `${error.message}` };
+  openErrors.add(error);
+  try {
+    for (const name of [...Object.keys(error), 'cause', 'errors']) {
+      if (name in fields || name === 'stack' || !(name in error)) continue;
+      try {
+        fields[name] = packPart(Reflect.get(error, name), `${path}.${name}`);
+      } catch (problem) {
+        if (!(problem instanceof NotPackable)) throw problem;
+      }
+    }
+  } finally {
+    openErrors.delete(error);
+  }
+  return fields;
+}
+
+const builtInErrors = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError];
+
+/** Builds an error. Its stack has no frames, because they would differ between servers. */
+function reviveError({ name, message, cause, ...fields }: Record<string, unknown>): Error {
+  const Class = builtInErrors.find((builtIn) => builtIn.name === name) ?? Error;
+  const error = new Class(`${message}`, cause === undefined ? undefined : { cause });
+  if (error.name !== name) error.name = `${name}`;
+  error.stack = `${error.name}: ${error.message}`;
+  return Object.assign(error, fields);
+}

@@ -1,0 +1,164 @@
+/**
+ * Steps an instance under rules 1 and 2, where it is a single actor whose only children are
+ * activities. Logs of those rules must apply as they did, so this file must keep its behaviour.
+ * `actorSystem.ts` has the step of rules 4.
+ */
+import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import {
+  activeNodes,
+  type BuiltInActionParams,
+  builtInActionTypes,
+  type ExecutedAction,
+  inertScope,
+  onTransitionsTaken,
+} from '../../machines/xstateInternals.js';
+import { pack } from './packing/pack.js';
+import { packSnapshot, resolveSnapshot } from './packing/packedState.js';
+import {
+  type StartedActivity,
+  type StepBase,
+  type StepResult,
+  type TimerCommand,
+  timerDelayMs,
+} from './stepResult.js';
+import { invocationsOf } from './validation/validateMachine.js';
+
+export class SingleActorStepper {
+  readonly #machine: AnyStateMachine;
+  readonly #scope: AnyActorScope;
+  readonly #activitySources: ReadonlySet<string>;
+  readonly #invocationIds: ReadonlySet<string>;
+  #emitted: EventObject[] = [];
+  #timers: TimerCommand[] = [];
+  #started: StartedActivity[] = [];
+  /** Whether the step's first microstep took a transition. Undefined before that microstep. */
+  #isHandled: boolean | undefined;
+
+  constructor(machine: AnyStateMachine) {
+    this.#machine = machine;
+    const invocations = invocationsOf(machine);
+    this.#activitySources = new Set(invocations.map(({ source }) => source));
+    this.#invocationIds = new Set(invocations.map(({ id }) => id));
+    this.#scope = restrictedScope(machine, (action) => this.#recordAction(action));
+    onTransitionsTaken(this.#scope, ({ length }) => (this.#isHandled ??= length > 0));
+  }
+
+  begin(input: unknown): StepResult {
+    this.#reset();
+    const snapshot = this.#machine.getInitialSnapshot(this.#scope, input) as AnyMachineSnapshot;
+    if (snapshot.status === 'error') throw snapshot.error;
+    return this.#result(snapshot, []);
+  }
+
+  deliver({ state, activities }: StepBase, event: EventObject): StepResult {
+    this.#reset();
+    const before = resolveSnapshot(this.#machine, state);
+    const after = this.#machine.transition(before, event, this.#scope) as AnyMachineSnapshot;
+    const hasEffects = this.#emitted.length + this.#timers.length + this.#started.length > 0;
+    if (after !== before || hasEffects) return this.#result(after, activities);
+    const nothing = { emitted: [], timers: [], started: [], effects: [], activityEvents: [] };
+    const handled = this.#isHandled === true;
+    return { state, isChanged: false, handled, kept: activities, ...nothing };
+  }
+
+  #reset(): void {
+    this.#emitted = [];
+    this.#timers = [];
+    this.#started = [];
+    this.#isHandled = undefined;
+  }
+
+  #result(snapshot: AnyMachineSnapshot, activities: StepBase['activities']): StepResult {
+    const child = Object.keys(snapshot.children).find((id) => !this.#invocationIds.has(id));
+    if (child !== undefined) throw needsNewerRules(`child actor ${child} would run`);
+    const invocations = this.#activeInvocations(snapshot);
+    // Keep the last invocation of each id, and drop those whose state was exited in the same step.
+    const started = this.#started.filter(
+      ({ id }, index, all) =>
+        invocations.includes(id) && !all.slice(index + 1).some((later) => later.id === id),
+    );
+    return {
+      state: packSnapshot(snapshot),
+      isChanged: true,
+      handled: this.#isHandled === true,
+      emitted: this.#emitted,
+      timers: this.#timers,
+      kept: activities.filter(
+        ({ id }) => invocations.includes(id) && !started.some((activity) => activity.id === id),
+      ),
+      started,
+      effects: [],
+      activityEvents: [],
+    };
+  }
+
+  #activeInvocations(snapshot: AnyMachineSnapshot): readonly string[] {
+    if (this.#invocationIds.size === 0 || snapshot.status !== 'active') return [];
+    return activeNodes(snapshot).flatMap((node) => node.invoke.map(({ id }) => id));
+  }
+
+  #recordAction({ type, params }: ExecutedAction): void {
+    const actionParams = params as BuiltInActionParams;
+    switch (type) {
+      // An activity ends when its state is exited, and `#activeInvocations` detects that.
+      case builtInActionTypes.stopChild:
+        return;
+      case builtInActionTypes.spawnChild:
+        return this.#recordInvocation(actionParams);
+      case builtInActionTypes.emit:
+        return this.#emit(actionParams.event);
+      case builtInActionTypes.raise:
+        return this.#armTimer(actionParams);
+      case builtInActionTypes.cancel:
+        this.#timers.push({ type: 'cancel', id: actionParams.sendId });
+        return;
+      default:
+        throw needsNewerRules(`action ${type} would happen`);
+    }
+  }
+
+  #emit(event: Partial<EventObject> | undefined): void {
+    if (typeof event?.type !== 'string')
+      throw new Error('an emitted event must be an object with a type');
+    // Check that the event is serializable, because remote watchers receive it too.
+    pack(event, 'an emitted event');
+    this.#emitted.push(event as EventObject);
+  }
+
+  #recordInvocation({ id = '', src: source, input }: BuiltInActionParams): void {
+    if (!this.#activitySources.has(source) || !this.#invocationIds.has(id)) {
+      throw needsNewerRules(`child actor ${id} would run`);
+    }
+    const packed = input === undefined ? {} : { input: pack(input, `the input of ${id}`) };
+    this.#started.push({ id, source, ...packed });
+  }
+
+  /** Records a `raise` that has a delay. XState handles one without a delay within the step. */
+  #armTimer({ event, id, delay }: BuiltInActionParams): void {
+    if (delay === undefined) return;
+    const delayMs = timerDelayMs(delay);
+    const packed = pack(event, `the event of timer ${id ?? event.type}`);
+    this.#timers.push({ type: 'arm', id, delayMs, event: packed });
+  }
+}
+
+export const olderServerReason = 'a server of the cluster may run an earlier release of raftchart';
+
+function needsNewerRules(problem: string): Error {
+  return new Error(`${problem} on every server: ${olderServerReason}`);
+}
+
+/** Returns an inert actor scope whose `self.send` and `self.getSnapshot` throw. */
+function restrictedScope(
+  machine: AnyStateMachine,
+  perform: (action: ExecutedAction) => void,
+): AnyActorScope {
+  const scope = inertScope(machine, undefined, perform);
+  const forbid = (name: string) => (): never => {
+    throw new Error(
+      `self.${name}() is not allowed in a replicated machine; use raise() or the arguments`,
+    );
+  };
+  Object.assign(scope.self, { send: forbid('send'), getSnapshot: forbid('getSnapshot') });
+  return scope;
+}
