@@ -143,9 +143,8 @@ it('random charts with children behave as under createActor', async () => {
     }
   });
   await fc.assert(property, {
-    endOnFailure: true,
     seed: 1,
-    numRuns: inject('triesAll') ? 1_200 : 80,
+    numRuns: inject('triesAll') ? 1_200 : 110,
   });
   warn.mockRestore();
   expect([...seen].sort()).toEqual([

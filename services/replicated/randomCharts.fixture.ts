@@ -227,10 +227,13 @@ class ChartBuilder {
   #action(action: Action): unknown {
     switch (action.do) {
       case 'raise':
-        return raise({ type: action.type, timerId: action.id }, {
-          delay: action.delay,
-          id: action.id,
-        } as never);
+        return raise(
+          { type: action.type, timerId: action.id } as never,
+          {
+            delay: action.delay,
+            id: action.id,
+          } as never,
+        );
       case 'cancel':
         return cancel(action.id);
       case 'send': {

@@ -47,8 +47,11 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }
 
-/** How often the leader checks whether all servers support the newest rules, in ms. */
-const featureLevelPollMs = 250;
+/**
+ * How often the leader checks whether all servers support the newest rules, in ms. The interval
+ * starts short and doubles, because the servers of a new cluster connect within moments.
+ */
+const featureLevelPollMs = { first: 10, max: 250 };
 
 /**
  * Returns the command that moves the log to the newest step semantics that the cluster's feature
@@ -72,15 +75,16 @@ export function adoptNewestRules(
   leaderContext: Office<SystemCommand>,
   getInstanceStore: () => InstanceStore,
 ): () => void {
+  const { first, max } = featureLevelPollMs;
   let cancel = () => {};
-  const schedulePoll = () => {
+  const schedulePoll = (delayMs: number) => {
     if (leaderContext.level === undefined || getInstanceStore().rules >= newestRules) return;
-    cancel = leaderContext.clock.schedule(featureLevelPollMs, () => {
+    cancel = leaderContext.clock.schedule(delayMs, () => {
       const command = rulesUpgradeCommand(getInstanceStore(), leaderContext.level!());
       if (command !== undefined) leaderContext.propose(command);
-      schedulePoll();
+      schedulePoll(command === undefined ? Math.min(2 * delayMs, max) : max);
     });
   };
-  schedulePoll();
+  schedulePoll(first);
   return () => cancel();
 }
