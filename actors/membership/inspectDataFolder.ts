@@ -4,6 +4,7 @@
  */
 import type { Configuration } from '../../machines/configuration.js';
 import { noSnapshot, type Snapshot } from '../../machines/context.js';
+import type { EntryKind } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import { recoveredConfiguration, recoveredFingerprint } from '../bootstrap.js';
@@ -21,6 +22,8 @@ export interface FolderSurvey {
   readonly currentTerm: number;
   /** The last log entry; index 0 if there is none. */
   readonly last: LogBase;
+  /** The kinds of the last two entries, as far as no snapshot has replaced them. */
+  readonly lastKinds: readonly EntryKind[];
   /** A lower bound on the commit index. */
   readonly commitIndex: number;
   /** The latest configuration in the log, committed or not. */
@@ -93,6 +96,7 @@ function surveyOf(recovered: Recovered, snapshot: Snapshot): FolderSurvey {
     identity: identity!,
     currentTerm,
     last: { index, term, stampMs },
+    lastKinds: entries.slice(-2).map(({ kind }) => kind),
     commitIndex: Math.max(commitIndex, snapshot.base.index),
     configuration,
     founding: recoveredFingerprint(recovered, configuration),

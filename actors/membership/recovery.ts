@@ -1,12 +1,15 @@
 /**
  * Offline recovery from the loss of a majority. A configuration with a single member is appended to
  * one surviving server's log. That server then elects itself, and the others rejoin under new ids.
+ * A `recovery` entry before the configuration tells the state machine that entries may be missing.
  *
  * This bypasses Raft's safety guarantees. The operator must know that the other servers are gone.
  */
 import { singleServerConfiguration } from '../../machines/change.js';
 import { encodeConfiguration, serversOf } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
+import { randomStoreId } from '../bootstrap.js';
+import { type Random, systemRandom } from '../random.js';
 import type { LogStore } from '../store/logStore.js';
 import type { FolderSurvey } from './inspectDataFolder.js';
 
@@ -33,6 +36,7 @@ export function recoverAsSoleMember(
   store: LogStore,
   survey: FolderSurvey,
   done: (error: Error | undefined) => void,
+  random: Random = systemRandom(),
 ): void {
   const { identity, configuration, currentTerm, last, founding } = survey;
   store.open((openError, recovered) => {
@@ -58,8 +62,10 @@ export function recoverAsSoleMember(
       singleServerConfiguration(configuration, identity.serverId, founding),
     );
     const term = currentTerm + 1;
-    const position = { index: index + 1, term, stampMs: last.stampMs };
-    const entries = [{ ...proposal('configuration', bytes), ...position }];
+    const recoveryId = new TextEncoder().encode(randomStoreId(random));
+    const entries = [proposal('recovery', recoveryId), proposal('configuration', bytes)].map(
+      (entry, offset) => ({ ...entry, index: index + 1 + offset, term, stampMs: last.stampMs }),
+    );
     store.membersChanged?.();
     store.append({ number: 1, currentTerm: term, votedFor: undefined, isVote: true, entries });
     store.close(() => done(failure));

@@ -23,11 +23,12 @@
  * process share one thread and one memory limit.
  */
 
+import { randomStoreId } from '../../actors/bootstrap.js';
 import type { Status } from '../../actors/observing/status.js';
 import type { Clock } from '../../actors/time/clock.js';
 import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
-import { addressesOf, type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
+import { type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
 import { checkRedisAuth } from './checkRedisAuth.js';
 import { GroupConnections } from './hosting/groupConnections.js';
 import { firstGroup } from './hosting/groupName.js';
@@ -35,9 +36,13 @@ import { GroupReconciler } from './hosting/groupReconciler.js';
 import { GroupRemoval } from './hosting/groupRemoval.js';
 import { type HostOptions, KvGroupServer } from './hosting/groupServer.js';
 import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
+import { displacementText, HostedIdentities } from './hosting/hostedIdentities.js';
+import { kvGroupPeers } from './hosting/kvGroupPeers.js';
 import type { KvPlatform } from './hosting/platform.js';
 import { processPort } from './hosting/processCommandPort.js';
-import { ShardsAdmin } from './hosting/shardsAdmin.js';
+import { relocate } from './hosting/relocation.js';
+import { ShardsAdmin, type ShardsAdminOptions } from './hosting/shardsAdmin.js';
+import type { ShardsCheckOptions } from './hosting/shardsCheck.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { defaultRedisLimits } from './redis/limits.js';
 import { RedisServer } from './redis/redisServer.js';
@@ -105,6 +110,7 @@ export class KvProcess implements KvServer {
   /** The hosted groups of which this server is still a member. */
   readonly #activeGroups: KvGroupServer[];
   readonly #connections: GroupConnections;
+  readonly #identities: HostedIdentities<KvGroupServer>;
   readonly #redisServer: RedisServer;
   readonly #reconciler: GroupReconciler;
   readonly #remoteMemory: RemoteMemory;
@@ -115,6 +121,8 @@ export class KvProcess implements KvServer {
   readonly #groupRemovalListeners: ((group: string) => void)[] = [];
   readonly #noticeListeners: ((notice: Notice) => void)[] = [];
   readonly #stopCallbacks: (() => void)[] = [];
+  readonly #randomId = (): string =>
+    randomStoreId({ integer: (below) => Math.floor(this.#platform.random() * below) });
   #state: 'new' | 'stopping' | 'stopped' = 'new';
 
   constructor(options: KvServerOptions, platform: KvPlatform) {
@@ -124,13 +132,21 @@ export class KvProcess implements KvServer {
     const { groups = [], ...ownOptions } = options;
     const clock = this.#clock;
     const hosted = new Map<string, KvGroupServer>();
-    const plan = () => newestPlan([...hosted.values()].map((group) => group.shardStatus().plan));
+    const plan = () => newestPlan(this.#activeGroups);
     const log = (about: string, line: string) => this.#log(about, line);
-    const addresses = (group: string) => addressesOf(plan(), group);
+    const genuine = (name: string) => {
+      const group = hosted.get(name);
+      return group !== undefined && this.#identities.isGenuine(group) ? group : undefined;
+    };
+    const displacedGroup = () => this.#identities.displacedGroup()?.name;
     const connections = new GroupConnections({
       platform,
-      hosted,
-      addressesOf: addresses,
+      hosted: genuine,
+      plan,
+      obstacle: () => {
+        const displaced = displacedGroup();
+        return displaced && displacementText(displaced);
+      },
       log,
     });
     this.#connections = connections;
@@ -144,19 +160,36 @@ export class KvProcess implements KvServer {
     const connectionTo = (group: string) => connections.connectionTo(group);
     const openAt = (group: string, servers: readonly string[]) =>
       connections.openAt(group, () => servers);
-    const groupNames = { firstGroup: firstGroup(options.cluster), ownGroup: options.cluster };
-    const access = { ...groupNames, plan, connectionTo, openAt, clock };
+    const access: ShardsCheckOptions & ShardsAdminOptions = {
+      firstGroup: firstGroup(options.cluster),
+      ownGroup: options.cluster,
+      connectionTo,
+      clock,
+      plan,
+      hosted: genuine,
+      displacedGroup,
+      openAt,
+      randomId: this.#randomId,
+      peers: kvGroupPeers(connectionTo),
+    };
+    this.#identities = new HostedIdentities({
+      ...access,
+      groups: this.#activeGroups,
+      relocate: (done) => relocate(access, {}, done),
+      log: (line) => log(options.id, line),
+    });
     const shardsAdmin = new ShardsAdmin(access);
     this.#groupRemoval = new GroupRemoval({
       ...access,
       groups: () => this.#groups.filter((group) => !this.#removedGroups.has(group)),
       onRemoved: (removed) => this.#stopRemovedGroups(removed, hosted),
     });
-    const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !hosted.has(name));
+    const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !genuine(name));
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
-    const [activeGroups, remoteMemory] = [this.#activeGroups, this.#remoteMemory];
+    const remoteMemory = this.#remoteMemory;
+    const hostedGroups = { groups: this.#activeGroups, routed: this.#identities.genuineGroups };
     this.#redisServer = this.#createRedisServer(
-      processPort({ groups: activeGroups, connectionTo, shardsAdmin, remoteMemory, clock }),
+      processPort({ ...hostedGroups, connectionTo, shardsAdmin, access, remoteMemory, clock }),
     );
     this.#reconciler = this.#createReconciler(shardsAdmin, plan);
   }
@@ -167,11 +200,13 @@ export class KvProcess implements KvServer {
     const start = (group: KvGroupServer, started: OnDone) => group.start(started);
     forEachConcurrently(this.#groups, start, (error) => {
       if (error !== undefined) return this.stop(() => done(error));
+      this.#identities.refresh();
       this.#redisServer.listen((listenError) => {
         if (listenError !== undefined) return this.stop(() => done(listenError));
         this.#warnAboutFileLimit();
         for (const { memory } of this.#groups) memory.start();
         this.#remoteMemory.start();
+        this.#identities.start();
         this.#reconciler.start();
         this.#groupRemoval.start();
         done(undefined);
@@ -186,6 +221,7 @@ export class KvProcess implements KvServer {
     this.#state = 'stopping';
     for (const { memory } of this.#groups) memory.stop();
     this.#remoteMemory.stop();
+    this.#identities.stop();
     this.#reconciler.stop();
     this.#groupRemoval.stop();
     this.#redisServer.close(() => {
@@ -263,6 +299,7 @@ export class KvProcess implements KvServer {
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       redisAddress: redisAddressOf(this.#options),
       neighbours: this.#connections,
+      randomId: this.#randomId,
       isFirst: cluster === this.#options.cluster,
       log: (about, line) => this.#log(about, isSingleGroup ? line : `${cluster}: ${line}`),
     });
@@ -294,6 +331,7 @@ export class KvProcess implements KvServer {
     } else if (this.#activeGroups.length > 1 && this.#activeGroups.includes(group)) {
       this.#activeGroups.splice(this.#activeGroups.indexOf(group), 1);
       hosted.delete(group.name);
+      this.#identities.refresh();
     }
   }
 
@@ -302,9 +340,10 @@ export class KvProcess implements KvServer {
     return new GroupReconciler({
       id,
       redisAddress: redisAddressOf(this.#options),
-      groups: this.#activeGroups,
+      groups: this.#identities.genuineGroups,
       clock: this.#clock,
       plan,
+      isDisplaced: () => this.#identities.displacedGroup() !== undefined,
       changePlan: (event, done) => shardsAdmin.changeUnchecked(event, done),
       log: (line) => this.#log(id, line),
     });
@@ -338,9 +377,14 @@ export class KvProcess implements KvServer {
   }
 }
 
-/** Returns the newest of several plans. */
-function newestPlan(plans: readonly ShardConfiguration[]): ShardConfiguration {
-  return plans.reduce((best, plan) => (supersedes(plan, best) ? plan : best));
+/** Returns the newest plan that one of the groups knows. */
+function newestPlan(groups: readonly KvGroupServer[]): ShardConfiguration {
+  let newest = groups[0]!.shardStatus().plan;
+  for (let index = 1; index < groups.length; index++) {
+    const { plan } = groups[index]!.shardStatus();
+    if (supersedes(plan, newest)) newest = plan;
+  }
+  return newest;
 }
 
 /**

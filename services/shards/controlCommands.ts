@@ -4,6 +4,8 @@
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
+import type { PlanAmendment } from './amendPlan.js';
+import type { SiteReport } from './groupIdentity.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
@@ -65,7 +67,24 @@ export type ShardOrder =
       readonly server: ServerId;
       readonly front: string;
       readonly isLeader?: boolean;
-    };
+    }
+  | { readonly order: 'amend'; readonly amendment: PlanAmendment }
+  | IdentityCommand;
+
+/** A control command that changes a group's identity or recovery state (`groupIdentity.ts`). */
+export type IdentityCommand =
+  /** Gives the group its id, unless it has one. Servers below level 4 must not apply this. */
+  | { readonly order: 'identify'; readonly id: string }
+  | (SiteReport & { readonly order: 'site' })
+  /**
+   * Starts a recovery in a running group. With `disputed`, it starts only if the group still serves
+   * those shards.
+   */
+  | { readonly order: 'recover'; readonly id: string; readonly disputed?: Shards }
+  /** Starts a recovery. Stands for the entry that `raftchart recover` has appended. */
+  | { readonly order: 'recovered'; readonly id: string }
+  /** Records that the transactions which the rollback interrupted are finished. */
+  | { readonly order: 'settle'; readonly id: string };
 
 export type ShardOrderOf<T extends ShardOrder['order']> = Extract<ShardOrder, { order: T }>;
 
@@ -91,7 +110,9 @@ export type ShardVerdict =
   | { readonly verdict: 'notPlanned'; readonly reason: string; readonly planner?: string }
   /** The group's status. Its plan may be newer than the one that was sent. */
   | { readonly verdict: 'followed'; readonly status: ShardStatus }
-  | { readonly verdict: 'announced' }
+  | { readonly verdict: 'announced' | 'recorded' }
+  /** The command had no effect. A move that gets this result is retried. */
+  | { readonly verdict: 'rejected'; readonly reason: string }
   /** The address was not announced, because no shard plan exists yet. */
   | { readonly verdict: 'notAnnounced'; readonly reason: string };
 

@@ -6,12 +6,19 @@ import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
 import type { ShardHolder } from '../shardable/shardable.js';
+import { amendPlan, type PlanAmendment } from './amendPlan.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './controlCommands.js';
+import { isRecovering } from './groupIdentity.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import { type ShardsContext, shards } from './shardController.js';
 import type { ShardStatus } from './shardStatus.js';
-import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
+import {
+  initialShardTable,
+  type PackedShardTable,
+  ShardTable,
+  upgradeAdvice,
+} from './shardTable.js';
 import { validatePlanEvent } from './validatePlanEvent.js';
 
 export interface ShardPlannerOptions {
@@ -51,6 +58,16 @@ export class ShardPlanner {
       return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
     const base = successor === undefined ? previousPlan! : withNewPlanner(currentPlan, group);
     return this.#step(base, event, at);
+  }
+
+  amend(amendment: PlanAmendment, currentPlan: ShardConfiguration): ShardVerdict {
+    const { planner } = currentPlan;
+    if (planner === undefined) return rejected('this group is not the planner and knows no plan');
+    if (planner !== this.#options.group)
+      return rejected(`group ${planner} has the plan: ask there`, planner);
+    const configuration = amendPlan(currentPlan, amendment);
+    if (typeof configuration === 'string') return rejected(configuration);
+    return { verdict: 'planned', configuration };
   }
 
   #step(previousPlan: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
@@ -134,6 +151,9 @@ function successorOf(
   return candidates.find((name) => !event.groups.includes(name));
 }
 
+/** The changes that a planner accepts while it may have forgotten some of its plans. */
+const changesDuringRecovery = new Set(['reconcile', 'relocate', 'lose']);
+
 export interface PackedGroupShards extends PackedShardTable {
   readonly fronts?: ShardStatus['fronts'];
   readonly leader?: ShardStatus['leader'];
@@ -144,6 +164,7 @@ export interface PackedGroupShards extends PackedShardTable {
 export class GroupShards {
   readonly #table: ShardTable;
   readonly #planner: ShardPlanner;
+  readonly #group: string;
   readonly #isFirst: boolean;
   #status: ShardStatus;
 
@@ -152,9 +173,9 @@ export class GroupShards {
     const initialShards = isFirst ? [{ first: 0, last: shardCount - 1 }] : [];
     this.#table = new ShardTable(holder, packed ?? initialShardTable(initialShards), group);
     this.#planner = new ShardPlanner(options);
+    this.#group = group;
     this.#isFirst = isFirst;
-    const { owned, open, plan } = this.#table;
-    this.#status = { owned, open, plan, fronts: packed?.fronts ?? {}, leader: packed?.leader };
+    this.#status = { ...this.#table.status, fronts: packed?.fronts ?? {}, leader: packed?.leader };
   }
 
   get table(): Pick<
@@ -171,8 +192,9 @@ export class GroupShards {
 
   /** Whether this is the first group and its metadata is still in the initial state. */
   get isPristine(): boolean {
-    const { sources, nextMove, plan } = this.#table.pack();
-    return this.#isFirst && sources.length === 0 && nextMove === 0 && plan === undefined;
+    const { sources, nextMove, plan, identity } = this.#table.pack();
+    const hasMoved = sources.length > 0 || nextMove > 0;
+    return this.#isFirst && !hasMoved && plan === undefined && identity === undefined;
   }
 
   pack(): PackedGroupShards {
@@ -187,21 +209,31 @@ export class GroupShards {
   /** Applies the control command at log index `index`, written at log time `at`. */
   apply(command: ShardOrder, { index, at }: { readonly index: number; readonly at: number }) {
     const verdict = this.#apply(command, index, at);
-    const { owned, open, plan } = this.#table;
+    const { status } = this.#table;
     const previous = this.#status;
-    const isUnchanged =
-      owned === previous.owned && open === previous.open && plan === previous.plan;
-    if (!isUnchanged) this.#status = { ...previous, owned, open, plan };
+    const fields = Object.keys(status) as (keyof typeof status)[];
+    if (fields.some((field) => status[field] !== previous[field]))
+      this.#status = { ...previous, ...status };
     return verdict === 'followed' ? ({ verdict, status: this.#status } as const) : verdict;
   }
 
   #apply(command: ShardOrder, index: number, at: number): ShardVerdict | 'followed' {
     switch (command.order) {
-      case 'plan': {
-        const verdict = this.#planner.plan(command.event, this.#table.plan, at);
-        if (verdict.verdict === 'planned') this.#table.adoptPlanIfNewer(verdict.configuration);
-        return verdict;
-      }
+      case 'plan':
+        return this.#changePlan(command.event?.type, (plan) =>
+          this.#planner.plan(command.event, plan, at),
+        );
+      case 'amend':
+        if (this.#status.identity === undefined) return rejected(upgradeAdvice(this.#group));
+        return this.#changePlan(command.amendment.type, (plan) =>
+          this.#planner.amend(command.amendment, plan),
+        );
+      case 'identify':
+      case 'site':
+      case 'recover':
+      case 'recovered':
+      case 'settle':
+        return this.#table.applyIdentity(command, at);
       case 'follow':
         this.#table.adoptPlanIfNewer(command.configuration);
         return 'followed';
@@ -210,6 +242,24 @@ export class GroupShards {
       default:
         return this.#table.apply(command, index, at);
     }
+  }
+
+  /**
+   * Computes the next plan with `change`, and adopts it. A recovered planner may have forgotten
+   * plans that other groups know. So its first change is a takeover, as if from a lost planner.
+   */
+  #changePlan(type: string, change: (plan: ShardConfiguration) => ShardVerdict): ShardVerdict {
+    const { plan, recovery } = this.#status;
+    const isPlanner = (plan.planner ?? this.#group) === this.#group;
+    const mustTakeOver = isPlanner && isRecovering(this.#status) && !recovery!.hasTakenOver;
+    if (mustTakeOver && (plan.number === 0 || !changesDuringRecovery.has(type)))
+      return rejected(`${this.#group} was recovered, and waits for the other groups`);
+    const verdict = change(mustTakeOver ? withNewPlanner(plan, this.#group) : plan);
+    if (verdict.verdict !== 'planned') return verdict;
+    // A group that creates the first plan has no other group to reconcile with.
+    this.#table.updateRecovery(plan.number === 0 ? undefined : { hasTakenOver: true });
+    this.#table.adoptPlanIfNewer(verdict.configuration);
+    return verdict;
   }
 
   #announce({ server, front, isLeader = false }: ShardOrderOf<'announce'>): ShardVerdict {

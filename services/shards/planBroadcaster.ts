@@ -6,10 +6,12 @@
  */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../actors/time/clock.js';
+import type { ShardOrder } from './controlCommands.js';
+import { isRecovering } from './groupIdentity.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import type { PlanExchange } from './planExchange.js';
 import type { ShardCodec } from './shardCodec.js';
-import type { ShardConfiguration } from './shardConfiguration.js';
+import { isMember, type ShardConfiguration } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface PlanBroadcasterOptions<C> {
@@ -155,9 +157,8 @@ export class PlanBroadcaster<C> {
       [group, status()],
       ...(reports as (readonly [string, ShardStatus])[]),
     ]);
-    const event =
-      seeking === undefined ? drainedEvent(statuses, leaving) : recoveryEvent(statuses, seeking);
-    if (event !== undefined) office.propose(codec.order({ order: 'plan', event }));
+    const command = dueChange(this.#plan!, statuses);
+    if (command !== undefined) office.propose(codec.order(command));
     this.#isPollScheduled = true;
     this.#schedule(this.#pollMs, () => {
       this.#pollMs = Math.min(1.5 * this.#pollMs, pollMaxMs);
@@ -169,22 +170,54 @@ export class PlanBroadcaster<C> {
   }
 }
 
+/** Returns the change of the plan that the groups' reports allow, if there is one. */
+function dueChange(
+  plan: ShardConfiguration,
+  statuses: ReadonlyMap<string, ShardStatus>,
+): ShardOrder | undefined {
+  const { seeking, leaving = {}, planner } = plan;
+  const hasRecoveringGroup = [...statuses.values()].some(isRecovering);
+  if (seeking === undefined) {
+    // A recovering group may seem drained only because it has forgotten its shards.
+    const event = hasRecoveringGroup ? undefined : drainedEvent(statuses, leaving);
+    return event && { order: 'plan', event };
+  }
+  if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
+    return { order: 'plan', event: recoveryEvent(statuses, seeking) };
+  // Moves between intact groups end on their own. Only level 4 can end the others by a plan.
+  const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
+  const isReady = ({ recovery, identity, open }: ShardStatus) =>
+    recovery === undefined
+      ? open.every(({ to }) => !isIntact(to) && (identity !== undefined || !isMember(plan, to)))
+      : recovery.isSettled === true;
+  if (![...statuses.values()].every(isReady)) return undefined;
+  const reports = [...statuses].map(([name, { owned, open, recovery, nextMove }]) => [
+    name,
+    { owned, open, recovery, nextMove },
+  ]);
+  const amendment = { type: 'reconciled', seeking, reports: Object.fromEntries(reports) } as const;
+  return { order: 'amend', amendment };
+}
+
 function recoveryEvent(statuses: ReadonlyMap<string, ShardStatus>, seeking: number): ShardsEvent {
   const shardsByGroup = [...statuses].map(([name, { owned, open }]) => [name, { owned, open }]);
   return { type: 'found', seeking, has: Object.fromEntries(shardsByGroup) };
 }
 
-/** Returns an `emptied` event for the leaving groups that have no shards and none in flight. */
+/** Returns an `emptied` event for the leaving groups that no shard, move or transaction needs. */
 function drainedEvent(
   statuses: ReadonlyMap<string, ShardStatus>,
   leaving: ShardConfiguration['groups'],
 ): ShardsEvent | undefined {
-  const destinations = new Set(
-    [...statuses.values()].flatMap(({ open }) => open.map(({ to }) => to)),
+  const neededGroups = new Set(
+    [...statuses.values()].flatMap(({ open, transactions = [] }) => [
+      ...open.map(({ to }) => to),
+      ...transactions.flatMap(({ from, groups = [] }) => [from, ...groups]),
+    ]),
   );
   const groups = Object.keys(leaving).filter((name) => {
     const { owned = [], open = [] } = statuses.get(name) ?? {};
-    return owned.length + open.length === 0 && !destinations.has(name);
+    return owned.length + open.length === 0 && !neededGroups.has(name);
   });
   return groups.length === 0 ? undefined : { type: 'emptied', groups };
 }

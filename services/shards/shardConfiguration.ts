@@ -1,5 +1,6 @@
 /** The shard plan: numbered configurations that assign shards to groups. */
 import type { ShardRange } from '../shardable/shardRanges.js';
+import type { Reconciliation } from './reconcileOwners.js';
 
 /** Groups by name, each with the addresses (`host:port`) of its servers. */
 export type ShardGroups = Readonly<Record<string, readonly string[]>>;
@@ -32,10 +33,15 @@ export interface ShardConfiguration {
    * configuration `number`. A shard in flight to a lost group returns to its source. If no
    * surviving group has a shard, that shard restarts empty.
    */
-  readonly anew?: { readonly number: number; readonly ranges: readonly ShardRange[] };
+  readonly anew?: {
+    readonly number: number;
+    readonly ranges: readonly ShardRange[];
+    /** Set if recovered groups took part. `ranges` then names the owner of every shard. */
+    readonly reconciled?: Reconciliation;
+  };
   /**
-   * Each group's incarnation number: how many times a group of this name has left and been drained.
-   * A group that rejoins under the same name may be a new one, whose log indexes start over.
+   * Each group's incarnation number: how many times a group of this name has left and been drained,
+   * or has been recovered. In both cases its log indexes may be used a second time.
    */
   readonly emptied?: Readonly<Record<string, number>>;
   /**
@@ -47,6 +53,10 @@ export interface ShardConfiguration {
   readonly moveBytesPerSecond?: number;
   /** The number of the last configuration that cancelled moves. */
   readonly cancelled?: number;
+  /** The id of each group, and the incarnation to which it belongs (`groupIdentity.ts`). */
+  readonly identities?: Readonly<Record<string, { readonly id: string; readonly life: number }>>;
+  /** A random name of the last relocation. Absent if the groups have never been relocated. */
+  readonly epoch?: string;
 }
 
 /** The configuration before the first group joins. */

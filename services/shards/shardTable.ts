@@ -4,7 +4,7 @@
  *
  * A shard has one owner, or is in flight between two groups. The source freezes a migrating shard,
  * and may neither serve nor drop it until the destination has decided. The only exception is a
- * destination that has been declared permanently lost.
+ * destination that has been declared permanently lost, or that has lost entries of its log.
  */
 
 import type { ShardHolder } from '../shardable/shardable.js';
@@ -20,8 +20,22 @@ import {
   type Shards,
   subtractRange,
 } from '../shardable/shardRanges.js';
-import type { MoveCommand, ShardOrderOf, ShardVerdict } from './controlCommands.js';
+import type {
+  IdentityCommand,
+  MoveCommand,
+  ShardOrderOf,
+  ShardVerdict,
+} from './controlCommands.js';
+import {
+  type GroupIdentity,
+  type GroupRecovery,
+  incarnationOf,
+  isRecovering,
+  plannedIdOf,
+  withSite,
+} from './groupIdentity.js';
 import { type PackedArrivals, ShardArrivals } from './incomingMoves.js';
+import type { Reconciliation } from './reconcileOwners.js';
 import {
   isGroupLost,
   isMember,
@@ -29,7 +43,7 @@ import {
   supersedes,
   unplanned,
 } from './shardConfiguration.js';
-import type { OpenMove } from './shardStatus.js';
+import type { OpenMove, ShardStatus } from './shardStatus.js';
 
 /**
  * The shard table as stored in snapshots. `gone` holds the last known owners of other groups'
@@ -44,6 +58,8 @@ export interface PackedShardTable {
   readonly sources: readonly PackedArrivals[];
   readonly plan?: ShardConfiguration;
   readonly anew?: number;
+  readonly identity?: GroupIdentity;
+  readonly recovery?: GroupRecovery;
 }
 
 export function initialShardTable(owned: readonly Shards[]): PackedShardTable {
@@ -58,7 +74,7 @@ export class ShardTable {
   #ownedRanges: readonly Shards[];
   /** The outgoing moves, oldest first. */
   #openMoves: readonly OpenMove[];
-  readonly #arrivals: ShardArrivals;
+  #arrivals: ShardArrivals;
   /** The last known owners of the shards that this group does not own. */
   #redirectHints: readonly ShardRange[];
   /** A lower bound for the id of the next move. `floor` returns it while no move is open. */
@@ -67,6 +83,8 @@ export class ShardTable {
   #isExcluded: boolean;
   /** The configuration number of the last lost-group recovery that was applied here. */
   #recoveryNumber: number;
+  #identity: GroupIdentity | undefined;
+  #recovery: GroupRecovery | undefined;
 
   constructor(holder: ShardHolder, packed: PackedShardTable, group = '') {
     this.#holder = holder;
@@ -79,6 +97,8 @@ export class ShardTable {
     this.#plan = packed.plan ?? unplanned;
     this.#isExcluded = isExcludedBy(this.#plan, group);
     this.#recoveryNumber = packed.anew ?? 0;
+    this.#identity = packed.identity;
+    this.#recovery = packed.recovery;
   }
 
   pack(): PackedShardTable {
@@ -90,15 +110,26 @@ export class ShardTable {
     ];
     const sources = this.#arrivals.pack();
     const planFields = plan.number === 0 ? {} : { plan, anew: this.#recoveryNumber };
-    return { owned, open: this.#openMoves, gone, nextMove, sources, ...planFields };
+    const [identity, recovery] = [this.#identity, this.#recovery];
+    const level4Fields = { ...(identity && { identity }), ...(recovery && { recovery }) };
+    const open = this.#openMoves;
+    return { owned, open, gone, nextMove, sources, ...planFields, ...level4Fields };
+  }
+
+  /** The table's part of the group's status. */
+  get status(): Omit<ShardStatus, 'fronts'> {
+    const status = { owned: this.#ownedRanges, open: this.#openMoves, plan: this.#plan };
+    const [identity, recovery, nextMove] = [this.#identity, this.#recovery, this.#nextMove];
+    return identity === undefined ? status : { ...status, identity, recovery, nextMove };
   }
 
   get owned(): readonly Shards[] {
     return this.#ownedRanges;
   }
 
+  /** The moves to carry out. Those of a recovering group may have ended in the lost entries. */
   get open(): readonly OpenMove[] {
-    return this.#openMoves;
+    return this.#isRecovering ? [] : this.#openMoves;
   }
 
   /** Low watermark: all of this group's moves with lower ids have ended. */
@@ -110,16 +141,20 @@ export class ShardTable {
     return this.#plan;
   }
 
-  /**
-   * Whether the plan declares this group lost or does not list it. Such a group serves no shards.
-   */
+  /** Whether the group serves no shards: it is lost, not listed in the plan, or recovering. */
   get isExcluded(): boolean {
-    return this.#isExcluded;
+    return this.#isExcluded || this.#isRecovering;
+  }
+
+  get #isRecovering(): boolean {
+    const recovery = this.#recovery;
+    return recovery !== undefined && isRecovering({ recovery, plan: this.#plan });
   }
 
   /** Returns a redirect if the shard is migrating or not owned, or undefined if it is served. */
   redirectFor(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
-    if (!this.isExcluded && rangeContaining(this.#ownedRanges, shard) !== undefined) {
+    if (!this.#isExcluded && this.#isRecovering) return { why: 'busy', to: this.#group };
+    if (!this.#isExcluded && rangeContaining(this.#ownedRanges, shard) !== undefined) {
       const move = rangeContaining(this.#openMoves, shard);
       return move === undefined ? undefined : { why: 'busy', to: move.to };
     }
@@ -129,6 +164,10 @@ export class ShardTable {
 
   /** Applies the move command at log index `index`, written at log time `at`. */
   apply(command: MoveCommand, index: number, at = 0): ShardVerdict {
+    if (this.#isRecovering) {
+      const verdict = command.order === 'begin' ? 'notBegun' : 'rejected';
+      return { verdict, reason: `${this.#group} is reconciling its shards after a recovery` };
+    }
     switch (command.order) {
       case 'begin':
         return this.#beginMove(command, index, at);
@@ -143,37 +182,101 @@ export class ShardTable {
     }
   }
 
+  /** Applies a command that changes the identity or the recovery state, at log time `at`. */
+  applyIdentity(command: IdentityCommand, at: number): ShardVerdict {
+    const identity = this.#identity;
+    if (command.order === 'identify') {
+      this.#identity = { ...identity, id: identity?.id ?? command.id };
+    } else if (command.order === 'recovered') {
+      this.#beginRecovery(command.id, at);
+    } else if (identity === undefined) {
+      return { verdict: 'rejected', reason: upgradeAdvice(this.#group) };
+    } else if (command.order === 'site') {
+      if (command.epoch === this.#plan.epoch) this.#identity = withSite(identity, command);
+    } else if (command.order === 'settle') {
+      if (command.id === this.#recovery?.id) this.updateRecovery({ isSettled: true });
+    } else if (!this.#isRecovering && this.#servesAll(command.disputed)) {
+      this.#beginRecovery(command.id, undefined);
+    }
+    return { verdict: 'recorded' };
+  }
+
+  /** Changes the recovery state, if there is one. Without `change`, deletes it. */
+  updateRecovery(change?: Partial<GroupRecovery>): void {
+    this.#recovery = this.#recovery && change && { ...this.#recovery, ...change };
+  }
+
+  #servesAll(shards: Shards | undefined): boolean {
+    if (shards === undefined) return true;
+    const isOwned = this.#ownedRanges.some((ownedRange) => isWithin(shards, ownedRange));
+    return isOwned && !this.#openMoves.some((move) => overlap(move, shards));
+  }
+
+  #beginRecovery(id: string, asOfMs: number | undefined): void {
+    const taken = this.#arrivals
+      .pack()
+      .map(({ group, decided }) => [
+        group,
+        decided.filter(([, verdict]) => verdict === 'taken').map(([move]) => move),
+      ]);
+    // The data of a group that is already recovering is as old as it was at the first recovery.
+    const age = this.#isRecovering ? this.#recovery! : { asOfMs, plan: this.#plan.number };
+    this.#recovery = { id, asOfMs: age.asOfMs, plan: age.plan, taken: Object.fromEntries(taken) };
+    this.#identity ??= {};
+  }
+
   /** Adopts a plan if it supersedes the current one. */
   adoptPlanIfNewer(plan: ShardConfiguration): void {
     if (!supersedes(plan, this.#plan)) return;
     const previousPlan = this.#plan;
     this.#plan = plan;
     this.#isExcluded = isExcludedBy(plan, this.#group);
-    if (plan.anew !== undefined && plan.anew.number > this.#recoveryNumber)
-      this.#applyRecovery(plan.anew);
+    this.#updateIdentity(previousPlan);
+    const anew = (plan.anew?.number ?? 0) > this.#recoveryNumber ? plan.anew : undefined;
+    const reconciled = this.#identity && anew?.reconciled;
+    if (anew !== undefined) this.#applyRecovery(anew, reconciled);
     for (const group of Object.keys(plan.lost ?? {})) this.#arrivals.forget(group);
     if (plan.ranges.length === 0) return;
     const unowned = this.#ownedRanges.reduce<readonly ShardRange[]>(subtractRange, plan.ranges);
     this.#redirectHints = computeRedirectHints(unowned, {
-      previousHints: this.#redirectHints,
+      previousHints: reconciled === undefined ? this.#redirectHints : anew!.ranges,
       previousPlan,
       plan,
       group: this.#group,
     });
   }
 
+  /** Brings the identity and the recovery state into line with a newly adopted plan. */
+  #updateIdentity(previousPlan: ShardConfiguration): void {
+    const identity = this.#identity;
+    if (identity === undefined) return;
+    if (this.#plan.epoch !== previousPlan.epoch) this.#identity = { id: identity.id };
+    if (this.#recovery === undefined) return;
+    // The lost entries may include the one that chose the id.
+    this.#identity = { ...this.#identity, id: plannedIdOf(this.#plan, this.#group) ?? identity.id };
+    if (previousPlan.number === 0) this.updateRecovery({ isSettled: false });
+  }
+
   /**
-   * Applies the result of a recovery from lost groups. Ends the moves to those groups, and takes
-   * ownership of the shards that the recovery assigned to this group.
+   * Applies the result of a recovery from lost or rolled-back groups. Ends the moves to those
+   * groups, and takes ownership of the shards that the recovery assigned to this group.
    */
-  #applyRecovery({ number, ranges }: NonNullable<ShardConfiguration['anew']>): void {
+  #applyRecovery(
+    { number, ranges }: NonNullable<ShardConfiguration['anew']>,
+    reconciled: Reconciliation | undefined,
+  ): void {
     this.#recoveryNumber = number;
+    const wasRecovering = this.#recovery !== undefined;
+    // A result from before the rollback says nothing about the shards that this group has now.
+    if (wasRecovering && this.#recovery!.id !== reconciled?.groups[this.#group]?.id) return;
     const recovered: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
       .map(({ first, last }) => ({ first, last }));
-    for (const move of this.#openMoves.filter(({ to }) => isGroupLost(this.#plan, to))) {
-      this.#openMoves = this.#openMoves.filter((other) => other !== move);
-      const { first, last } = move;
+    const isVoid = ({ to }: OpenMove) =>
+      wasRecovering || isGroupLost(this.#plan, to) || Object.hasOwn(reconciled?.groups ?? {}, to);
+    const doubtful = wasRecovering ? this.#ownedRanges : this.#openMoves.filter(isVoid);
+    this.#openMoves = this.#openMoves.filter((move) => !isVoid(move));
+    for (const { first, last } of doubtful) {
       const assignedElsewhere = recovered.reduce<readonly Shards[]>(subtractRange, [
         { first, last },
       ]);
@@ -183,6 +286,19 @@ export class ShardTable {
       ...recovered.reduce(subtractRange, this.#ownedRanges),
       ...recovered,
     ]);
+    this.#recovery = undefined;
+    if (reconciled !== undefined) this.#fenceOldMoves(reconciled, wasRecovering);
+  }
+
+  /** Ensures that a delayed command of a move that the reconciliation has ended is stale. */
+  #fenceOldMoves({ groups, floors }: Reconciliation, wasRecovering: boolean): void {
+    const sources = new Map(this.#arrivals.pack().map((source) => [source.group, source]));
+    for (const group of Object.keys(wasRecovering ? { ...groups, ...floors } : groups)) {
+      const life = incarnationOf(this.#plan, group);
+      if (!wasRecovering && (sources.get(group)?.life ?? 0) >= life) continue;
+      sources.set(group, { group, life, floor: floors[group] ?? 0, decided: [], staged: [] });
+    }
+    this.#arrivals = new ShardArrivals([...sources.values()]);
   }
 
   #dropShards(shards: Shards): void {
@@ -240,6 +356,11 @@ export class ShardTable {
     this.#redirectHints = reassignRange(this.#redirectHints, { first, last, group: to });
     return { verdict: 'ended' };
   }
+}
+
+/** The error for a command that needs feature level 4 in a group that has no identity yet. */
+export function upgradeAdvice(group: string): string {
+  return `${group} has a server that is down or older than 0.3.0; start and upgrade all its servers`;
 }
 
 function isExcludedBy(plan: ShardConfiguration, group: string): boolean {

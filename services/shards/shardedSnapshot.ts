@@ -4,7 +4,8 @@
  * of an unsharded machine.
  *
  * Metadata layout: 0xff (which starts no UTF-8 text), `SHARDS`, the JSON length (u32, big-endian),
- * the JSON text, then the raw byte arrays that the JSON refers to, such as staged chunks.
+ * the JSON text, then the raw byte arrays that the JSON refers to, such as staged chunks. Once
+ * the group has an identity, `SHARD4` replaces `SHARDS`, so that servers below level 4 reject it.
  */
 import type { IncrementalRestore, StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from './groupShards.js';
@@ -12,6 +13,7 @@ import type { PackedGroupShards } from './groupShards.js';
 type Restorable = Pick<StateMachine<never, unknown>, 'restore' | 'beginRestore'>;
 
 const magic = Uint8Array.of(0xff, 0x53, 0x48, 0x41, 0x52, 0x44, 0x53);
+const level4Magic = magic.with(-1, 0x34);
 const headerBytes = magic.length + 4;
 
 /** Stands in for a byte array in the JSON text, and gives its length. */
@@ -33,7 +35,7 @@ export function withMetadata(
   });
   const text = new TextEncoder().encode(json);
   const header = new Uint8Array(headerBytes + text.length);
-  header.set(magic);
+  header.set(table.identity === undefined ? magic : level4Magic);
   new DataView(header.buffer).setUint32(magic.length, text.length);
   header.set(text, headerBytes);
   return {
@@ -94,7 +96,8 @@ export class ShardedRestore implements IncrementalRestore {
   *#readMetadata(): Generator<Uint8Array, undefined> {
     const header = new Uint8Array(headerBytes);
     yield header;
-    if (magic.some((byte, offset) => byte !== header[offset])) {
+    const startsWith = (prefix: Uint8Array) => prefix.every((byte, i) => byte === header[i]);
+    if (!startsWith(magic) && !startsWith(level4Magic)) {
       this.#machineRestore.push(header);
       return;
     }

@@ -70,11 +70,19 @@ async function recoverGroup(
   if (!isSoleMember(survey)) {
     print(lossLines(surveyed));
     if (!acceptLoss) return print(adviceLines(surveyed));
+  }
+  // The folder of a sole member may be an old copy, whose group must reconcile its slots too.
+  if (acceptLoss && !isAwaitingRestart(survey)) {
     await promisify(recoverAsSoleMember)(walStore({ disk: nodeDisk(folder) }), survey).catch(
       throwAsCliError,
     );
   }
   print(nextStepLines(surveyed));
+}
+
+/** Whether the server has not run since an earlier recovery. */
+function isAwaitingRestart(survey: FolderSurvey): boolean {
+  return isSoleMember(survey) && survey.lastKinds.join() === 'recovery,configuration';
 }
 
 async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
@@ -145,6 +153,10 @@ function lossLines({ survey }: SurveyedFolder): string[] {
     ...bulletLines(
       `${otherMembersText(survey)} can never come back ` +
         `under the same id; new servers can join ${id}`,
+    ),
+    ...bulletLines(
+      'in a cluster of several groups, this group serves nothing until all others have told it ' +
+        'which slots they own; "raftchart shards check" then lists the slots that have lost keys',
     ),
   ];
 }

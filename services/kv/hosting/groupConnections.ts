@@ -4,16 +4,20 @@
  * group.
  */
 import type { ShardNeighbours } from '../../shards/planExchange.js';
+import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { KvPlatform } from './platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import type { GroupClient } from './shardsAdmin.js';
+import { VerifiedRoute } from './verifiedRoute.js';
 
 export interface GroupConnectionsOptions {
   readonly platform: KvPlatform;
-  /** The groups that this process hosts. */
-  readonly hosted: ReadonlyMap<string, GroupClient>;
-  /** Returns the addresses of a group's servers; empty if they are unknown. */
-  readonly addressesOf: (group: string) => readonly string[];
+  /** Returns the hosted group of this name, if it is the one that the plan means. */
+  readonly hosted: (group: string) => GroupClient | undefined;
+  /** Returns the newest plan known to this process. */
+  readonly plan: () => ShardConfiguration;
+  /** Returns why this process must not contact the groups of its plan, if there is a reason. */
+  readonly obstacle: () => string | undefined;
   /** Logs why a server of another group cannot be reached. */
   readonly log: (about: string, line: string) => void;
 }
@@ -35,16 +39,29 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   /** Returns the shared connection to a hosted or remote group. */
   connectionTo(group: string): GroupClient {
-    const { hosted, addressesOf } = this.#options;
-    const existing = hosted.get(group) ?? this.#remoteGroups.get(group);
+    const { hosted, plan, obstacle, platform, log } = this.#options;
+    const existing = hosted(group) ?? this.#remoteGroups.get(group);
     if (existing !== undefined) return existing;
-    const remote = this.openAt(group, () => addressesOf(group));
+    const { clock } = platform;
+    const route = new VerifiedRoute({
+      group,
+      clock,
+      plan,
+      connect: (servers) => this.#connect(group, servers),
+      log: (line) => log(group, line),
+    });
+    const remote = new RemoteGroup({
+      connect: () => route.connect(),
+      obstacle: () => obstacle() ?? route.obstacle,
+      isOutdated: () => route.isOutdated,
+      clock,
+    });
     if (this.#isClosed) remote.close();
     this.#remoteGroups.set(group, remote);
     return remote;
   }
 
-  /** Opens a separate connection to a group at the given addresses. The caller must close it. */
+  /** Connects to whichever group of this name runs at the addresses. The caller must close it. */
   openAt(group: string, servers: () => readonly string[]): RemoteGroup {
     const { clock } = this.#options.platform;
     return new RemoteGroup({ connect: () => this.#connect(group, servers()), clock });

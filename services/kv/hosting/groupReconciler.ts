@@ -2,6 +2,7 @@
  * A reconciliation loop for the groups of a process. It adds new groups to the plan, keeps the
  * recorded addresses of servers up to date, and balances leaders across processes.
  */
+import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
@@ -9,11 +10,14 @@ import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { groupNumber } from './groupName.js';
+import { voterAddressesIn } from './hostedIdentities.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
 /** What the reconciler needs from a hosted group. */
 export interface ReconciledGroup extends BalancedGroup {
   shardStatus(): ShardStatus;
+  /** Reports the members at the addresses with which this server was started. */
+  members?(done: (report: MembersReport | undefined) => void): void;
   /** Submits a shard control command. `done` receives an error if it failed. */
   submitControl(command: ShardOrder, done: (error: string | undefined) => void): void;
 }
@@ -29,6 +33,8 @@ export interface GroupReconcilerOptions {
   readonly plan: () => ShardConfiguration;
   /** Requests a change of the plan. */
   readonly changePlan: (event: ShardsEvent, done: (error: string | undefined) => void) => void;
+  /** Whether a hosted group may be a copy, whose addresses must not enter the plan. */
+  readonly isDisplaced?: () => boolean;
   readonly log: (line: string) => void;
 }
 
@@ -89,7 +95,14 @@ export class GroupReconciler {
     for (const group of groups) {
       this.#announce(group);
       if (!group.isLeader) continue;
-      this.#updateAddresses(group, plan);
+      // A relocation records the addresses in use, which may differ from those in the log.
+      if (plan.epoch === undefined) this.#updateAddresses(group, plan, voterAddresses(group));
+      else {
+        group.members?.((report) => {
+          if (report?.wanted.length === 0)
+            this.#updateAddresses(group, plan, voterAddressesIn(report));
+        });
+      }
       this.#removeStaleAddress(group);
     }
   }
@@ -152,13 +165,18 @@ export class GroupReconciler {
   }
 
   /** Updates the group's addresses in the plan after a membership change. */
-  #updateAddresses(group: ReconciledGroup, plan: ShardConfiguration): void {
+  #updateAddresses(
+    group: ReconciledGroup,
+    plan: ShardConfiguration,
+    voters: readonly string[],
+  ): void {
     const { name } = group;
-    const [voters, plannedAddresses] = [voterAddresses(group), addressesOf(plan, name)];
+    const plannedAddresses = addressesOf(plan, name);
     const isUpToDate =
       voters.length === plannedAddresses.length &&
       voters.every((address) => plannedAddresses.includes(address));
     if (isUpToDate || voters.length === 0 || !isMember(plan, name)) return;
+    if (this.#options.isDisplaced?.() === true) return;
     const groups = { [name]: voters };
     this.attemptAction(`cannot update the addresses of ${name} in the plan`, (done) =>
       this.#options.changePlan({ type: 'locate', groups }, done),
@@ -190,7 +208,6 @@ export class GroupReconciler {
 }
 
 function voterAddresses(group: ReconciledGroup): readonly string[] {
-  const { members, membersWanted } = group.status();
-  if (membersWanted.length > 0) return [];
-  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
+  const status = group.status();
+  return status.membersWanted.length > 0 ? [] : voterAddressesIn(status);
 }

@@ -3,6 +3,8 @@
  * the group's share of the keys. A process hosts one or more such servers behind a single Redis
  * front end.
  */
+import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
@@ -10,12 +12,16 @@ import type { Backpressure } from '../../../actors/routing/queryEvaluator.js';
 import { Router } from '../../../actors/routing/router.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import type { ServerId } from '../../../machines/entry.js';
+import { proposal, type ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
+import { identityLevel } from '../../shards/groupIdentity.js';
+import { needsLevel4 } from '../../shards/nextConfiguration.js';
+import { PeerMonitor } from '../../shards/peerMonitor.js';
 import type { ShardNeighbours } from '../../shards/planExchange.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import { upgradeAdvice } from '../../shards/shardTable.js';
 import type { HostedGroup } from '../groups/hostedGroup.js';
 import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.js';
 import { AdminCommands } from '../server/adminCommands.js';
@@ -31,6 +37,9 @@ import { slotCodec } from '../store/slots.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
 import { groupNumber } from './groupName.js';
 import type { ReconciledGroup } from './groupReconciler.js';
+import type { IdentifiedGroup } from './hostedIdentities.js';
+import { withStampCheck } from './identityStamp.js';
+import { kvGroupPeers } from './kvGroupPeers.js';
 import type { KvPlatform } from './platform.js';
 import type { GroupClient } from './shardsAdmin.js';
 
@@ -54,7 +63,8 @@ export interface GroupHost {
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly redisAddress: string;
-  readonly neighbours: ShardNeighbours<Uint8Array>;
+  readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
+  readonly randomId: () => string;
   /**
    * Whether this is the process's first group. Only that group logs events that concern the whole
    * process.
@@ -67,10 +77,11 @@ export interface GroupHost {
 /**
  * The Raft server of one group in this process. It opens no file, socket or timer before `start`.
  */
-export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient {
+export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGroup, GroupClient {
   /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
+  readonly startup: IdentifiedGroup['startup'];
   /**
    * The target to which routing sends this group's commands and queries. The server is its own
    * port, because it implements `GroupAccess`.
@@ -82,6 +93,9 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
   readonly memory: MemoryLimit;
   readonly #router: Router;
   readonly #store: ReturnType<typeof shardableKvStateMachine>;
+  /** The leader context, while this server leads. */
+  #office: Office<Uint8Array> | undefined;
+  #isIdentifying = false;
 
   constructor(options: HostOptions & KvGroupOptions, host: GroupHost) {
     const { id, settings, cluster, servers } = options;
@@ -89,6 +103,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     const { clock } = platform;
     this.name = cluster;
     this.serverId = id;
+    this.startup = options;
     this.#store = shardableKvStateMachine(groupNumber(cluster));
     this.memory = this.#createMemoryLimit(id, host);
     this.#shardedStore = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
@@ -101,7 +116,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
       clusterId: cluster,
       front: host.redisAddress,
       servers,
-      stateMachine: this.memory.wrap(this.#shardedStore),
+      stateMachine: this.#createStateMachine(host),
       settings: { thrifty: host.hasSeveralGroups, ...settings },
     };
     const warn = (line: string) => log(id, line);
@@ -158,6 +173,15 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
 
   transfer(to: ServerId): void {
     this.adminCommands.beginTransfer(to);
+  }
+
+  identify(id: string): void {
+    if (this.#isIdentifying || (this.#office?.level?.() ?? 0) < identityLevel) return;
+    const entry = proposal('level4Command', slotCodec.order({ order: 'identify', id }));
+    const result = this.actor.propose(entry, () => {
+      this.#isIdentifying = false;
+    });
+    this.#isIdentifying = 'index' in result;
   }
 
   submitControl(command: ShardOrder, done: (error: string | undefined) => void): void {
@@ -230,6 +254,44 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
       );
     });
   };
+
+  /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
+  #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
+    const store = this.memory.wrap(this.#shardedStore);
+    const [group, status] = [this.name, () => this.shardStatus()];
+    const apply = (command: Uint8Array, entry: AppliedEntry) => {
+      const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
+      if (control?.order !== 'plan' || !needsLevel4(control.event))
+        return store.apply(command, entry);
+      // Older servers reject this event. The client's retry succeeds if there are none.
+      platform.clock.defer(() => this.identify(randomId()));
+      store.tick?.(entry.at, entry.index);
+      return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeAdvice(group) });
+    };
+    return {
+      ...withStampCheck({ ...store, apply }, group, status),
+      recovered: (id: string, entry: AppliedEntry) =>
+        void store.apply(slotCodec.order({ order: 'recovered', id }), entry),
+      lead: (office: Office<Uint8Array>) => {
+        this.#office = office;
+        const stopLeading = store.lead?.(office);
+        const monitor = new PeerMonitor({
+          group,
+          clock: platform.clock,
+          status,
+          peers: kvGroupPeers((name) => (name === group ? this : neighbours.connectionTo(name))),
+          randomId,
+          noun: 'slots',
+          log: (line) => log(this.serverId, line),
+        });
+        return () => {
+          this.#office = undefined;
+          monitor.stop();
+          stopLeading?.();
+        };
+      },
+    };
+  }
 
   #createMemoryLimit(id: ServerId, host: GroupHost) {
     const { platform, dataBytesMax: maxBytes, heldBytes, isFirst, log } = host;

@@ -6,11 +6,17 @@ import type { KvReport } from '../server/kvReport.js';
 import type { KvGroupServer } from './groupServer.js';
 import type { RemoteMemory } from './groupsMemoryLimit.js';
 import { GroupsMemory } from './groupsMemoryLimit.js';
+import { runRepairRequest } from './repairRequests.js';
 import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
+import { checkShards, type ShardsCheckOptions } from './shardsCheck.js';
 
 export interface ProcessPortOptions {
   /** The hosted groups, starting with the process's first one. */
   readonly groups: readonly KvGroupServer[];
+  /** The hosted groups that receive commands. They are the groups that the plan means. */
+  readonly routed: readonly KvGroupServer[];
+  /** How checks, repairs and relocations reach the groups. */
+  readonly access: ShardsCheckOptions;
   /** Returns the connection to any group. */
   readonly connectionTo: (group: string) => GroupClient;
   /** Handles the cluster-wide admin commands. */
@@ -21,16 +27,16 @@ export interface ProcessPortOptions {
 }
 
 export function processPort(options: ProcessPortOptions): CommandPort {
-  const { groups, connectionTo, shardsAdmin, remoteMemory, clock } = options;
+  const { groups, routed, connectionTo, shardsAdmin, access, remoteMemory, clock } = options;
   const memory = new GroupsMemory(groups, () => remoteMemory.fullServers);
   const processInfo: GroupsPortOptions['processInfo'] = {
     memory,
     status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
-    admin: createProcessAdmin(groups, shardsAdmin),
+    admin: createProcessAdmin(groups, shardsAdmin, access),
   };
-  return new GroupsPort({ hosted: groups, remote: connectionTo, processInfo, clock });
+  return new GroupsPort({ hosted: routed, remote: connectionTo, processInfo, clock });
 }
 
 /**
@@ -57,6 +63,7 @@ function infoFieldsOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
 function createProcessAdmin(
   groups: readonly KvGroupServer[],
   shardsAdmin: ShardsAdmin,
+  access: ShardsCheckOptions,
 ): ProcessAdmin {
   // A group leaves `groups` when its server stops for good.
   const first = () => groups[0]!;
@@ -70,6 +77,9 @@ function createProcessAdmin(
     snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
     report: () => (groups.length === 1 ? first().report() : combinedReportOf(groups)),
     ...shardsAdmin.commands,
+    check: (done) => checkShards(access, (report) => done(undefined, report)),
+    plan: (text, done) =>
+      runRepairRequest(access, text, done, () => shardsAdmin.commands.plan(text, done)),
   };
 }
 

@@ -24,6 +24,10 @@ export type GroupConnection = RequestPort & { close(done?: () => void): void };
 export interface RemoteGroupOptions {
   /** Connects to the group. Returns undefined while its addresses are unknown. */
   readonly connect: () => GroupConnection | undefined;
+  /** Returns why no request may be sent now, if there is a reason. Unsent requests then fail. */
+  readonly obstacle?: () => string | undefined;
+  /** Whether the current connection must be replaced before the next request. */
+  readonly isOutdated?: () => boolean;
   readonly clock: Clock;
   /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
   readonly timeoutMs?: number;
@@ -106,6 +110,13 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     if (this.#isClosed) return this.#failUnsent('this server is stopping');
     if (this.#rejectedRequests.length > 0 || this.#cancelRetry !== undefined) return;
     if (this.#queuedRequests.length === 0) return;
+    const obstacle = this.#options.obstacle?.();
+    if (obstacle !== undefined) return this.#failUnsent(obstacle);
+    if (this.#connection !== undefined && this.#options.isOutdated?.() === true) {
+      this.#disconnect();
+      // The requests in flight must fail first, so that their retries keep their order.
+      if (this.#inFlight.size > 0) return this.#retrySoon();
+    }
     this.#connection ??= this.#options.connect();
     const connection = this.#connection;
     if (connection === undefined) return this.#failUnsent('its addresses are not known here');
@@ -128,10 +139,20 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
     this.#queuedRequests = [...this.#rejectedRequests.splice(0), ...this.#queuedRequests];
     this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);
-    this.#cancelRetry = this.#options.clock.schedule(retryDelayMs, () => {
+    this.#retrySoon();
+  }
+
+  #retrySoon(): void {
+    this.#cancelRetry ??= this.#options.clock.schedule(retryDelayMs, () => {
       this.#cancelRetry = undefined;
       this.#sendQueued();
     });
+  }
+
+  #disconnect(): void {
+    const connection = this.#connection;
+    this.#connection = undefined;
+    connection?.close();
   }
 
   /** Fails expired requests, and schedules itself for the next deadline. */
@@ -139,11 +160,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     const nowMs = this.#options.clock.monotonicMs();
     const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
     // Closing the connection fails its pending requests. Those not yet sent are never sent.
-    if (this.#inFlight.all().some(isExpired)) {
-      const connection = this.#connection;
-      this.#connection = undefined;
-      connection?.close();
-    }
+    if (this.#inFlight.all().some(isExpired)) this.#disconnect();
     const expired = [...this.#rejectedRequests, ...this.#queuedRequests].filter(isExpired);
     this.#rejectedRequests = this.#rejectedRequests.filter((request) => !isExpired(request));
     this.#queuedRequests = this.#queuedRequests.filter((request) => !isExpired(request));

@@ -1,0 +1,83 @@
+/** `raftchart shards check`, `locate` and `repair`. Each ends with a check of the cluster. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { AdminClient } from '../../../services/kv/hosting/adminClient.js';
+import type { RepairRequest } from '../../../services/kv/hosting/repairRequests.js';
+import type { CheckReport } from '../../../services/kv/hosting/shardsCheck.js';
+import { CliError } from '../../cliError.js';
+import { addressText } from '../../optionValues.js';
+import { undecidedExitCode } from '../redisClient.js';
+import type { ServersOptions } from '../serverReports.js';
+import { requestJson, withAdminClient } from './shards.js';
+
+export interface RepairOptions extends ServersOptions {
+  /** Prints the final check as one JSON document. */
+  readonly json?: boolean;
+  /** Whether a repair may drop outdated copies of slots, and start lost slots empty. */
+  readonly acceptLoss?: boolean;
+}
+
+const pollIntervalMs = 200;
+
+/** How long a command waits for groups to finish reconciling, in ms. */
+const reconcileTimeoutMs = 20_000;
+
+/**
+ * Sends the request, if there is one, and prints a check. Rejects with a {@link CliError} if the
+ * request fails, or if a check without a request finds problems.
+ */
+export async function repairShards(
+  request: RepairRequest | undefined,
+  options: RepairOptions,
+): Promise<void> {
+  const report = await withAdminClient(options, (client) =>
+    request === undefined ? fetchCheck(client) : runRequest(client, request, options),
+  );
+  if (options.json === true) console.log(JSON.stringify(report));
+  else for (const line of checkLines(report, options)) console.log(line);
+  const { length } = report.problems;
+  if (request === undefined && length > 0)
+    throw new CliError(`found ${length} ${length === 1 ? 'problem' : 'problems'}`);
+  if (request?.type === 'repair' && isReconciling(report)) {
+    const message = 'the repair continues in the background; see "raftchart shards check"';
+    throw new CliError(message, { exitCode: undecidedExitCode });
+  }
+}
+
+async function runRequest(
+  client: AdminClient,
+  request: RepairRequest,
+  { acceptLoss }: RepairOptions,
+): Promise<CheckReport> {
+  if (request.type === 'repair' && acceptLoss !== true) {
+    const { problems } = await fetchCheck(client);
+    const loss = problems.find(({ type }) => type === 'twoOwners' || type === 'noOwner');
+    if (loss !== undefined)
+      throw new CliError(`${loss.text}; nothing was changed; to do it, run "${loss.repair}"`);
+  }
+  await requestJson(client, ['RAFTCHART', 'PLAN', JSON.stringify(request)]);
+  const deadlineMs = performance.now() + reconcileTimeoutMs;
+  for (;;) {
+    await sleep(pollIntervalMs);
+    const report = await fetchCheck(client);
+    const isBlocked = report.problems.some(({ type }) => type === 'unreachable');
+    if (!isReconciling(report) || isBlocked || performance.now() > deadlineMs) return report;
+  }
+}
+
+async function fetchCheck(client: AdminClient): Promise<CheckReport> {
+  return (await requestJson(client, ['RAFTCHART', 'CHECK'])) as CheckReport;
+}
+
+function isReconciling({ problems }: CheckReport): boolean {
+  return problems.some(({ type }) => type === 'recovering');
+}
+
+function checkLines({ problems, losses }: CheckReport, { connect }: ServersOptions): string[] {
+  const connectOption = `--connect ${connect.map(addressText).join(',')}`;
+  return [
+    ...(losses.length === 0 ? [] : ['At the last reconciliation:']),
+    ...losses.map((loss) => `- ${loss}`),
+    ...problems.flatMap(({ text, repair }) => [text, `  ${repair} ${connectOption}`]),
+    ...(problems.length > 0 ? [] : ['Every slot has one owner. No move or transaction is stuck.']),
+  ];
+}

@@ -1,0 +1,232 @@
+/**
+ * Decides which hosted groups are the groups that the plan means, and whether they may be copies.
+ * It also records their ids and sites (`../../shards/groupIdentity.ts`).
+ */
+
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { Status } from '../../../actors/observing/status.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { parseAddress } from '../../../actors/transport/address.js';
+import { formatAddress } from '../../../actors/transport/serverAddresses.js';
+import type { ServerId } from '../../../machines/entry.js';
+import {
+  isDisplaced,
+  memberNames,
+  plannedIdOf,
+  type SiteReport,
+  withSite,
+} from '../../shards/groupIdentity.js';
+import type { GroupPeers } from '../../shards/groupPeers.js';
+import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import type { KvGroupOptions } from '../server/kvServerOptions.js';
+import { hasPlannedId } from './identityStamp.js';
+
+/** What identity checks need from a hosted group. */
+export interface IdentifiedGroup {
+  readonly name: string;
+  readonly serverId: ServerId;
+  readonly isLeader: boolean;
+  /** The addresses with which the server was started. */
+  readonly startup: Pick<KvGroupOptions, 'servers' | 'listen'>;
+  status(): Pick<Status, 'members'>;
+  shardStatus(): ShardStatus;
+  /** Gives the group an id, if this server leads and all servers have feature level 4. */
+  identify(id: string): void;
+}
+
+export interface HostedIdentitiesOptions<G> {
+  /** The groups of which this process has a server. The list may shrink. */
+  readonly groups: readonly G[];
+  readonly clock: Clock;
+  /** Returns the newest plan known to this process. */
+  readonly plan: () => ShardConfiguration;
+  readonly peers: GroupPeers;
+  readonly randomId: () => string;
+  /** Relocates a cluster whose groups are all hosted here. */
+  readonly relocate: (done: () => void) => void;
+  readonly log: (line: string) => void;
+}
+
+const passIntervalMs = 100;
+
+/** For how many passes a state must last before it is logged or acted on. */
+const passesBeforeRelocation = 10;
+const passesBeforeLogging = 30;
+
+export class HostedIdentities<G extends IdentifiedGroup> {
+  /** The hosted groups that may receive requests without a stamp. The array changes in place. */
+  readonly genuineGroups: G[];
+  readonly #options: HostedIdentitiesOptions<G>;
+  readonly #actionsInFlight = new Set<string>();
+  /** For each lasting state, the number of consecutive passes that have seen it. */
+  readonly #passCounts = new Map<string, number>();
+  /** The latest result of `#isDisplaced` for each group, and the status that it is valid for. */
+  readonly #displacements = new Map<G, readonly [ShardStatus, boolean]>();
+  #cancelNextPass: Cancel | undefined;
+  #isStopped = false;
+
+  constructor(options: HostedIdentitiesOptions<G>) {
+    this.#options = options;
+    this.genuineGroups = [...options.groups];
+  }
+
+  start(): void {
+    if (this.#isStopped) return;
+    this.#cancelNextPass = this.#options.clock.schedule(passIntervalMs, () => this.start());
+    this.refresh();
+    if (this.#options.plan().number > 0) this.#reconcile();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelNextPass?.();
+  }
+
+  /** Updates `genuineGroups`, which always keeps one group. */
+  refresh(): void {
+    const { groups } = this.#options;
+    const genuine = groups.filter((group) => this.isGenuine(group));
+    const kept = genuine.length > 0 ? genuine : groups.slice(0, 1);
+    const current = this.genuineGroups;
+    if (kept.length === current.length && kept.every((group, i) => group === current[i])) return;
+    current.length = 0;
+    for (const group of kept) current.push(group);
+  }
+
+  /** Whether a hosted group is known to be the group that the plan means by its name. */
+  isGenuine(group: G): boolean {
+    const [plan, status] = [this.#options.plan(), group.shardStatus()];
+    if (!isMember(plan, group.name)) return true;
+    if (plannedIdOf(plan, group.name) !== undefined) return hasPlannedId(plan, group.name, status);
+    if (status.plan.number > 0) return true;
+    const planned = addressesOf(plan, group.name);
+    return planned.length === 0 || group.status().members.some((m) => planned.includes(m.address));
+  }
+
+  /** Returns a hosted group that may be a copy. The process then contacts no remote group. */
+  displacedGroup(): G | undefined {
+    return this.genuineGroups.find((group) => this.#isDisplaced(group));
+  }
+
+  #isDisplaced(group: G): boolean {
+    const status = group.shardStatus();
+    const cached = this.#displacements.get(group);
+    const { plan, identity } = status;
+    if (cached?.[0].plan === plan && cached[0].identity === identity) return cached[1];
+    const report = isMember(plan, group.name) ? siteReportOf(group) : undefined;
+    const result =
+      report !== undefined &&
+      (isDisplaced(status) || isDisplaced({ identity: withSite(identity ?? {}, report) }));
+    this.#displacements.set(group, [status, result]);
+    return result;
+  }
+
+  #reconcile(): void {
+    const { groups, plan: newestPlan, randomId, relocate, log } = this.#options;
+    const plan = newestPlan();
+    this.#displacements.clear();
+    for (const group of this.genuineGroups) {
+      const status = group.shardStatus();
+      if (!isMember(status.plan, group.name)) continue;
+      const needsId = status.identity?.id === undefined && status.recovery === undefined;
+      if (needsId) group.identify(randomId());
+      if (status.identity !== undefined) this.#recordSite(group);
+    }
+    this.#registerIds(plan);
+    for (const group of groups) {
+      const isImpostor = !this.isGenuine(group) && group.status().members.length > 0;
+      if (this.#countPasses(`impostor ${group.name}`, isImpostor) !== passesBeforeLogging) continue;
+      const servers = addressesOf(plan, group.name).join(', ');
+      log(`${group.name} of this process is not the cluster's (at ${servers}), and is not used`);
+    }
+    const displaced = this.displacedGroup();
+    const passCount = this.#countPasses('displaced', displaced !== undefined);
+    if (passCount === passesBeforeLogging) log(displacementText(displaced!.name));
+    const hosted = (name: string | undefined) => this.genuineGroups.find((g) => g.name === name);
+    const mayRelocate = hosted(plan.planner)?.isLeader && memberNames(plan).every(hosted);
+    if (mayRelocate && passCount >= passesBeforeRelocation) this.#attempt('relocate', relocate);
+  }
+
+  #recordSite(group: G): void {
+    const report = siteReportOf(group);
+    if (report === undefined) return;
+    const identity = group.shardStatus().identity!;
+    const describe = ({ sites = {}, displaced = {} } = identity) =>
+      JSON.stringify([sites, displaced]);
+    if (describe(withSite(identity, report)) === describe()) return;
+    this.#attempt(`site ${group.name}`, (done) =>
+      this.#options.peers.control(group.name, { order: 'site', ...report }, done),
+    );
+  }
+
+  /** Records the ids of the hosted groups in the plan, if this process leads one of them. */
+  #registerIds(plan: ShardConfiguration): void {
+    const unregistered = this.genuineGroups.filter(
+      (group) =>
+        isMember(plan, group.name) &&
+        plannedIdOf(plan, group.name) === undefined &&
+        group.shardStatus().identity?.id !== undefined,
+    );
+    if (!unregistered.some(({ isLeader }) => isLeader)) return;
+    const { peers } = this.#options;
+    const ids = unregistered.map((group) => [group.name, group.shardStatus().identity!.id]);
+    const amendment = { type: 'identify', ids: Object.fromEntries(ids) } as const;
+    // Ask first, because an older planner would log each attempt and ignore it.
+    this.#attempt('register', (done) =>
+      peers.status(plan.planner!, (status) => {
+        if (status?.identity === undefined || status.recovery !== undefined) return done();
+        peers.control(plan.planner!, { order: 'amend', amendment }, done);
+      }),
+    );
+  }
+
+  #attempt(action: string, run: (done: () => void) => void): void {
+    if (this.#actionsInFlight.has(action)) return;
+    this.#actionsInFlight.add(action);
+    run(() => this.#actionsInFlight.delete(action));
+  }
+
+  #countPasses(state: string, isSeen: boolean): number {
+    const count = isSeen ? (this.#passCounts.get(state) ?? 0) + 1 : 0;
+    this.#passCounts.set(state, count);
+    return count;
+  }
+}
+
+/** Why a process with a displaced group contacts no remote group. */
+export function displacementText(group: string): string {
+  const remedy = 'give the addresses of all groups with "raftchart shards locate"';
+  return `${group} runs at new addresses and may be a copy, so it contacts no other group; ${remedy}`;
+}
+
+/** The addresses of a group's voters. */
+export function voterAddressesIn({ members }: Pick<MembersReport, 'members'>): readonly string[] {
+  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
+}
+
+/** Returns where the group's server runs. Undefined if the server is no member. */
+function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
+  const { name, serverId: server, startup } = group;
+  const { members } = group.status();
+  const loggedAddress = members.find(({ id }) => id === server)?.address;
+  if (loggedAddress === undefined) return undefined;
+  const advertised = startup.servers[server] ?? loggedAddress;
+  const { plan } = group.shardStatus();
+  const planned = addressesOf(plan, name);
+  // Without a recorded site, as in a folder of release 0.2.0, the plan and the log must do.
+  const isExpected =
+    plan.epoch !== undefined ||
+    advertised === loggedAddress ||
+    members.some(({ id, address }) => planned.includes(startup.servers[id] ?? address));
+  return { server, site: siteOf(advertised, startup.listen), isExpected, epoch: plan.epoch };
+}
+
+/** Returns the address on which a server listens, with its advertised host in place of a wildcard. */
+function siteOf(advertised: string, listen: string | undefined): string {
+  const bound = parseAddress(listen ?? advertised);
+  if (bound === undefined) return advertised;
+  const isWildcard = bound.host === '0.0.0.0' || bound.host === '::';
+  const { host } = (isWildcard ? parseAddress(advertised) : undefined) ?? bound;
+  return formatAddress({ host, port: bound.port });
+}

@@ -1,0 +1,98 @@
+/**
+ * Identity stamps. A request to a remote group is prefixed with checksums of the id and the epoch
+ * that the sender's plan has for that group (`../../shards/groupIdentity.ts`). The group's state
+ * machine checks the stamp in log order, so a request that reaches the wrong group has no effect.
+ *
+ * Layout: opcode, CRC-32 of the id, CRC-32 of the epoch (both big-endian), then the request.
+ */
+import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import { crc32 } from '../../../actors/wire/crc32.js';
+import { plannedIdOf } from '../../shards/groupIdentity.js';
+import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import type { Reply } from '../protocol/reply.js';
+import type { GroupStateMachine } from '../server/creationTracking.js';
+
+/** The store reserves this opcode. */
+const stampOpcode = 123;
+const stampBytes = 9;
+
+/** The whole result of a request with a wrong stamp. No reply starts with this byte. */
+const mismatchType = 2;
+
+const encoder = new TextEncoder();
+
+function stampOf(id: string, epoch = ''): Uint8Array {
+  const stamp = new Uint8Array(stampBytes);
+  const view = new DataView(stamp.buffer);
+  view.setUint8(0, stampOpcode);
+  view.setUint32(1, crc32(encoder.encode(id)));
+  view.setUint32(5, crc32(encoder.encode(epoch)));
+  return stamp;
+}
+
+/** Returns the stamp for requests to a group. Undefined while the plan has no id for the group. */
+export function stampFor(plan: ShardConfiguration, group: string): Uint8Array | undefined {
+  const id = plannedIdOf(plan, group);
+  return id === undefined ? undefined : stampOf(id, plan.epoch);
+}
+
+export function withStamp(stamp: Uint8Array, request: Uint8Array): Uint8Array {
+  const stamped = new Uint8Array(stampBytes + request.length);
+  stamped.set(stamp);
+  stamped.set(request, stampBytes);
+  return stamped;
+}
+
+export function isStampMismatch(result: Uint8Array): boolean {
+  return result.length === 1 && result[0] === mismatchType;
+}
+
+/** Whether a recovered group has lost the entries that would confirm its id. */
+function hasForgottenId(group: string, { recovery, plan }: ShardStatus): boolean {
+  return recovery !== undefined && plannedIdOf(plan, group) === undefined;
+}
+
+/** Whether `status` is that of the group that `plan` means by the name `group`, by their ids. */
+export function hasPlannedId(
+  plan: ShardConfiguration,
+  group: string,
+  status: ShardStatus,
+): boolean {
+  const id = plannedIdOf(plan, group);
+  return id === undefined || id === status.identity?.id || hasForgottenId(group, status);
+}
+
+/** Wraps a group's state machine so that it checks and removes the stamps of requests. */
+export function withStampCheck<M extends GroupStateMachine>(
+  stateMachine: M,
+  group: string,
+  shardStatus: () => ShardStatus,
+): M {
+  let own: { readonly id: string; readonly epoch?: string | undefined } | undefined;
+  let ownStamp: Uint8Array = new Uint8Array(0);
+  const isAddressedHere = (request: Uint8Array): boolean => {
+    const status = shardStatus();
+    if (hasForgottenId(group, status)) return true;
+    const [id, epoch] = [status.identity?.id, status.plan.epoch];
+    if (id === undefined) return false;
+    if (own?.id !== id || own.epoch !== epoch)
+      [own, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
+    return ownStamp.every((byte, offset) => byte === request[offset]);
+  };
+  return {
+    ...stateMachine,
+    apply(command: Uint8Array, entry: AppliedEntry): Reply {
+      if (command[0] !== stampOpcode) return stateMachine.apply(command, entry);
+      if (isAddressedHere(command)) return stateMachine.apply(command.subarray(stampBytes), entry);
+      stateMachine.tick?.(entry.at, entry.index);
+      return Uint8Array.of(mismatchType);
+    },
+    query(query: Uint8Array): Reply {
+      if (query[0] !== stampOpcode) return stateMachine.query!(query);
+      return isAddressedHere(query)
+        ? stateMachine.query!(query.subarray(stampBytes))
+        : Uint8Array.of(mismatchType);
+    },
+  };
+}

@@ -1,0 +1,285 @@
+/**
+ * Relocation: tells all groups of a cluster each other's addresses (`raftchart shards locate`).
+ *
+ * The process contacts each group directly, checks its id, and has the planner start a new epoch
+ * with the new addresses. It then delivers that plan to each group. Requests carry the epoch, so
+ * from then on the groups that took part reject every copy of themselves that did not.
+ *
+ * Any step may be interrupted: repeating the request finishes the relocation with another epoch.
+ */
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import type { ShardVerdict } from '../../shards/controlCommands.js';
+import { isDisplaced, memberNames, plannedIdOf } from '../../shards/groupIdentity.js';
+import { askGroups } from '../../shards/groupPeers.js';
+import {
+  addressesOf,
+  isMember,
+  type ShardConfiguration,
+  type ShardGroups,
+  supersedes,
+} from '../../shards/shardConfiguration.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import { type ClusterAccess, type GroupClient, withTimeout } from './clusterSurvey.js';
+import { voterAddressesIn } from './hostedIdentities.js';
+import { hasPlannedId } from './identityStamp.js';
+import { kvGroupPeers } from './kvGroupPeers.js';
+
+/** How a process reaches groups without the plan's routes. */
+export interface DirectAccess extends ClusterAccess {
+  /** Returns the hosted group of this name, if it is the one that the plan means. */
+  readonly hosted: (group: string) => GroupClient | undefined;
+  /** Returns the name of a hosted group that may be a copy. */
+  readonly displacedGroup: () => string | undefined;
+  readonly randomId: () => string;
+}
+
+export type PlanCallback = (error: string | undefined, plan?: ShardConfiguration) => void;
+
+/** A group that has answered, and the addresses of its voters. */
+interface FoundGroup {
+  readonly status: ShardStatus;
+  readonly servers: readonly string[];
+}
+
+const responseTimeoutMs = 3_000;
+
+/** The time that a group has to answer at addresses that it is supposed to have left, in ms. */
+export const probeTimeoutMs = 1_500;
+
+/** Fetches the status of whichever group of this name runs at the addresses. */
+export function probeGroup(
+  { clock, openAt }: DirectAccess,
+  group: string,
+  servers: readonly string[],
+  done: (status: ShardStatus | undefined) => void,
+): void {
+  const client = openAt(group, servers);
+  const finish = withTimeout<ShardStatus | undefined>(
+    clock,
+    probeTimeoutMs,
+    undefined,
+    (status) => {
+      client.close();
+      done(status);
+    },
+  );
+  kvGroupPeers(() => client).status(group, finish);
+}
+
+/**
+ * Relocates the cluster. `given` has an address of each group that has moved. A group with no
+ * address is left out: no group contacts it until a later relocation names it.
+ */
+export function relocate(access: DirectAccess, given: ShardGroups, done: PlanCallback): void {
+  const plan = access.plan();
+  if (plan.number === 0) return done('this process knows no other group');
+  const names = [...new Set([...memberNames(plan), ...Object.keys(given)])];
+  const remoteNames = names.filter((name) => access.hosted(name) === undefined);
+  const unnamed = remoteNames.filter((name) => !Object.hasOwn(given, name));
+  const displaced = access.displacedGroup();
+  if (displaced !== undefined && unnamed.length > 0) {
+    const example = [...Object.keys(given), ...unnamed].map((name) => `${name}=HOST:PORT`);
+    const remedy = `name every other group: raftchart shards locate ${example.join(' ')}`;
+    return done(`${displaced} runs at new addresses and may be a copy, so ${remedy}`);
+  }
+  const addresses = new Map(remoteNames.map((n) => [n, given[n] ?? addressesOf(plan, n)]));
+  const leftOut = remoteNames.filter((name) => addresses.get(name)!.length === 0);
+  const opened = new Map(
+    remoteNames.map((name) => [name, access.openAt(name, addresses.get(name)!)]),
+  );
+  const clientOf = (name: string) => opened.get(name) ?? access.hosted(name) ?? unreachable;
+  new Relocation(access, { given, leftOut, addresses, clientOf }, (error, newPlan) => {
+    for (const client of opened.values()) client.close();
+    done(error, newPlan);
+  }).begin(names.filter((name) => !leftOut.includes(name)));
+}
+
+/** Stands in for a hosted group that this process has left during a relocation. */
+const unreachable: GroupClient = {
+  execute: (_, done) => done({ type: 'notDone', reason: 'the server was removed' }),
+  query: (_, done) => done({ type: 'notDone', reason: 'the server was removed' }),
+  members: (done) => done(undefined),
+};
+
+interface Targets {
+  readonly given: ShardGroups;
+  readonly leftOut: readonly string[];
+  /** The addresses at which the remote groups are contacted. */
+  readonly addresses: ReadonlyMap<string, readonly string[]>;
+  readonly clientOf: (group: string) => GroupClient;
+}
+
+class Relocation {
+  readonly #access: DirectAccess;
+  readonly #targets: Targets;
+  readonly #done: PlanCallback;
+  readonly #peers: ReturnType<typeof kvGroupPeers>;
+  #found: ReadonlyMap<string, FoundGroup> = new Map();
+
+  constructor(access: DirectAccess, targets: Targets, done: PlanCallback) {
+    this.#access = access;
+    this.#targets = targets;
+    this.#done = done;
+    this.#peers = kvGroupPeers(targets.clientOf);
+  }
+
+  begin(names: readonly string[]): void {
+    const fetch = (name: string, done: (found: FoundGroup | undefined) => void) =>
+      this.#peers.status(name, (status) =>
+        this.#targets.clientOf(name).members((report: MembersReport | undefined) => {
+          done(status && report && { status, servers: voterAddressesIn(report) });
+        }),
+      );
+    askGroups<FoundGroup | undefined>(
+      names,
+      (name, done) =>
+        fetch(
+          name,
+          withTimeout<FoundGroup | undefined>(
+            this.#access.clock,
+            responseTimeoutMs,
+            undefined,
+            done,
+          ),
+        ),
+      (responses) => this.#onFound(responses),
+    );
+  }
+
+  #onFound(responses: ReadonlyMap<string, FoundGroup | undefined>): void {
+    const ownPlan = this.#access.plan();
+    // The groups may be copies of different ages, so the newest plan says who the members are.
+    let plan = ownPlan;
+    for (const [name, found] of responses) {
+      if (found === undefined || !isMember(ownPlan, name)) continue;
+      if (!isSameGroup(ownPlan, name, found.status)) return this.#done(this.#strangerText(name));
+      if (supersedes(found.status.plan, plan)) plan = found.status.plan;
+    }
+    const error = this.#validate(plan, responses);
+    if (error !== undefined) return this.#done(error);
+    const members = [...responses].filter(([name]) => isMember(plan, name));
+    this.#found = new Map(members as [string, FoundGroup][]);
+    if (this.#isUpToDate(plan)) return this.#done(undefined, plan);
+    this.#findOriginal((mixUp) => (mixUp === undefined ? this.#commit(plan) : this.#done(mixUp)));
+  }
+
+  #validate(
+    plan: ShardConfiguration,
+    responses: ReadonlyMap<string, FoundGroup | undefined>,
+  ): string | undefined {
+    const { given, leftOut, addresses } = this.#targets;
+    const unknown = Object.keys(given).find((name) => !isMember(plan, name));
+    if (unknown !== undefined)
+      return `${unknown} is no group here; these are: ${memberNames(plan).join(', ')}`;
+    if (leftOut.includes(plan.planner!)) return `${plan.planner} has the plan: name its address`;
+    for (const name of memberNames(plan).filter((member) => !leftOut.includes(member))) {
+      if (!responses.has(name)) return `${name} has joined since; name its address, too`;
+      const found = responses.get(name);
+      const where = addresses.has(name) ? ` at ${addresses.get(name)!.join(', ')}` : '';
+      if (found === undefined)
+        return `${name} does not answer${where}: a majority of its servers must be up`;
+      if (!isSameGroup(plan, name, found.status)) return this.#strangerText(name);
+      if (this.#listsOldAddresses(name, found)) {
+        const remedy = `first give them their new addresses with "raftchart member move"`;
+        return `the members of ${name} are still listed at ${found.servers.join(', ')}; ${remedy}`;
+      }
+    }
+    return undefined;
+  }
+
+  /** Whether a group has moved, but would send other groups to the addresses that it has left. */
+  #listsOldAddresses(name: string, { status, servers }: FoundGroup): boolean {
+    const { given, addresses } = this.#targets;
+    if (addresses.size === 0 || !isDisplaced(status)) return false;
+    if (Object.hasOwn(given, name) && intersects(given[name]!, servers)) return false;
+    return intersects(addressesOf(status.plan, name), servers);
+  }
+
+  #strangerText(name: string): string {
+    const servers = this.#targets.addresses.get(name)?.join(', ');
+    return `the group at ${servers} is named ${name}, but is not this cluster's ${name}`;
+  }
+
+  #isUpToDate(plan: ShardConfiguration): boolean {
+    const isInPlace = ([name, { status, servers }]: [string, FoundGroup]) =>
+      status.plan.epoch === plan.epoch &&
+      !isDisplaced(status) &&
+      intersects(addressesOf(plan, name), servers);
+    return (
+      this.#access.displacedGroup() === undefined &&
+      this.#targets.leftOut.every((name) => addressesOf(plan, name).length === 0) &&
+      [...this.#found].every(isInPlace)
+    );
+  }
+
+  /**
+   * Looks for a group that has stayed in place, while a group that is said to have moved still runs
+   * where the first one knows it. The request then mixes a copy with its original.
+   */
+  #findOriginal(done: (error: string | undefined) => void): void {
+    const suspicions = new Map<string, { stayed: string; plan: ShardConfiguration }>();
+    for (const [stayed, { status, servers }] of this.#found) {
+      const { plan } = status;
+      if (isDisplaced(status) || !intersects(addressesOf(plan, stayed), servers)) continue;
+      for (const [name, found] of this.#found) {
+        const known = addressesOf(plan, name);
+        if (known.length > 0 && !intersects(known, found.servers))
+          suspicions.set(name, { stayed, plan });
+      }
+    }
+    const probe = (name: string, onProbed: (error: string | undefined) => void) => {
+      const { stayed, plan } = suspicions.get(name)!;
+      probeGroup(this.#access, name, addressesOf(plan, name), (status) => {
+        const isOriginal =
+          status !== undefined &&
+          isSameGroup(plan, name, status) &&
+          status.plan.epoch === plan.epoch;
+        const original = `${name} also runs at ${addressesOf(plan, name).join(', ')}`;
+        const remedy = `name the copy of ${stayed} too, or stop one ${name}`;
+        onProbed(isOriginal ? `${original}, together with ${stayed}; ${remedy}` : undefined);
+      });
+    };
+    askGroups([...suspicions.keys()], probe, (errors) => done([...errors.values()].find(Boolean)));
+  }
+
+  #commit(newestPlan: ShardConfiguration): void {
+    const planner = newestPlan.planner!;
+    const groups = Object.fromEntries([
+      ...this.#targets.leftOut.map((name) => [name, []]),
+      ...[...this.#found].map(([name, { servers }]) => [name, servers]),
+    ]);
+    const amendment = { type: 'relocate', groups, epoch: this.#access.randomId() } as const;
+    this.#peers.control(planner, { order: 'follow', configuration: newestPlan }, () =>
+      this.#peers.control(planner, { order: 'amend', amendment }, (verdict) => {
+        if (verdict?.verdict === 'planned') return this.#deliver(verdict.configuration);
+        const isRejected = verdict !== undefined && 'reason' in verdict;
+        const advice = 'it needs a majority of its servers, of release 0.3.0 or later';
+        this.#done(isRejected ? verdict.reason : `${planner} has not changed the plan: ${advice}`);
+      }),
+    );
+  }
+
+  #deliver(configuration: ShardConfiguration): void {
+    const hasAdopted = (verdict: ShardVerdict | undefined) =>
+      verdict?.verdict === 'followed' && verdict.status.plan.epoch === configuration.epoch;
+    askGroups<ShardVerdict | undefined>(
+      [...this.#found.keys()],
+      (name, done) => this.#peers.control(name, { order: 'follow', configuration }, done),
+      (verdicts) => {
+        const [missed] = [...verdicts].find(([, verdict]) => !hasAdopted(verdict)) ?? [];
+        if (missed === undefined) this.#done(undefined, configuration);
+        else this.#done(`${missed} has not received the new addresses; repeat the command`);
+      },
+    );
+  }
+}
+
+/** Whether `status` is that of the plan's group `name`. Without an id, it must know itself joined. */
+export function isSameGroup(plan: ShardConfiguration, name: string, status: ShardStatus): boolean {
+  if (plannedIdOf(plan, name) !== undefined) return hasPlannedId(plan, name, status);
+  return status.plan.number > 0 || status.recovery !== undefined;
+}
+
+function intersects(left: readonly string[], right: readonly string[]): boolean {
+  return left.some((address) => right.includes(address));
+}

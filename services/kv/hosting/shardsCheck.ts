@@ -1,0 +1,213 @@
+/** Implements `raftchart shards check` and `raftchart shards repair`. */
+import type { Shards } from '../../shardable/shardRanges.js';
+import type { ShardVerdict } from '../../shards/controlCommands.js';
+import { describeLosses, rangesText } from '../../shards/describeLosses.js';
+import { isRecovering, memberNames } from '../../shards/groupIdentity.js';
+import { askGroups, type GroupPeers } from '../../shards/groupPeers.js';
+import {
+  isSuspicious,
+  type OwnershipProblem,
+  ownershipProblems,
+  type Survey,
+} from '../../shards/ownershipProblems.js';
+import { recoveryObstacle } from '../../shards/peerMonitor.js';
+import { addressesOf, type ShardConfiguration } from '../../shards/shardConfiguration.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
+import { upgradeAdvice } from '../../shards/shardTable.js';
+import { withTimeout } from './clusterSurvey.js';
+import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from './relocation.js';
+
+/** The reply of RAFTCHART CHECK. */
+export interface CheckReport {
+  /** The number of the plan that was checked. */
+  readonly plan: number;
+  readonly problems: readonly ShardsProblem[];
+  /** What the latest reconciliation has lost, in sentences. */
+  readonly losses: readonly string[];
+}
+
+export interface ShardsProblem {
+  readonly type:
+    | OwnershipProblem['type']
+    | 'displaced'
+    | 'unreachable'
+    | 'wrongGroup'
+    | 'recovering';
+  readonly groups: readonly string[];
+  readonly slots: readonly Shards[];
+  readonly text: string;
+  /** The command that repairs the problem, without its options for connecting. */
+  readonly repair: string;
+}
+
+export interface ShardsCheckOptions extends DirectAccess {
+  readonly peers: GroupPeers;
+}
+
+const statusTimeoutMs = 3_000;
+
+/** The pause between the two surveys of a check, in ms. */
+const surveyIntervalMs = 1_000;
+
+export function checkShards(
+  options: ShardsCheckOptions,
+  done: (report: CheckReport) => void,
+): void {
+  const { clock, hosted, displacedGroup } = options;
+  const plan = options.plan();
+  const finish = (problems: readonly ShardsProblem[]) => {
+    const { number, anew } = options.plan();
+    const losses = anew?.reconciled ? describeLosses(anew.reconciled, 'slots') : [];
+    done({ plan: number, problems, losses });
+  };
+  const displaced = displacedGroup();
+  if (displaced !== undefined) {
+    const remote = memberNames(plan).filter((name) => hosted(name) === undefined);
+    const text = `${displaced} runs at new addresses and may be a copy, so it contacts no other group`;
+    const repair = ['raftchart shards locate', ...remote.map((name) => `${name}=HOST:PORT`)];
+    return finish([
+      { type: 'displaced', groups: [displaced], slots: [], text, repair: repair.join(' ') },
+    ]);
+  }
+  survey(options, memberNames(plan), (earlier) => {
+    const silent = [...earlier.keys()].filter((name) => earlier.get(name) === undefined);
+    const conclude = (later: Survey) =>
+      askGroups<ShardsProblem>(
+        silent,
+        (name, onDiagnosed) => diagnoseSilence(options, plan, name, onDiagnosed),
+        (silences) => {
+          const problems = ownershipProblems(plan, [earlier, later], clock.wallMs());
+          finish(describe(plan, later, silences, problems));
+        },
+      );
+    if (!isSuspicious(plan, earlier)) return conclude(earlier);
+    const responsive = [...earlier.keys()].filter((name) => !silent.includes(name));
+    clock.schedule(surveyIntervalMs, () =>
+      survey(options, responsive, (later) => conclude(new Map([...earlier, ...later]))),
+    );
+  });
+}
+
+function survey(
+  { clock, peers }: ShardsCheckOptions,
+  names: readonly string[],
+  done: (survey: Survey) => void,
+): void {
+  askGroups<ShardStatus | undefined>(
+    names,
+    (name, onStatus) =>
+      peers.status(
+        name,
+        withTimeout<ShardStatus | undefined>(clock, statusTimeoutMs, undefined, onStatus),
+      ),
+    done,
+  );
+}
+
+/** Finds out whether a group is silent because a different one runs at its addresses. */
+function diagnoseSilence(
+  options: ShardsCheckOptions,
+  plan: ShardConfiguration,
+  name: string,
+  done: (problem: ShardsProblem) => void,
+): void {
+  const servers = addressesOf(plan, name);
+  const report = (type: ShardsProblem['type'], text: string, repair: string) =>
+    done({ type, groups: [name], slots: [], text, repair });
+  const alternatives =
+    `start a majority of its servers, recover it from one folder ("raftchart recover"), or give ` +
+    `its new address ("raftchart shards locate ${name}=HOST:PORT"); if it is lost for good`;
+  const giveUp = `raftchart shards remove ${name} --accept-loss`;
+  probeGroup(options, name, servers, (status) => {
+    const where = `at ${servers.join(', ') || 'any known address'}`;
+    const isSame = status !== undefined && isSameGroup(plan, name, status);
+    if (isSame && status.plan.epoch !== plan.epoch) {
+      const text = `${name} ${where} has missed a relocation, or belongs to a copy of this cluster`;
+      report('wrongGroup', text, `raftchart shards locate ${name}=${servers.join(',')}`);
+    } else if (status === undefined || isSame) {
+      report('unreachable', `${name} does not answer ${where}: ${alternatives}`, giveUp);
+    } else {
+      const text = `the group ${where} is not this cluster's ${name}; for the real one`;
+      report('wrongGroup', `${text}, ${alternatives}`, giveUp);
+    }
+  });
+}
+
+function describe(
+  plan: ShardConfiguration,
+  statuses: Survey,
+  silences: ReadonlyMap<string, ShardsProblem>,
+  problems: readonly OwnershipProblem[],
+): readonly ShardsProblem[] {
+  const [silence] = silences.values();
+  const obstacle = recoveryObstacle(plan, statuses) ?? 'it is reconciling its slots';
+  const recoveries = [...statuses].flatMap(([name, status]): ShardsProblem | [] => {
+    if (status === undefined || !isRecovering(status)) return [];
+    const text = `${name} was recovered and serves nothing yet: ${obstacle}`;
+    const repair = silence?.repair ?? `raftchart shards repair ${name}`;
+    return { type: 'recovering', groups: [name], slots: [], text, repair };
+  });
+  // A repaired group yields every disputed slot. So every repair names the same groups while slots
+  // are disputed; otherwise the repair of another problem could favour the outdated owner.
+  const outdated = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
+  const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
+    const suspects = [...new Set(outdated.length > 0 ? outdated : [suspect])].join(' ');
+    const consent = outdated.length > 0 || type === 'noOwner' ? ' --accept-loss' : '';
+    const blocker = silences.get(waitsFor) ?? recoveries.find((p) => p.groups[0] === waitsFor);
+    return blocker?.repair ?? `raftchart shards repair ${suspects}${consent}`;
+  };
+  return [
+    ...silences.values(),
+    ...recoveries,
+    ...problems.map((problem) => {
+      const { type, groups, shards: slots } = problem;
+      return { type, groups, slots, text: problemText(problem), repair: repairOf(problem) };
+    }),
+  ];
+}
+
+function problemText({ type, shards, groups: [a, b], waitsFor }: OwnershipProblem): string {
+  const slots = `slots ${rangesText(shards)}`;
+  const cause = waitsFor === undefined ? '' : `, and waits for ${waitsFor}`;
+  switch (type) {
+    case 'noOwner':
+      return `${slots} have no owner; the repair gives them to ${a}, empty`;
+    case 'twoOwners':
+      return `${slots} have two owners, ${a} and ${b}; the repair drops the copy of ${b}`;
+    case 'stuckMove':
+      return `the move of ${slots} from ${a} to ${b} is stuck${cause}`;
+    default:
+      return `a transaction of ${a} is stuck with ${slots} of ${b} locked${cause}`;
+  }
+}
+
+/**
+ * Makes running groups reconcile their slots, as if they had been recovered. Calls `done` once they
+ * have stopped serving. Changes nothing if the reconciliation could not finish.
+ */
+export function repairGroups(
+  options: ShardsCheckOptions,
+  groups: readonly string[],
+  done: PlanCallback,
+): void {
+  const { peers, randomId } = options;
+  const plan = options.plan();
+  const members = memberNames(plan);
+  const unknown = groups.find((name) => !members.includes(name));
+  if (unknown !== undefined)
+    return done(`${unknown} is no group here; these are: ${members.join(', ') || 'none'}`);
+  survey(options, members, (statuses) => {
+    const obstacle = recoveryObstacle(plan, statuses);
+    if (obstacle !== undefined) return done(obstacle);
+    const outdated = groups.find((name) => statuses.get(name)!.identity === undefined);
+    if (outdated !== undefined) return done(upgradeAdvice(outdated));
+    askGroups<ShardVerdict | undefined>(
+      groups,
+      (name, onVerdict) => peers.control(name, { order: 'recover', id: randomId() }, onVerdict),
+      (verdicts) => {
+        const failed = groups.find((name) => verdicts.get(name)?.verdict !== 'recorded');
+        done(failed && `${failed} does not answer; repeat the command`, plan);
+      },
+    );
+  });
+}
