@@ -2,16 +2,21 @@
  * A simulated machine with a disk and a local clock. It runs the production `ServerActor` in one
  * process at a time, and its disk outlives each process. This file injects the faults of one
  * machine: power loss, process death, pauses, full or failing disks, clock errors and replaced data
- * folders.
+ * folders. If the process is shared with other groups (`sharedProcess.ts`), the program of that
+ * process creates and starts the server.
  */
 
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
 import { bootstrapStore, randomStoreId } from '../actors/bootstrap.js';
+import { surveyFolder } from '../actors/membership/inspectDataFolder.js';
+import { recoverAsSoleMember } from '../actors/membership/recovery.js';
 import type { RaftEvent } from '../actors/observing/raftEvents.js';
 import type { RaftErrorCode } from '../actors/raftError.js';
 import { Router } from '../actors/routing/router.js';
 import { ServerActor, type ServerStep } from '../actors/serverActor.js';
+import { walStore } from '../actors/store/wal/walStore.js';
 import { memoryNetwork } from '../actors/transport/memoryTransport.js';
+import type { Transport } from '../actors/transport/transport.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
 import { ActiveDiskFaults } from './disks/activeDiskFaults.js';
@@ -23,8 +28,10 @@ import { type Heal, nothingToHeal } from './faults/heal.js';
 import { addOneShotFault, type OnFaultEffect } from './faults/overlappingFaults.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import {
+  type HostProcess,
   type HostResources,
   hostStore,
+  onHost,
   pausableTransport,
   processOptions,
   requestTimeoutMs,
@@ -32,11 +39,15 @@ import {
 } from './processOptions.js';
 import { draw, purposes, serverRandom } from './random.js';
 import type { Operation } from './run.js';
+import type {
+  CreatedServer,
+  ProcessMember,
+  ProgramServerOptions,
+  SharedProcess,
+} from './sharedProcess.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import { LocalTime } from './time/localTime.js';
 import { ProcessScheduler } from './time/processScheduler.js';
-
-const clusterId = 'simulated';
 
 /**
  * Bootstraps an empty folder. An initial member gets the first log entry; any other server gets
@@ -49,7 +60,7 @@ function bootstrapFolder<C, R>(
   done: () => void,
 ): void {
   const { id: serverId, number } = host;
-  const { seed, addresses, schedule } = environment;
+  const { seed, clusterId, addresses, schedule } = environment;
   const random = serverRandom(seed, number + incarnation * 64);
   const servers = Object.fromEntries(Object.entries(addresses).slice(0, schedule.founders));
   const store = hostStore(environment, host);
@@ -83,7 +94,7 @@ const minSyncMs = 0.5;
 /** An error from a server or its disk. */
 type CodedError = Error & { readonly code?: string };
 
-export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
+export class Host<C, R> implements SimulatedServer<C, R>, HostResources, ProcessMember {
   readonly number: number;
   readonly id: ServerId;
   readonly disk: SectorDisk;
@@ -97,7 +108,10 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   durableIndex = 0;
   /** The context after the server's last step. It is kept while the server is down. */
   lastContext: ServerContext | undefined;
+  isRetired = false;
   readonly #environment: HostEnvironment<C, R>;
+  readonly #sharedProcess: SharedProcess | undefined;
+  #isBootstrapped = false;
   #incarnation = 0;
   #syncCount = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
@@ -117,8 +131,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     this.#environment = environment;
     this.number = number;
     this.id = id;
-    this.time = new LocalTime(environment.clock);
-    this.scheduler = new ProcessScheduler(environment.clock);
+    const sharedProcess = environment.processes?.[number];
+    this.#sharedProcess = sharedProcess;
+    sharedProcess?.add(this);
+    this.time = sharedProcess?.time ?? new LocalTime(environment.clock);
+    this.scheduler = sharedProcess?.scheduler ?? new ProcessScheduler(environment.clock);
     this.diskFaults = new ActiveDiskFaults(environment.clock, () =>
       this.#syncMs(++this.#syncCount),
     );
@@ -138,7 +155,52 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   /** Bootstraps the data folder and starts the first process. */
   bootstrap(): void {
     this.folder.markBootstrapped();
-    bootstrapFolder(this.#environment, this, 0, () => this.#start());
+    bootstrapFolder(this.#environment, this, 0, () => {
+      this.#isBootstrapped = true;
+      this.#start();
+    });
+  }
+
+  get clusterId(): string {
+    return this.#environment.clusterId;
+  }
+
+  get addresses(): Readonly<Record<ServerId, string>> {
+    return this.#environment.addresses;
+  }
+
+  get mayStart(): boolean {
+    return this.#isBootstrapped && this.#downFaultCount === 0;
+  }
+
+  /** Kills the server for good. A shared process restarts without it. */
+  retire(): void {
+    this.isRetired = true;
+    this.kill();
+    this.#sharedProcess?.startIfReady();
+  }
+
+  /**
+   * Does what `raftchart recover --accept-loss` does: kills the server, and restarts it as the only
+   * member of its cluster. `done` receives the last index of the log from before the recovery.
+   */
+  recoverAlone(done: (lastIndex: number) => void): void {
+    const restart = this.#holdDownUntilHealed();
+    this.#endProcess();
+    this.disk.kill();
+    // The operator works on a copy, so that the faults of this disk cannot interrupt the procedure.
+    const disk = new SectorDisk((_kind, _file, run) => run(), `recovered disk of ${this.id}`);
+    disk.restoreImage(this.disk.image());
+    surveyFolder(disk, (error, survey) => {
+      if (survey === undefined) throw error ?? new Error(`${this.id} has no folder to recover`);
+      const onRecovered = (failure: Error | undefined) => {
+        if (failure !== undefined) throw failure;
+        this.disk.restoreImage(disk.image());
+        done(survey.last.index);
+        restart();
+      };
+      recoverAsSoleMember(walStore({ disk }), survey, onRecovered);
+    });
   }
 
   /** Kills the process and replaces its folder with a fresh one under the same server id. */
@@ -153,12 +215,22 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
    * the server.
    */
   crash(mattered: OnFaultEffect): Heal {
-    if (!this.#endProcess()) return nothingToHeal;
+    if (!this.#endProcess(true)) return nothingToHeal;
     mattered();
+    this.#dropUnsyncedSectors();
+    return this.#holdDownUntilHealed();
+  }
+
+  endWithProcess(isPowerLoss: boolean): void {
+    if (!this.#endProcess()) return;
+    if (isPowerLoss) this.#dropUnsyncedSectors();
+    else this.disk.kill();
+  }
+
+  #dropUnsyncedSectors(): void {
     const drawn = (sector: number, write: number) =>
       draw(this.#environment.seed, purposes.sector, this.number, sector, write);
     this.disk.crash((_file, sector, write) => drawn(sector, write) % 2 === 0);
-    return this.#holdDownUntilHealed();
   }
 
   /** Kills the process. Unsynced writes survive in the page cache. */
@@ -259,16 +331,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   #start(): void {
-    // A server with a damaged snapshot file may start from an older snapshot. Warn the invariants
-    // that the server may have lost state.
-    if (this.folder.hasOnlySnapshotDamage) this.#environment.observer.folderReplaced(this, false);
-    const number = ++this.#incarnation;
-    const isAlive = () => this.#incarnation === number;
-    const transport = pausableTransport(
-      this.#environment.network.transport(this.number),
-      this.scheduler,
-    );
-    const options = processOptions(this.#environment, this, { number, isAlive });
+    if (this.#sharedProcess !== undefined) return this.#sharedProcess.startIfReady();
+    if (this.isRetired) return;
+    const { transport, ...hostProcess } = this.#beginProcess();
+    const { isAlive } = hostProcess;
+    const options = processOptions(this.#environment, this, hostProcess);
     const actor = new ServerActor({ ...options, transport });
     this.actor = actor;
     const { clock, encodeValue } = options;
@@ -280,10 +347,43 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       timeoutMs: requestTimeoutMs,
       watches: watchOptions,
     });
-    this.#subscribe(actor, router, isAlive);
-    actor.start((error) => {
-      if (isAlive() && this.#checkRefusal(error, this.folder.expectedRefusal)) this.#endProcess();
-    });
+    this.#subscribe(actor, isAlive, () => router.stop());
+    actor.start((error) => isAlive() && this.#checkStart(error));
+  }
+
+  createServer(options: ProgramServerOptions): CreatedServer {
+    const { transport, ...hostProcess } = this.#beginProcess();
+    const { isAlive } = hostProcess;
+    const serverOptions = onHost(this.#environment, this, hostProcess, options);
+    const actor = new ServerActor({ ...serverOptions, transport });
+    this.actor = actor;
+    this.#subscribe(actor, isAlive, () => {});
+    const start = actor.start.bind(actor);
+    // The process may die while it starts an earlier server, and must then leave this disk alone.
+    actor.start = (done) => {
+      if (!isAlive()) return;
+      start((error) => {
+        if (isAlive()) this.#checkStart(error);
+        if (isAlive()) done(error);
+      });
+    };
+    return { actor, transport };
+  }
+
+  #beginProcess(): HostProcess & { readonly transport: Transport } {
+    // A server with a damaged snapshot file may start from an older snapshot. Warn the invariants
+    // that the server may have lost state.
+    if (this.folder.hasOnlySnapshotDamage) this.#environment.observer.folderReplaced(this, false);
+    const number = ++this.#incarnation;
+    const transport = pausableTransport(
+      this.#environment.network.transport(this.number),
+      this.scheduler,
+    );
+    return { number, isAlive: () => this.#incarnation === number, transport };
+  }
+
+  #checkStart(error: CodedError | undefined): void {
+    if (this.#checkRefusal(error, this.folder.expectedRefusal)) this.#endProcess();
   }
 
   /**
@@ -313,7 +413,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     onStartRefused({ server: this.id, code: code as RaftErrorCode, message, at: clock.nowMs });
   }
 
-  #subscribe(actor: ServerActor, router: Router, isAlive: () => boolean): void {
+  #subscribe(actor: ServerActor, isAlive: () => boolean, onStopped: () => void): void {
     const { observer, onStep } = this.#environment;
     actor.steps$.subscribe((step) => {
       if (!isAlive()) return;
@@ -326,9 +426,10 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
       if (isAlive()) this.#trackSnapshotDamage(event);
       const isRemoved = event.type === 'removed';
       if ((event.type !== 'failed' && !isRemoved) || !isAlive()) return;
-      router.stop();
-      if (isRemoved) this.#endProcess();
-      else this.#handleFailure(event.error);
+      onStopped();
+      if (!isRemoved) this.#handleFailure(event.error);
+      else if (this.#sharedProcess === undefined) this.#endProcess();
+      else this.isRetired = true;
     });
   }
 
@@ -365,7 +466,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   /** Ends the current process. Returns false if there was none. */
-  #endProcess(): boolean {
+  #endProcess(isPowerLoss = false): boolean {
     if (this.actor === undefined) return false;
     this.#incarnation++;
     this.#hasFailed = false;
@@ -375,6 +476,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     this.#environment.network.disconnect(this.number);
     this.#environment.onOperationsLost([...this.waiting]);
     this.waiting.clear();
+    this.#sharedProcess?.end(isPowerLoss);
     return true;
   }
 }

@@ -9,6 +9,7 @@ import type { Network } from './network/network.js';
 import type { Observer } from './observer.js';
 import type { Operation, Refusal } from './run.js';
 import type { Schedule } from './schedule.js';
+import type { SharedProcess } from './sharedProcess.js';
 import type { VirtualClock } from './time/virtualClock.js';
 
 export interface HostEnvironment<C, R> {
@@ -17,6 +18,9 @@ export interface HostEnvironment<C, R> {
   readonly schedule: Schedule<C>;
   readonly network: Network;
   readonly observer: Observer;
+  readonly clusterId: string;
+  /** The process of each server, by number, if other groups have servers in it too. */
+  readonly processes: readonly SharedProcess[] | undefined;
   readonly addresses: Readonly<Record<ServerId, string>>;
   readonly stateMachine: MakeStateMachine<C, R, any, any>;
   readonly codec: Codec;

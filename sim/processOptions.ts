@@ -17,6 +17,7 @@ import type { SectorDisk } from './disks/disk.js';
 import { type OnFaultEffect, reportMattered } from './faults/overlappingFaults.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import { serverRandom } from './random.js';
+import type { ProgramServerOptions } from './sharedProcess.js';
 import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
 
@@ -62,33 +63,46 @@ interface ProcessClockAndCodec {
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** Returns all server options except the transport. */
+/** Returns all options of a server that has a process of its own, except the transport. */
 export function processOptions<C, R>(
   environment: HostEnvironment<C, R>,
   host: HostResources,
   hostProcess: HostProcess,
 ): Omit<ServerActorOptions, 'transport' | 'clock' | 'encodeValue'> & ProcessClockAndCodec {
-  const { id, number, scheduler, time, shortTimerFaults } = host;
+  const { schedule, codec } = environment;
+  const { sessionsMax } = schedule;
+  const stateMachine = environment.stateMachine(host.id, { isSimulated: true });
+  return onHost(environment, host, hostProcess, {
+    id: host.id,
+    clusterId: environment.clusterId,
+    servers: environment.addresses,
+    stateMachine: toBytesStateMachine(stateMachine, codec),
+    encodeValue: (value: unknown) => codec.encode(value),
+    proposalTimeoutMs: requestTimeoutMs,
+    settings: schedule.settings,
+    sessionLimits: sessionsMax === undefined ? undefined : { sessionsMax },
+  });
+}
+
+/** Adds the disk, the clock and the random source of a host to the options of a server. */
+export function onHost<C, R, O extends ProgramServerOptions>(
+  environment: HostEnvironment<C, R>,
+  host: HostResources,
+  hostProcess: HostProcess,
+  options: O,
+): O & Omit<ServerActorOptions, 'transport'> {
+  const { number, scheduler, time, shortTimerFaults } = host;
   const { isAlive } = hostProcess;
-  const { sessionsMax, turns } = environment.schedule;
+  const { turns } = environment.schedule;
   const random = serverRandom(environment.seed, number + hostProcess.number * 64);
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
-  const bytesStateMachine = toBytesStateMachine(
-    environment.stateMachine(id, { isSimulated: true }),
-    environment.codec,
-  );
+  const beforeApply = (entry: AppliedEntry) => isAlive() && host.beforeApply(entry);
   return {
-    id,
-    clusterId: 'simulated',
-    servers: environment.addresses,
-    stateMachine: withApplyHook(bytesStateMachine, (entry) => isAlive() && host.beforeApply(entry)),
-    encodeValue: (value) => environment.codec.encode(value),
-    proposalTimeoutMs: requestTimeoutMs,
+    ...options,
+    stateMachine: withApplyHook(options.stateMachine, beforeApply),
     store: hostStore(environment, host),
     random: withShortTimers(random, shortTimerFaults),
     clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
-    settings: environment.schedule.settings,
-    sessionLimits: sessionsMax === undefined ? undefined : { sessionsMax },
     turnLimits: turns,
     machine: environment.machine,
   };

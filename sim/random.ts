@@ -21,6 +21,7 @@ export const purposes = {
   corruption: 11,
   harm: 12,
   group: 13,
+  socket: 14,
 } as const;
 
 /** A salt that is mixed into the seed of every draw; 0 leaves the seed unchanged. */
@@ -28,12 +29,12 @@ let seedSalt = 0;
 
 /**
  * Calls `run`, and meanwhile mixes `salt` into the seed of every draw. The salt is an unsigned
- * 32-bit integer, where 0 means no salt. A salt lets a fork diverge from its original run, although
+ * 32-bit integer, where 0 keeps the current salt. A salt lets a fork diverge from its original run, although
  * the fork's components keep the original seed.
  */
 export function withSeedSalt<T>(salt: number, run: () => T): T {
   const previousSalt = seedSalt;
-  seedSalt = salt;
+  if (salt !== 0) seedSalt = salt;
   try {
     return run();
   } finally {

@@ -19,7 +19,9 @@
  * - `quietPeriod.ts`: the liveness checks after the last fault.
  * - `tracer.ts`, `spaceTimeDiagram.ts`, `page/`: the causal trace, as data, as text and as HTML.
  * - `format/`: the JSON formats of schedules, results, traces and histories.
- * - `scenarios/`: scripted tests. `groups/` runs several clusters on one clock.
+ * - `scenarios/`: scripted tests.
+ * - `groups/` runs several clusters on one clock. Their servers may share processes
+ *   (`sharedProcess.ts`), which clients reach through sockets (`network/socket.ts`).
  * - `linearizability/`, `transactions/`, `explore/`: history checkers and a model checker.
  *
  * Invariants:
@@ -30,9 +32,9 @@
  *   run whose internals were handed out therefore cannot be forked.
  * - A fault that destroys durable state is skipped unless a quorum of intact folders remains.
  *
- * Limits: the TCP transport, the Node file system adapter and the Redis front end are not
- * simulated. Computation takes no virtual time, so a run says nothing about performance. A run
- * samples one interleaving; `explore/` covers all of them within small bounds.
+ * Limits: the TCP transport, TLS and the Node file system adapter are not simulated. Computation
+ * takes no virtual time, so a run says nothing about performance. A run samples one interleaving;
+ * `explore/` covers all of them within small bounds.
  */
 import { jsonCodec } from '../actors/applying/stateMachine.js';
 import type { ServerStep } from '../actors/serverActor.js';
@@ -53,7 +55,12 @@ import { withSeedSalt } from './random.js';
 import type { Operation, Refusal, Run, ServerView } from './run.js';
 import type { LoadItem } from './schedule.js';
 import type { SimulatedServer } from './simulatedServer.js';
-import type { Intervention, SimulationInternals, SimulationOptions } from './simulationOptions.js';
+import type {
+  GroupSurroundings,
+  Intervention,
+  SimulationInternals,
+  SimulationOptions,
+} from './simulationOptions.js';
 import { VirtualClock } from './time/virtualClock.js';
 import { Tracer } from './tracer.js';
 
@@ -62,7 +69,7 @@ export type { SimulationOptions } from './simulationOptions.js';
 export class Simulation<C = unknown, R = unknown> {
   readonly #options: SimulationOptions<C, R>;
   readonly #clock: VirtualClock;
-  readonly #activeFaults = new ActiveFaults();
+  readonly #activeFaults: ActiveFaults;
   readonly #members: MembershipTracker;
   readonly #network: Network;
   readonly #hosts: readonly Host<C, R>[];
@@ -84,13 +91,19 @@ export class Simulation<C = unknown, R = unknown> {
    * Builds the cluster and schedules its faults and requests. A simulation that shares its `clock`
    * with others cannot be forked on its own.
    */
-  constructor(options: SimulationOptions<C, R>, clock = new VirtualClock()) {
+  constructor(
+    options: SimulationOptions<C, R>,
+    clock = new VirtualClock(),
+    group?: GroupSurroundings,
+  ) {
     const { schedule, seed = 0, stateMachine, laws = [] } = options;
     this.#options = options;
     this.#clock = clock;
     const ids = Array.from({ length: schedule.servers }, (_, number) => `s${number + 1}`);
     this.#members = new MembershipTracker(ids.slice(0, schedule.founders));
-    const [activeFaults, tracer] = [this.#activeFaults, new Tracer(clock, options.onEvent)];
+    const { site, tracer = new Tracer(clock, options.onEvent) } = group ?? {};
+    const activeFaults = site?.activeFaults ?? new ActiveFaults();
+    this.#activeFaults = activeFaults;
     const observer = new Observer(clock, laws, tracer);
     const dispatch = (to: number, deliver: () => void) => this.#hosts[to]!.whenRunning(deliver);
     const network = new Network(clock, seed, activeFaults, ids, schedule.deviations, dispatch);
@@ -103,7 +116,9 @@ export class Simulation<C = unknown, R = unknown> {
       schedule,
       network,
       observer,
-      addresses: Object.fromEntries(ids.map((id) => [id, id])),
+      clusterId: site?.clusterId ?? 'simulated',
+      processes: site?.processes,
+      addresses: site?.addresses ?? Object.fromEntries(ids.map((id) => [id, id])),
       stateMachine,
       codec: options.codec ?? jsonCodec,
       machine: this.#serverMachine(),
@@ -160,8 +175,14 @@ export class Simulation<C = unknown, R = unknown> {
    */
   get surroundings(): SimulationInternals {
     this.#areInternalsExposed = true;
-    const [clock, activeFaults] = [this.#clock, this.#activeFaults];
-    return { clock, weather: activeFaults, network: this.#network, observer: this.#observer };
+    const [clock, activeFaults, hosts] = [this.#clock, this.#activeFaults, this.#hosts];
+    return {
+      clock,
+      hosts,
+      weather: activeFaults,
+      network: this.#network,
+      observer: this.#observer,
+    };
   }
 
   /** The number of messages and bytes that servers have sent to each other. */
@@ -230,6 +251,18 @@ export class Simulation<C = unknown, R = unknown> {
     fork.#replayTo(this.#stepCount, this.nowMs);
     if (future !== 0) fork.#intervene((simulation) => (simulation.#seedSalt = future));
     return fork;
+  }
+
+  /**
+   * Prevents further scheduled faults from starting. Returns the time by which the active faults
+   * will have healed, except those that last beyond `limitMs`.
+   */
+  stopFaults(limitMs: number): number {
+    let healedMs = 0;
+    this.#intervene((simulation) => {
+      healedMs = simulation.#faultScheduler.stop(limitMs);
+    });
+    return healedMs;
   }
 
   /**

@@ -1,14 +1,18 @@
 /** The options of a simulation, and the internals that it exposes to extensions. */
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { clientMachine } from '../machines/client/client.js';
+import type { ServerId } from '../machines/entry.js';
 import type { server as serverMachine } from '../machines/server.js';
+import type { Host } from './host.js';
 import type { Law } from './law.js';
 import type { ActiveFaults } from './network/activeFaults.js';
 import type { Network } from './network/network.js';
 import type { Observer } from './observer.js';
 import type { Schedule } from './schedule.js';
+import type { SharedProcess } from './sharedProcess.js';
 import type { VirtualClock } from './time/virtualClock.js';
 import type { TraceEvent } from './trace.js';
+import type { Tracer } from './tracer.js';
 
 export interface SimulationOptions<C, R> {
   readonly schedule: Schedule<C>;
@@ -28,6 +32,22 @@ export interface SimulationOptions<C, R> {
   readonly guards?: boolean | undefined;
 }
 
+/** What a simulation shares with the other groups of its run. */
+export interface GroupSurroundings {
+  readonly tracer: Tracer;
+  /** Set if the group's servers run in processes that may host other groups too. */
+  readonly site?:
+    | {
+        readonly clusterId: string;
+        readonly addresses: Readonly<Record<ServerId, string>>;
+        /** The process of each server, by number. */
+        readonly processes: readonly SharedProcess[];
+        /** The faults of the network between these processes. */
+        readonly activeFaults: ActiveFaults;
+      }
+    | undefined;
+}
+
 /**
  * A change that was made to a run from outside. Its step count and time are recorded, so that forks
  * replay it at the same point.
@@ -43,4 +63,8 @@ export interface SimulationInternals {
   readonly weather: ActiveFaults;
   readonly network: Network;
   readonly observer: Observer;
+  readonly hosts: readonly Pick<
+    Host<unknown, unknown>,
+    'time' | 'isRetired' | 'retire' | 'recoverAlone'
+  >[];
 }

@@ -5,7 +5,6 @@
  */
 import type { ServerId } from '../machines/entry.js';
 import { valueText } from './clients/formatValue.js';
-import type { Fault } from './faults/fault.js';
 import type { ClientEvent, FaultEvent, LossEvent, StepEvent, TraceEvent } from './trace.js';
 
 export interface SpaceTimeOptions {
@@ -157,7 +156,7 @@ function describeChanges(before: StepEvent | undefined, after: StepEvent): strin
   return changes;
 }
 
-function describeFault({ kind, ...rest }: Fault): string {
+function describeFault({ kind, ...rest }: FaultEvent['fault']): string {
   const parts = Object.entries(rest).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
   return [kind, ...parts].join(' ').replaceAll('"', '');
 }

@@ -45,14 +45,21 @@ export interface LossEvent extends TraceEventBase {
   readonly event: string;
 }
 
+/** A fault of a whole group: a partition from the other groups, or the loss of its majority. */
+export type GroupFault =
+  | { readonly kind: 'cutOff' | 'lost'; readonly group: string }
+  | { readonly kind: 'recovered'; readonly group: string; readonly survivor: number };
+
 /** A fault started or healed. */
 export interface FaultEvent extends TraceEventBase {
   readonly type: 'fault' | 'healed';
   /** The sequence number of the fault in its run, starting at 1. */
   readonly count: number;
-  readonly fault: Fault;
+  readonly fault: Fault | GroupFault;
   /** The affected server, if the fault targets one. */
   readonly server?: ServerId;
+  /** The servers of the fault's group, by number. Set only in a run of several groups. */
+  readonly servers?: readonly ServerId[];
 }
 
 /** A client issued an operation (`asked`) or learned its outcome (`settled`). */

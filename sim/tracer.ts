@@ -2,23 +2,39 @@
 import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
-import type { Fault } from './faults/fault.js';
 import type { Operation } from './run.js';
 import type { VirtualClock } from './time/virtualClock.js';
-import type { GuardAnswer, TraceEvent } from './trace.js';
+import type { FaultEvent, GuardAnswer, TraceEvent } from './trace.js';
 
 type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
+
+/** The numbering of a run's events and faults, which the tracers of its groups share. */
+interface Numbering {
+  eventCount: number;
+  /** The number of each fault in the run, by its group's lanes and its number in that group. */
+  readonly faults: Map<string, number>;
+}
 
 export class Tracer {
   readonly #clock: VirtualClock;
   readonly #listener: ((event: TraceEvent) => void) | undefined;
-  #eventCount = 0;
+  #numbering: Numbering = { eventCount: 0, faults: new Map() };
+  /** The name of each server in the trace, by id. Undefined in a run of one group. */
+  #lanes: Readonly<Record<ServerId, string>> | undefined;
   /** The results of the statechart guards that were evaluated since the last step. */
   readonly #guardResults: GuardAnswer[] = [];
 
   constructor(clock: VirtualClock, listener: ((event: TraceEvent) => void) | undefined) {
     this.#clock = clock;
     this.#listener = listener;
+  }
+
+  /** Returns a tracer for one group of this run. `lanes` renames the group's servers. */
+  forGroup(lanes: Readonly<Record<ServerId, string>>): Tracer {
+    const tracer = new Tracer(this.#clock, this.#listener);
+    tracer.#numbering = this.#numbering;
+    tracer.#lanes = lanes;
+    return tracer;
   }
 
   recordGuardResult(guardResult: GuardAnswer): void {
@@ -32,12 +48,12 @@ export class Tracer {
     const guards = this.#guardResults.splice(0);
     this.#emit(cause, {
       type: 'step',
-      server,
+      server: this.#laneOf(server),
       event: event?.type ?? 'Restart',
-      ...(event !== undefined && 'from' in event && { from: event.from }),
+      ...(event !== undefined && 'from' in event && { from: this.#laneOf(event.from) }),
       role: roleOf(after),
       term: currentTerm,
-      ...(votedFor !== undefined && { votedFor }),
+      ...(votedFor !== undefined && { votedFor: this.#laneOf(votedFor) }),
       lastIndex: log.lastIndex,
       commitIndex,
       ...(guards.length > 0 && { guards }),
@@ -47,13 +63,28 @@ export class Tracer {
   lost(from: ServerId, to: ServerId, event: string): void {
     // A lost message causes no further events, so it is numbered but not recorded as the current
     // cause (the clock's `origin`).
-    this.#eventCount++;
-    this.#emit(this.#clock.origin, { type: 'lost', from, to, event });
+    this.#numbering.eventCount++;
+    this.#emit(this.#clock.origin, {
+      type: 'lost',
+      from: this.#laneOf(from),
+      to: this.#laneOf(to),
+      event,
+    });
   }
 
-  fault(type: 'fault' | 'healed', count: number, fault: Fault, server: ServerId | undefined): void {
+  fault(
+    type: 'fault' | 'healed',
+    count: number,
+    fault: FaultEvent['fault'],
+    server: ServerId | undefined,
+  ): void {
     const cause = this.#beginEvent();
-    this.#emit(cause, { type, count, fault, ...(server !== undefined && { server }) });
+    const target = server !== undefined && { server: this.#laneOf(server) };
+    if (this.#lanes === undefined) return this.#emit(cause, { type, count, fault, ...target });
+    const [servers, { faults }] = [Object.values(this.#lanes), this.#numbering];
+    const key = `${servers.join()} ${count}`;
+    if (!faults.has(key)) faults.set(key, faults.size + 1);
+    this.#emit(cause, { type, count: faults.get(key)!, fault, ...target, servers });
   }
 
   requested(operation: number, { client, input }: Operation): void {
@@ -63,20 +94,24 @@ export class Tracer {
 
   settled(operation: number, { client, output, outcome }: Operation): void {
     const outputField = output === undefined ? {} : { output };
-    this.#eventCount++;
+    this.#numbering.eventCount++;
     this.#emit(this.#clock.origin, { type: 'settled', client, operation, outcome, ...outputField });
+  }
+
+  #laneOf(server: ServerId): string {
+    return this.#lanes?.[server] ?? server;
   }
 
   /** Numbers a new event, and makes it the cause of later ones. Returns the new event's cause. */
   #beginEvent(): number {
     const cause = this.#clock.origin;
-    this.#clock.origin = ++this.#eventCount;
+    this.#clock.origin = ++this.#numbering.eventCount;
     return cause;
   }
 
   #emit(cause: number, event: EventFields<TraceEvent>): void {
     if (this.#listener === undefined) return;
     const at = this.#clock.nowMs;
-    this.#listener({ number: this.#eventCount, cause, at, ...event } as TraceEvent);
+    this.#listener({ number: this.#numbering.eventCount, cause, at, ...event } as TraceEvent);
   }
 }

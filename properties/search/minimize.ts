@@ -7,7 +7,7 @@
  */
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
-import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import { type GroupsSchedule, isGroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Violation } from '../../sim/law.js';
 import type { Schedule } from '../../sim/schedule.js';
 
@@ -47,10 +47,17 @@ export function minimize<C>(
       () => smallestFailing.load,
       (load) => tryCandidate({ ...smallestFailing, load }),
     );
-    removeElements(
-      () => cutOffsOf(smallestFailing),
-      (cutOffs) => tryCandidate({ ...smallestFailing, cutOffs } as Schedule<C>),
-    );
+    for (const name of ['cutOffs', 'losses'] as const) {
+      removeElements<unknown>(
+        () => groupFieldsOf(smallestFailing)[name] ?? [],
+        (rest) => tryCandidate({ ...smallestFailing, [name]: rest }),
+      );
+    }
+    for (const name of ['clockSkewsMs', 'bufferBytes'] as const) {
+      if (groupFieldsOf(smallestFailing)[name] === undefined) continue;
+      tryCandidate({ ...smallestFailing, [name]: undefined });
+    }
+    splitPipelines(() => smallestFailing, tryCandidate);
     simplifications(smallestFailing).forEach((candidate) =>
       tryCandidate({ ...smallestFailing, ...candidate }),
     );
@@ -62,9 +69,29 @@ export function minimize<C>(
   return smallestFailing;
 }
 
-/** Returns the network partitions between groups, if the schedule has several groups. */
-function cutOffsOf(schedule: Schedule<any> & Pick<Partial<GroupsSchedule>, 'cutOffs'>) {
-  return schedule.cutOffs ?? [];
+/** Returns the fields that only a schedule of several groups has. */
+function groupFieldsOf(schedule: Schedule<any>): Partial<GroupsSchedule> {
+  return isGroupsSchedule(schedule) ? schedule : {};
+}
+
+/** In a schedule of several groups, tries removing the parts of each request that is a list. */
+function splitPipelines<C>(
+  schedule: () => Schedule<C>,
+  tryCandidate: (candidate: Schedule<C>) => boolean,
+): void {
+  if (!isGroupsSchedule(schedule())) return;
+  for (let index = 0; index < schedule().load.length; index++) {
+    const partsOf = (): readonly unknown[] => {
+      const command = schedule().load[index]?.command;
+      return Array.isArray(command) ? command : [];
+    };
+    removeElements(partsOf, (parts) => {
+      const load = schedule().load.map((item, n) =>
+        n === index ? { ...item, command: parts as C } : item,
+      );
+      return parts.length > 0 && tryCandidate({ ...schedule(), load });
+    });
+  }
 }
 
 /** Drops everything after the time of the violation. */

@@ -47,6 +47,10 @@ export class GroupLinks {
     return addActiveFault(this.#cutOffs, { group }, () => {});
   }
 
+  isCutOff(group: string): boolean {
+    return [...this.#cutOffs].some((cutOff) => cutOff.group === group);
+  }
+
   /**
    * Returns the function that a server's next process uses to execute commands in other groups.
    * Once that process has ended, responses are ignored and retries stop.
@@ -77,8 +81,7 @@ export class GroupLinks {
       schedule: (ms, run) => baseClock.schedule(ms, () => runInProcess(run)),
       defer: (run) => baseClock.defer(() => runInProcess(run)),
     };
-    const isCutOff = (to: string) =>
-      [...this.#cutOffs].some(({ group }) => group === from || group === to);
+    const isCutOff = (to: string) => this.isCutOff(from) || this.isCutOff(to);
     const client = clientNumberBase * incarnation + serverIndex;
     return new GroupClient({ ...this.#clientOptions, client, groups, clock, timeoutMs, isCutOff });
   }

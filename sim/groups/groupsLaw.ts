@@ -2,6 +2,7 @@
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Law } from '../law.js';
 import type { Operation } from '../run.js';
+import type { GroupLoss } from './groupsSchedule.js';
 
 /** The state machine of a server, just after it has applied an entry. */
 export interface AppliedInGroup {
@@ -16,6 +17,13 @@ export interface AppliedInGroup {
  */
 export interface GroupsWatch {
   appliedIn?(applied: AppliedInGroup): string | undefined;
+  /**
+   * A group has lost its majority. If it has a survivor, `appliedIn` resumes with the entry that
+   * makes the survivor the only member. The index of that entry may have been reported before.
+   */
+  groupLost?(loss: GroupLoss): void;
+  /** The faults have ended, except those that last forever, and every group has had time to heal. */
+  faultsEnded?(): void;
   /**
    * Whether the checker is still waiting for work to finish. The fault-free final phase of the run
    * waits while this is true.

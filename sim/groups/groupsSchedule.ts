@@ -14,12 +14,25 @@ export interface CutOff {
   readonly group: string;
 }
 
+/** Kills all servers of a group for good, except for an optional survivor. */
+export interface GroupLoss {
+  readonly at: number;
+  readonly group: string;
+  /**
+   * The number of the server that restarts as the group's only member, as after `raftchart recover
+   * --accept-loss`. Without a survivor, the clients declare the group lost.
+   */
+  readonly survivor?: number;
+}
+
 /**
  * A client request. By default it follows redirects. If `group` is set, the request goes to that
  * group only.
  */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
+  /** For a client with a socket: how long it reads no reply after this request, in ms. */
+  readonly stallMs?: number;
 }
 
 /** A single-cluster schedule, extended to several groups. Its settings apply to every group. */
@@ -29,6 +42,20 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly windows: readonly GroupWindow[];
   readonly load: readonly GroupLoadItem<C>[];
   readonly cutOffs?: readonly CutOff[];
+  readonly losses?: readonly GroupLoss[];
+  /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
+  readonly clockSkewsMs?: readonly number[];
+  /**
+   * For a run of whole processes: the sets of groups that share their processes, and therefore the
+   * clock skew of the first group in the set. Default: every process has a server of each group.
+   */
+  readonly sites?: readonly (readonly string[])[];
+  /** For a run of whole processes: the limit on each buffer of a connection, in bytes. */
+  readonly bufferBytes?: number;
+}
+
+export function isGroupsSchedule<C>(schedule: Schedule<C>): schedule is GroupsSchedule<C> {
+  return 'groups' in schedule;
 }
 
 /** Returns a multi-group schedule without faults or client requests. */

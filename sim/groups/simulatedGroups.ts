@@ -2,22 +2,32 @@
  * Simulates several Raft groups on one virtual clock. Each has its own servers, disks, network and
  * faults, and links to the other groups. A schedule and a seed determine the run. The simulation
  * knows nothing about sharding: the caller's state machines implement that.
+ *
+ * By default each server has a process of its own. A workload (`workload.ts`) can instead launch
+ * whole programs, each with a server of several groups (`sites.ts`).
  */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
+import { maxOf } from '../../machines/arrays.js';
 import type { ServerId } from '../../machines/entry.js';
+import { InvariantBroken } from '../../machines/invariant.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import { Digest } from '../digest.js';
 import type { Heal } from '../faults/heal.js';
-import type { Law, Violation } from '../law.js';
-import { draw, purposes } from '../random.js';
-import type { FaultCount, Run } from '../run.js';
+import type { ForkOptions } from '../forkOptions.js';
+import type { Law, Violation, Watch } from '../law.js';
+import { draw, purposes, withSeedSalt } from '../random.js';
+import type { FaultCount, Operation, Run, ServerView } from '../run.js';
 import { Simulation } from '../simulation.js';
 import { VirtualClock } from '../time/virtualClock.js';
+import type { GroupFault, TraceEvent } from '../trace.js';
+import { Tracer } from '../tracer.js';
 import { type Directions, GroupClients } from './groupClients.js';
 import { GroupLinks } from './groupLinks.js';
 import type { GroupsLaw, GroupsWatch } from './groupsLaw.js';
-import type { GroupsSchedule } from './groupsSchedule.js';
+import type { GroupLoss, GroupsSchedule } from './groupsSchedule.js';
+import { Sites, sitesOf } from './sites.js';
 import type { SyncPromise } from './syncPromise.js';
+import type { Workload, WorkloadContext } from './workload.js';
 
 /** The server for which a state machine is created. */
 export interface GroupServer {
@@ -34,8 +44,16 @@ export interface SimulatedGroupsOptions<C> {
   readonly schedule: GroupsSchedule<C>;
   /** The random seed. Default 0. */
   readonly seed?: number | undefined;
-  readonly stateMachine: (server: GroupServer) => StateMachine<any, any, any, any>;
-  readonly directions: Directions;
+  /** Creates the state machine of a server. Required unless the workload launches programs. */
+  readonly stateMachine?: ((server: GroupServer) => StateMachine<any, any, any, any>) | undefined;
+  /** How the built-in clients find a group. Required unless there is a `workload`. */
+  readonly directions?: Directions | undefined;
+  /** Creates the clients that issue the schedule's requests, in place of the built-in ones. */
+  readonly workload?: ((context: WorkloadContext) => Workload<C>) | undefined;
+  /** Called with every trace event. The server `s1` of the second group is named `g2s1` there. */
+  readonly onEvent?: ((event: TraceEvent) => void) | undefined;
+  /** Whether traced steps include the result of each guard. Default false. */
+  readonly guards?: boolean | undefined;
   /** The invariants to check within each group. */
   readonly laws?: readonly Law[] | undefined;
   /** The invariants to check across groups. */
@@ -49,30 +67,68 @@ const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const drainTimeoutMs = 6_000;
 
+const noExceptionLaw = {
+  law: 'No Uncaught Exception',
+  sentence: 'No exception reaches the event loop of a process.',
+};
+
+/** Returns the name of a server in the trace of a multi-group run, such as `g2s1`. */
+function laneOf(groupIndex: number, server: ServerId): string {
+  return `g${groupIndex + 1}${server}`;
+}
+
 export class SimulatedGroups<C = any, R = any> {
   readonly #options: SimulatedGroupsOptions<C>;
   readonly #clock = new VirtualClock();
   readonly #groups = new Map<string, Simulation<C, R>>();
   readonly #links: GroupLinks;
-  readonly #clients: GroupClients<C, R>;
+  readonly #clients: GroupClients<C, R> | undefined;
+  readonly #workload: Workload<C> | undefined;
+  readonly #sites: Sites | undefined;
+  readonly #tracer: Tracer;
+  /** The state machine of each server, by group and id. */
+  readonly #machines = new Map<string, StateMachine<any, any, any, any>>();
+  /** For each group that has lost its majority, the last index that belongs to its old life. */
+  readonly #lostUpTo = new Map<string, number>();
+  #faultCount = 0;
+  #seedSalt = 0;
   readonly #watches: readonly { readonly law: GroupsLaw; readonly watch: GroupsWatch }[];
   readonly #violations: Violation[] = [];
   /** The groups that made progress once the faults had ended. */
   readonly #recoveredGroups = new Set<string>();
 
   constructor(options: SimulatedGroupsOptions<C>) {
-    const { schedule, groupsLaws = [], directions } = options;
+    const { schedule, seed = 0, groupsLaws = [], directions, stateMachine, workload } = options;
     this.#options = options;
     const [clock, groups] = [this.#clock, this.#groups];
-    this.#watches = groupsLaws.map((law) => ({ law, watch: law.watch() }));
+    this.#tracer = new Tracer(clock, options.onEvent);
+    this.#workload = workload?.({
+      clock,
+      groups,
+      tracer: this.#tracer,
+      processes: () => this.#sites?.processes ?? [],
+      onStateMachine: (group, id, machine) =>
+        this.#machines.set(`${group} ${id}`, machine as never),
+    });
+    const launch = this.#workload?.launch?.bind(this.#workload);
+    if ((stateMachine ?? launch) === undefined || (directions ?? workload) === undefined)
+      throw new TypeError('a run of several groups needs stateMachine and directions');
+    const laws = [...(this.#workload?.laws ?? []), ...groupsLaws];
+    this.#watches = laws.map((law) => ({ law, watch: law.watch() }));
     this.#links = new GroupLinks(clock, groups);
+    const isCutOff = (group: string) => this.#links.isCutOff(group);
+    this.#sites = launch && new Sites({ schedule, seed, clock, groups, isCutOff, launch });
     for (const [groupIndex, name] of schedule.groups.entries())
       groups.set(name, this.#createGroup(name, groupIndex));
-    this.#clients = new GroupClients({ clock, groups, directions, first: schedule.groups[0]! });
-    for (const item of schedule.load) clock.schedule(item.at, () => this.#clients.request(item));
+    const first = schedule.groups[0]!;
+    this.#clients = directions && new GroupClients({ clock, groups, directions, first });
+    const clients = this.#workload ?? this.#clients!;
+    for (const item of schedule.load) clock.schedule(item.at, () => clients.request(item));
     for (const { at, dur, group } of schedule.cutOffs ?? []) {
       clock.schedule(at, () => clock.schedule(dur, this.cutOff(group)));
     }
+    for (const loss of schedule.losses ?? []) clock.schedule(loss.at, () => this.#lose(loss));
+    this.#skewClocks();
   }
 
   get nowMs(): number {
@@ -104,14 +160,24 @@ export class SimulatedGroups<C = any, R = any> {
     return undefined;
   }
 
+  get isBroken(): boolean {
+    return this.violation !== undefined;
+  }
+
   /** Issues a client request now, and calls `done` with its outcome. */
   request(...args: Parameters<GroupClients<C, R>['request']>): void {
+    if (this.#clients === undefined) throw new TypeError('this run has no built-in clients');
     this.#clients.request(...args);
   }
 
   /** Partitions a group from all other groups. Returns the function that heals the partition. */
   cutOff(group: string): Heal {
-    return this.#links.cutOff(group);
+    const traceHealing = this.#traceFault({ kind: 'cutOff', group });
+    const heal = this.#links.cutOff(group);
+    return () => {
+      traceHealing();
+      heal();
+    };
   }
 
   /** Runs one event. Returns false if no event was pending, or if an invariant is violated. */
@@ -121,23 +187,37 @@ export class SimulatedGroups<C = any, R = any> {
 
   /** Runs until the given virtual time, or the first violation. */
   runUntil(ms: number): void {
-    for (
-      let nextMs = this.#clock.nextMs;
-      nextMs !== undefined && nextMs <= ms;
-      nextMs = this.#clock.nextMs
-    ) {
-      if (!this.step()) return;
-    }
-    if (this.violation === undefined) this.#clock.runUntil(ms);
+    this.#reportingExceptions(() => {
+      while ((this.#clock.nextMs ?? Number.POSITIVE_INFINITY) <= ms) if (!this.step()) return;
+      if (this.violation === undefined) this.#clock.runUntil(ms);
+    });
   }
 
-  /** Runs until the end of the schedule, or the first violation. */
+  /**
+   * Runs until the end of the schedule, or the first violation. In a run with a workload, an
+   * exception is a violation.
+   */
   finish(): void {
-    const { forMs, quietMs = 0 } = this.#options.schedule;
-    this.runUntil(forMs);
-    if (quietMs > 0) this.#runWithoutFaults(quietMs);
-    for (const group of this.#groups.values()) if (this.violation === undefined) group.end();
-    this.#checkInvariants((watch) => watch.ended?.(this.#clients.history));
+    withSeedSalt(this.#seedSalt, () => this.#reportingExceptions(() => this.#finish()));
+  }
+
+  /**
+   * Returns a copy of the run at the current time, by replaying the schedule. Requests and faults
+   * that the schedule does not list are not replayed. A nonzero `future` makes `finish` continue
+   * with different random draws.
+   */
+  fork({ future = 0, onEvent }: ForkOptions = {}): SimulatedGroups<C, R> {
+    const fork = new SimulatedGroups<C, R>({ ...this.#options, onEvent });
+    fork.runUntil(this.nowMs);
+    fork.#seedSalt = future;
+    return fork;
+  }
+
+  /** Returns the current state of every server, under its name in the trace. */
+  view(): readonly ServerView[] {
+    return [...this.#groups.values()].flatMap((group, groupIndex) =>
+      group.view().map((server) => ({ ...server, id: laneOf(groupIndex, server.id) })),
+    );
   }
 
   /** The combined result of all groups so far. */
@@ -152,50 +232,149 @@ export class SimulatedGroups<C = any, R = any> {
       virtualMs: this.nowMs,
       events: runs.reduce((sum, { events }) => sum + events, 0),
       violations: violation === undefined ? [] : [violation],
-      history: this.#clients.history,
+      history: this.#history,
       faults: sumFaultCounts(runs),
       detected: runs.flatMap(({ detected }) => detected),
       sometimes: sumCoverageCounters([...runs, ...this.#watches.map(({ watch }) => watch)]),
     };
   }
 
+  get #history(): readonly Operation[] {
+    return (this.#workload ?? this.#clients!).history;
+  }
+
+  #finish(): void {
+    const { forMs, quietMs = 0 } = this.#options.schedule;
+    this.runUntil(forMs);
+    if (quietMs > 0) this.#runWithoutFaults(quietMs);
+    for (const group of this.#groups.values()) if (this.violation === undefined) group.end();
+    this.#checkInvariants((watch) => watch.ended?.(this.#history));
+  }
+
+  #reportingExceptions(run: () => void): void {
+    if (this.#workload === undefined) return run();
+    try {
+      run();
+    } catch (error) {
+      const { stack = String(error) } = error instanceof Error ? error : {};
+      const law = error instanceof InvariantBroken ? { law: error.law } : {};
+      const detail = stack.split('\n').slice(0, 3).join(' ').replaceAll(/ +/gu, ' ');
+      this.#violations.push({
+        ...noExceptionLaw,
+        ...law,
+        detail,
+        at: this.nowMs,
+        server: 'a process',
+      });
+    }
+  }
+
   #createGroup(group: string, groupIndex: number): Simulation<C, R> {
-    const { schedule, seed = 0, laws = [], machine, stateMachine } = this.#options;
-    const machines = new Map<ServerId, StateMachine<any, any, any, any>>();
+    const { schedule, seed = 0, laws = [], machine, guards, stateMachine } = this.#options;
     const windows = schedule.windows.filter((window) => window.group === group);
     const groupObservers = this.#watches.map(({ law, watch }) =>
-      observeGroup(law, watch, group, machines),
+      this.#observeGroup(law, watch, group),
     );
     const recoveryObserver = recoveryObserverOf(() => this.#recoveredGroups.add(group));
+    const mayBeLost = schedule.losses?.some((loss) => loss.group === group) === true;
+    const isLost = () => this.#lostUpTo.has(group);
+    const ownLaws = mayBeLost ? laws.map((law) => unless(isLost, law)) : laws;
     return new Simulation<C, R>(
       {
         schedule: { ...schedule, windows, load: [] },
         seed: draw(seed, purposes.group, groupIndex, 0),
         stateMachine: (id) => {
-          const instance = stateMachine({ group, id, execute: this.#links.connect(group, id) });
-          machines.set(id, instance);
+          const instance = stateMachine!({ group, id, execute: this.#links.connect(group, id) });
+          this.#machines.set(`${group} ${id}`, instance);
           return instance;
         },
-        laws: [...laws, ...groupObservers, recoveryObserver],
+        laws: [...ownLaws, ...groupObservers, recoveryObserver],
         machine,
+        guards,
       },
       this.#clock,
+      { tracer: this.#tracerOf(group), site: this.#sites?.siteOf(group) },
     );
+  }
+
+  #observeGroup({ name, sentence }: GroupsLaw, watch: GroupsWatch, group: string): Law {
+    const applied: Watch['applied'] = (id, { entry: { index } }) =>
+      index > (this.#lostUpTo.get(group) ?? 0)
+        ? watch.appliedIn?.({ group, index, machine: this.#machines.get(`${group} ${id}`)! })
+        : undefined;
+    return {
+      name,
+      sentence,
+      watch: () => ({ ...(watch.appliedIn && { applied }), sometimes: {} }),
+    };
+  }
+
+  #tracerOf(group: string): Tracer {
+    const { groups, servers } = this.#options.schedule;
+    const ids = Array.from({ length: servers }, (_, number) => `s${number + 1}`);
+    const lanes = ids.map((id) => [id, laneOf(groups.indexOf(group), id)] as const);
+    return this.#tracer.forGroup(Object.fromEntries(lanes));
+  }
+
+  /** Traces the start of a fault. Returns the function that traces its end. */
+  #traceFault(fault: GroupFault): () => void {
+    // A group numbers its own faults upwards from 1.
+    const [tracer, count] = [this.#tracerOf(fault.group), -++this.#faultCount];
+    tracer.fault('fault', count, fault, undefined);
+    return () => tracer.fault('healed', count, fault, undefined);
+  }
+
+  #skewClocks(): void {
+    const { schedule } = this.#options;
+    const { groups, clockSkewsMs = [] } = schedule;
+    const owners = this.#sites ? sitesOf(schedule).map(([first]) => first!) : groups;
+    for (const group of owners) {
+      const skewMs = clockSkewsMs[groups.indexOf(group)] ?? 0;
+      if (skewMs === 0) continue;
+      for (const { time } of this.group(group).surroundings.hosts) time.jump(skewMs, () => {});
+    }
+  }
+
+  #lose(loss: GroupLoss): void {
+    const { group, survivor } = loss;
+    if (this.#lostUpTo.has(group)) return;
+    const { hosts } = this.group(group).surroundings;
+    this.#lostUpTo.set(group, Number.POSITIVE_INFINITY);
+    if (survivor === undefined) this.#traceFault({ kind: 'lost', group });
+    else this.#traceFault({ kind: 'recovered', group, survivor })();
+    for (const { watch } of this.#watches) watch.groupLost?.(loss);
+    for (const [number, host] of hosts.entries()) {
+      if (survivor === undefined || number !== survivor % hosts.length) host.retire();
+      else host.recoverAlone((lastIndex) => this.#lostUpTo.set(group, lastIndex));
+    }
   }
 
   /** Stops injecting faults, lets pending work and clients finish, and checks liveness. */
   #runWithoutFaults(quietMs: number): void {
-    for (const group of this.#groups.values()) {
-      if (this.violation === undefined) group.leaveAlone(quietMs);
+    const groups = [...this.#groups.values()];
+    if (this.#workload !== undefined) {
+      // A fault of one group may affect the others, through a shared process or network.
+      const limitMs = this.nowMs + quietMs;
+      this.runUntil(maxOf(groups.map((group) => group.stopFaults(limitMs))));
     }
+    for (const group of groups) if (this.violation === undefined) group.leaveAlone(quietMs);
+    for (const { watch } of this.#watches) watch.faultsEnded?.();
     const untilMs = this.nowMs + Math.max(quietMs, drainTimeoutMs);
     const isWaiting = () =>
-      this.#clients.unsettled.length > 0 || this.#watches.some(({ watch }) => watch.isWaiting?.());
+      (this.#clients?.unsettled.length ?? 0) > 0 ||
+      this.#watches.some(({ watch }) => watch.isWaiting?.());
     while (this.violation === undefined && this.nowMs < untilMs && isWaiting()) {
       this.runUntil(this.nowMs + pollMs);
     }
-    if (this.#recoveredGroups.size === this.#groups.size)
+    if ([...this.#groups.keys()].every((group) => this.#isAccountedFor(group)))
       this.#checkInvariants((watch) => watch.allLeftAlone?.());
+  }
+
+  /** Whether a group made progress after the faults, or is not expected to. */
+  #isAccountedFor(group: string): boolean {
+    if (this.#recoveredGroups.has(group) || this.#lostUpTo.has(group)) return true;
+    const hasStopped = ({ isRetired }: { readonly isRetired: boolean }) => isRetired;
+    return this.group(group).surroundings.hosts.some(hasStopped);
   }
 
   #checkInvariants(hook: (watch: GroupsWatch) => string | undefined): void {
@@ -215,21 +394,14 @@ export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
   return groups.result();
 }
 
-function observeGroup(
-  { name, sentence }: GroupsLaw,
-  watch: GroupsWatch,
-  group: string,
-  machines: ReadonlyMap<ServerId, StateMachine<any, any, any, any>>,
-): Law {
-  return {
-    name,
-    sentence,
-    watch: () => ({
-      applied: (id, { entry: { index } }) =>
-        watch.appliedIn?.({ group, index, machine: machines.get(id)! }),
-      sometimes: {},
-    }),
+/** Returns an invariant that is checked only while `isWaived` returns false. */
+function unless(isWaived: () => boolean, law: Law): Law {
+  const get = (watch: Watch, name: keyof Watch): unknown => {
+    const member = watch[name];
+    if (typeof member !== 'function') return member;
+    return (...args: unknown[]) => (isWaived() ? undefined : Reflect.apply(member, watch, args));
   };
+  return { ...law, watch: () => new Proxy(law.watch(), { get }) };
 }
 
 /**

@@ -3,9 +3,11 @@
  * trace, the state changes of each step, and the linearization of the history.
  */
 import type { ServerId } from '../../machines/entry.js';
+import { SimulatedGroups, type SimulatedGroupsOptions } from '../groups/simulatedGroups.js';
 import type { Law } from '../law.js';
 import type { Model } from '../linearizability/model.js';
 import type { Recording } from '../recording.js';
+import type { Operation } from '../run.js';
 import type { Schedule } from '../schedule.js';
 import { Simulation, type SimulationOptions } from '../simulation.js';
 import type { TraceEvent } from '../trace.js';
@@ -17,6 +19,13 @@ export interface FilmOptions<C, R> extends Omit<SimulationOptions<C, R>, 'onEven
   readonly until?: number | undefined;
   /** If set, the history is checked for linearizability against this model. */
   readonly model?: Model<any, any, any> | undefined;
+}
+
+export interface GroupsFilmOptions<C> extends Omit<SimulatedGroupsOptions<C>, 'onEvent'> {
+  /** Stops at this virtual time, in ms. Default: the end of the schedule. */
+  readonly until?: number | undefined;
+  /** Checks the history for the page. */
+  readonly linearize?: ((history: readonly Operation[]) => Linearization) | undefined;
 }
 
 /** The state of a server after a step, and what the step changed. */
@@ -40,12 +49,28 @@ export interface Film extends Recording {
 }
 
 /** Runs a schedule like `simulate`, or up to `until`, and records it in detail. */
-export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Film {
+export function film<C, R>({ model, ...options }: FilmOptions<C, R>): Film {
+  const linearize = model && ((history: readonly Operation[]) => linearizationOf(history, model));
+  return filmOf({ ...options, linearize }, (hooks) => new Simulation({ ...options, ...hooks }));
+}
+
+/** Runs a schedule like `simulateGroups`, or up to `until`, and records it in detail. */
+export function filmGroups<C>(options: GroupsFilmOptions<C>): Film {
+  return filmOf(options, (hooks) => new SimulatedGroups({ ...options, ...hooks }));
+}
+
+type Filmable = Pick<Simulation, 'view' | 'finish' | 'runUntil' | 'result'>;
+
+function filmOf(
+  options: Pick<GroupsFilmOptions<unknown>, 'seed' | 'laws' | 'until' | 'linearize'> &
+    Pick<Film, 'schedule'>,
+  create: (hooks: { laws: readonly Law[]; onEvent: (event: TraceEvent) => void }) => Filmable,
+): Film {
   const trace: TraceEvent[] = [];
   const frames = new Map<number, Frame>();
   const ends: { server: ServerId; at: number }[] = [];
   const runningServers = new Set<ServerId>();
-  let simulation: Simulation<C, R> | undefined;
+  let simulation: Filmable | undefined;
   const onEvent = (event: TraceEvent) => {
     // If a process is found to be down now, it died just after the previous event.
     const at = trace.at(-1)?.at ?? 0;
@@ -57,13 +82,13 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
     trace.push(event);
   };
   const laws = [frameRecorder(trace, frames), ...(options.laws ?? [])];
-  simulation = new Simulation<C, R>({ ...options, laws, onEvent });
-  const { schedule, seed = 0 } = options;
+  simulation = create({ laws, onEvent });
+  const { schedule, seed = 0, until, linearize } = options;
   if (until === undefined) simulation.finish();
   else simulation.runUntil(until);
   const run = simulation.result();
   const servers = simulation.view().map(({ id }) => id);
-  const checkResult = model && { linearization: linearizationOf(run.history, model) };
+  const checkResult = linearize && { linearization: linearize(run.history) };
   return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 

@@ -3,6 +3,7 @@
  * ("future") continues with different random draws. If nearly all forks from a point fail, the
  * cause lies before that point. If no fork fails, the cause lies after that point.
  */
+import type { ForkOptions } from '../forkOptions.js';
 import { Simulation, type SimulationOptions } from '../simulation.js';
 
 /** The failure rates of forks of a run, by fork time. */
@@ -32,12 +33,25 @@ export interface FuturesOptions {
  * Runs the forks, each by replaying the run from its start. Yields the results so far whenever all
  * forks of one point in time have finished.
  */
-export function* futuresOf<C, R>(
+export function futuresOf<C, R>(
   options: SimulationOptions<C, R>,
+  futuresOptions: FuturesOptions,
+): Generator<Futures, Futures, void> {
+  return futuresOfRun(new Simulation<C, R>(options), futuresOptions);
+}
+
+/** A simulation of one group or of several. */
+export interface ForkableRun {
+  runUntil(ms: number): void;
+  fork(options: ForkOptions): { finish(): void; readonly isBroken: boolean };
+}
+
+/** Like {@link futuresOf}, for a run that has not started yet. */
+export function* futuresOfRun(
+  run: ForkableRun,
   { of: forkCount, moments = 60, until }: FuturesOptions,
 ): Generator<Futures, Futures, void> {
   const results: { at: number; broken: number }[] = [];
-  const run = new Simulation<C, R>(options);
   for (let point = 0; point < moments; point++) {
     const forkMs = (until * point) / moments;
     run.runUntil(forkMs);

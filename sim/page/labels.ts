@@ -1,7 +1,6 @@
 /** Short descriptions of trace events. */
 
 import { valueText } from '../clients/formatValue.js';
-import type { Fault } from '../faults/fault.js';
 import type { ClientEvent, FaultEvent, StepEvent, TraceEvent } from '../trace.js';
 import { truncate } from './svgText.js';
 
@@ -44,7 +43,7 @@ export function faultLabel({ fault, server }: Pick<FaultEvent, 'fault' | 'server
   if (fault.kind === 'partition') {
     return `partition ${fault.side.map((number) => `s${number + 1}`).join(', ')}`;
   }
-  const { kind, ...rest } = fault as Fault & Record<string, unknown>;
+  const { kind, ...rest } = fault as FaultEvent['fault'] & Record<string, unknown>;
   const parameters = Object.entries(rest).flatMap(([name, value]) => {
     if (name === 'server') return [];
     return name === 'percent' ? `${String(value)} %` : `${name} ${JSON.stringify(value)}`;

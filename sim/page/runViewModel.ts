@@ -316,12 +316,13 @@ function bandsOf(
   });
 }
 
-function lanesOfFault(servers: readonly ServerId[], { fault, server }: FaultEvent): number[] {
+function lanesOfFault(servers: readonly ServerId[], event: FaultEvent): number[] {
+  const { fault, server, servers: groupServers = servers } = event;
   if (server !== undefined) return [servers.indexOf(server)];
-  const allLanes = [...servers.keys()];
+  const lanes = groupServers.map((id) => servers.indexOf(id));
   return fault.kind === 'partition'
-    ? allLanes.filter((lane) => fault.side.includes(lane))
-    : allLanes;
+    ? lanes.filter((_, number) => fault.side.includes(number))
+    : lanes;
 }
 
 /** A client operation, from its call to its return. */

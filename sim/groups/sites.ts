@@ -1,0 +1,152 @@
+/**
+ * Places groups in processes. A site is a set of groups that run in the same processes: its first
+ * process has server `s1` of each of these groups, its second has `s2`, and so on. Faults of the
+ * network affect all groups of a site alike.
+ */
+import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
+import { ClientPort } from '../clients/clientPort.js';
+import { ActiveFaults } from '../network/activeFaults.js';
+import { type RunningProcess, SharedProcess } from '../sharedProcess.js';
+import type { Simulation } from '../simulation.js';
+import type { GroupSurroundings } from '../simulationOptions.js';
+import type { VirtualClock } from '../time/virtualClock.js';
+import type { GroupsSchedule } from './groupsSchedule.js';
+
+/** A Raft client's connection to the servers of a group. */
+export interface GroupPort {
+  request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void;
+  /** Fails the pending requests. */
+  close(done?: () => void): void;
+}
+
+/** A process that can reach the groups of other sites. */
+export interface SiteProcess extends RunningProcess {
+  /** Connects to the group whose servers have these addresses. Throws if there is none. */
+  connect(addresses: readonly string[]): GroupPort;
+}
+
+export interface SitesOptions {
+  readonly schedule: GroupsSchedule<unknown>;
+  readonly seed: number;
+  readonly clock: VirtualClock;
+  readonly groups: ReadonlyMap<string, Simulation<any, any>>;
+  readonly isCutOff: (group: string) => boolean;
+  /** Starts the program of a process. */
+  readonly launch: (process: SiteProcess) => void;
+}
+
+interface Site {
+  readonly groups: readonly string[];
+  readonly processes: readonly SharedProcess[];
+  readonly activeFaults: ActiveFaults;
+}
+
+/** Returns the sites of a schedule, each as a list of groups. */
+export function sitesOf({ groups, sites = [groups] }: Pick<GroupsSchedule, 'groups' | 'sites'>) {
+  return sites;
+}
+
+export class Sites {
+  /** The processes of all sites. */
+  readonly processes: readonly SharedProcess[];
+  readonly #options: SitesOptions;
+  readonly #sites: readonly Site[];
+  #portCount = 0;
+
+  constructor(options: SitesOptions) {
+    const { schedule, seed, clock, launch } = options;
+    const { servers, turns } = schedule;
+    this.#options = options;
+    this.#sites = sitesOf(schedule).map((groups, siteIndex) => ({
+      groups,
+      activeFaults: new ActiveFaults(),
+      processes: Array.from({ length: servers }, (_, server) => {
+        const identity = { id: `s${server + 1}`, number: siteIndex * servers + server };
+        return new SharedProcess({
+          ...identity,
+          clock,
+          seed,
+          turnMs: turns?.turnMs,
+          launch: (running) =>
+            launch({
+              ...running,
+              connect: (addresses) => this.#connect(running, groups, addresses),
+            }),
+        });
+      }),
+    }));
+    this.processes = this.#sites.flatMap(({ processes }) => processes);
+  }
+
+  siteOf(group: string): NonNullable<GroupSurroundings['site']> {
+    const { schedule } = this.#options;
+    const siteIndex = this.#sites.findIndex(({ groups }) => groups.includes(group));
+    const { processes, activeFaults } = this.#sites[siteIndex]!;
+    const port = 7_101 + 10 * schedule.groups.indexOf(group);
+    const addresses = Object.fromEntries(
+      processes.map((_, server) => [`s${server + 1}`, `127.0.${siteIndex}.${server + 1}:${port}`]),
+    );
+    return { clusterId: group, addresses, processes, activeFaults };
+  }
+
+  #connect(
+    running: RunningProcess,
+    ownGroups: readonly string[],
+    addresses: readonly string[],
+  ): GroupPort {
+    const { schedule, clock, groups, isCutOff } = this.#options;
+    const group = schedule.groups.find((name) =>
+      Object.values(this.siteOf(name).addresses).some((address) => addresses.includes(address)),
+    );
+    if (group === undefined) throw new RangeError(`no server listens on ${addresses.join(', ')}`);
+    const isCut = () => !ownGroups.includes(group) && [group, ...ownGroups].some(isCutOff);
+    const port = new ClientPort({
+      client: ++this.#portCount,
+      servers: schedule.servers,
+      beside: schedule.servers,
+      clock,
+      network: groups.get(group)!.surroundings.network,
+      sending: () => {},
+      moved: () => {},
+    });
+    return new PartitionedPort(port, running, isCut);
+  }
+}
+
+/** A request that meets a partition fails after this time, in ms. */
+const partitionTimeoutMs = 200;
+
+/** Adds partitions between sites, and the pauses of the calling process, to a client's port. */
+class PartitionedPort implements GroupPort {
+  readonly #port: ClientPort;
+  readonly #process: RunningProcess;
+  readonly #isCut: () => boolean;
+  readonly #pending = new Set<(response: ForwardAnswer) => void>();
+
+  constructor(port: ClientPort, running: RunningProcess, isCut: () => boolean) {
+    this.#port = port;
+    this.#process = running;
+    this.#isCut = isCut;
+  }
+
+  request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
+    const { clock, whenRunning } = this.#process;
+    const settle = (response: ForwardAnswer) => this.#pending.delete(settle) && done(response);
+    const failLater = (type: 'notDone' | 'unknown') =>
+      clock.schedule(partitionTimeoutMs, () => settle({ type, reason: 'the network is down' }));
+    this.#pending.add(settle);
+    if (this.#isCut()) return void failLater('notDone');
+    this.#port.request(request, (response) =>
+      whenRunning(() => (this.#isCut() ? failLater('unknown') : settle(response))),
+    );
+  }
+
+  close(done?: () => void): void {
+    const pending = [...this.#pending];
+    this.#process.clock.defer(() => {
+      for (const settle of pending)
+        settle({ type: 'unknown', reason: 'the connection was closed' });
+      done?.();
+    });
+  }
+}

@@ -1,0 +1,33 @@
+/** The interface through which a multi-group run gets clients and processes of its own kind. */
+import type { Operation } from '../run.js';
+import type { SharedProcess } from '../sharedProcess.js';
+import type { Simulation } from '../simulation.js';
+import type { VirtualClock } from '../time/virtualClock.js';
+import type { Tracer } from '../tracer.js';
+import type { GroupsLaw } from './groupsLaw.js';
+import type { GroupLoadItem } from './groupsSchedule.js';
+import type { SiteProcess } from './sites.js';
+
+/** The clients of one run. */
+export interface Workload<C = any> {
+  readonly history: readonly Operation[];
+  /** The invariants that need the state of this workload. They are checked first. */
+  readonly laws: readonly GroupsLaw[];
+  /** Issues a request of the schedule. */
+  request(item: GroupLoadItem<C>): void;
+  /**
+   * Starts the program of a process, which creates the servers. Required if, and only if, the run
+   * has no `stateMachine`.
+   */
+  launch?(process: SiteProcess): void;
+}
+
+/** What a run provides to its workload. The groups and processes exist once the run has started. */
+export interface WorkloadContext {
+  readonly clock: VirtualClock;
+  readonly tracer: Tracer;
+  readonly groups: ReadonlyMap<string, Simulation<any, any>>;
+  readonly processes: () => readonly SharedProcess[];
+  /** Tells the invariants which state machine a server of a launched process runs. */
+  readonly onStateMachine: (group: string, server: string, machine: object) => void;
+}
