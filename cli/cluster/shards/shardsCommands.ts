@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { Shards } from '../../../services/shardable/shardRanges.js';
 import type { Actions } from '../../actions.js';
 import { addressesValue, addressText, groupValue, memorySizeValue } from '../../optionValues.js';
+import { addRepairCommands } from './repairCommands.js';
 import type { ShardsOptions } from './shards.js';
 
 type AddressesByGroup = Readonly<Record<string, readonly string[]>>;
@@ -67,6 +68,7 @@ export function addShardsCommands(
     .action((bytesPerSecond: number, options: ShardsOptions) =>
       actions.changeShards({ type: 'limit', bytesPerSecond }, options),
     );
+  addRepairCommands(actions, { addSubcommand, parseGroup: newGroupValue, parseNames: groupsValue });
 }
 
 /** Adds a group name to those of the preceding arguments. */

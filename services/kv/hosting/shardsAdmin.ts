@@ -5,6 +5,7 @@
  */
 import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
+import { isForeignPlan } from '../../shards/groupIdentity.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import {
   addressesOf,
@@ -185,6 +186,8 @@ export class ShardsAdmin {
       }
       if ('error' in response)
         return done(`${groupLabel} does not answer: start its servers first, under that name`);
+      if (isForeignPlan(response.status.plan, plan))
+        return done(`${groupLabel} belongs to another cluster; a group joins with empty folders`);
       if (response.status.owned.length === 0) return done(undefined);
       if (member !== undefined && plan.number > 0)
         return done(`${name} is being removed; "raftchart shards cancel" keeps it`);

@@ -47,7 +47,7 @@ const members: CommandHandler = (request, session) => {
 };
 
 /** Returns the handler of a command about the whole cluster, which replies asynchronously. */
-function clusterReport(name: 'shards' | 'groups'): CommandHandler {
+function clusterReport(name: 'shards' | 'groups' | 'check'): CommandHandler {
   return (_request, session) => {
     const report = session.frontEnd.port.admin?.[name];
     if (report === undefined) return session.reply(noAdminError);
@@ -172,6 +172,14 @@ export const operatorCommands: readonly RedisCommand[] = [
       noKeys,
       'Returns the moves that a change of the shard plan would cause, as JSON.',
       planRequest('preview'),
+    ),
+    command(
+      'raftchart|check',
+      2,
+      asyncFlags,
+      noKeys,
+      'Returns the faults of slot ownership, and their repairs, as JSON.',
+      clusterReport('check'),
     ),
     command(
       'raftchart|plan',
