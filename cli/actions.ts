@@ -2,12 +2,14 @@
 
 import type { MembersChange } from '../actors/membersFormat.js';
 import type { PlanRequest } from '../services/kv/hosting/planRequests.js';
+import type { RepairRequest } from '../services/kv/hosting/repairRequests.js';
 import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import type { MemberOptions } from './cluster/members/member.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import type { ServeOptions } from './cluster/serve.js';
 import type { ServersOptions } from './cluster/serverReports.js';
+import type { RepairOptions } from './cluster/shards/repair.js';
 import type { ShardsOptions } from './cluster/shards/shards.js';
 import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';
@@ -29,6 +31,7 @@ export interface Actions {
   changeMembers(change: MembersChange, options: MemberOptions): Promise<void>;
   showShards(options: ShardsOptions): Promise<void>;
   changeShards(request: PlanRequest, options: ShardsOptions): Promise<void>;
+  repairShards(request: RepairRequest | undefined, options: RepairOptions): Promise<void>;
   recover(options: RecoverOptions): Promise<void>;
   status(options: StatusOptions): Promise<void>;
   transfer(options: TransferOptions): Promise<void>;

@@ -21,6 +21,8 @@ const actions: Actions = {
   showShards: async (options) => (await import('./cluster/shards/shards.js')).showShards(options),
   changeShards: async (event, options) =>
     (await import('./cluster/shards/shards.js')).changeShards(event, options),
+  repairShards: async (request, options) =>
+    (await import('./cluster/shards/repair.js')).repairShards(request, options),
   recover: async (options) => (await import('./cluster/members/recover.js')).recover(options),
   status: async (options) => (await import('./cluster/status.js')).showStatus(options),
   transfer: async (options) => (await import('./cluster/transfer.js')).transferLeadership(options),
