@@ -2,6 +2,7 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder } from '../transactions/lockTable.js';
+import type { GroupIdentity, GroupRecovery } from './groupIdentity.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 
 /** A move that the source group has begun and not yet ended. */
@@ -24,6 +25,12 @@ export interface ShardStatus {
   readonly fronts: Readonly<Record<ServerId, string>>;
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
+  /** Set once all servers of the group are known to have feature level 4. */
+  readonly identity?: GroupIdentity | undefined;
+  /** Set from a rollback of the group's log until ownership is reconciled. */
+  readonly recovery?: GroupRecovery | undefined;
+  /** A number above the ids of all moves that the group has begun. Set together with `identity`. */
+  readonly nextMove?: number | undefined;
   /** The transactions that hold locks in this group. Set only in the result of a status query. */
   readonly transactions?: readonly LockHolder[];
   /**
