@@ -367,7 +367,7 @@ export class KvProcess implements KvServer {
       tcpPort: redisPort,
       password,
       lingerMs: drainMs,
-      limits: { clientsMax },
+      limits: { ...this.#platform.redisLimits, clientsMax },
       report: (line) => this.#log('Redis clients', line),
     });
   }

@@ -5,6 +5,7 @@
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ServerActorOptions } from '../../../actors/serverActorOptions.js';
 import type { Transport } from '../../../actors/transport/transport.js';
+import type { RedisLimits } from '../redis/limits.js';
 import type { RedisPlatform } from '../redis/platform.js';
 import type { KvGroupOptions } from '../server/kvServerOptions.js';
 import type { GroupConnection } from './remoteGroup.js';
@@ -31,6 +32,8 @@ export interface KvPlatform extends RedisPlatform {
   createPromise<T>(
     executor: (resolve: (value: T) => void, reject: (reason: unknown) => void) => void,
   ): Promise<T>;
+  /** Overrides limits of the Redis front end. The simulator lowers them to reach backpressure. */
+  readonly redisLimits?: Partial<RedisLimits> | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;
   /** Returns how many of the `wanted` Redis clients the limit on open files allows. */
