@@ -234,3 +234,15 @@ export function encodingValue(text: string): string {
   if (isEncoding(text)) return text;
   throw new InvalidArgumentError('Give an encoding such as latin1, windows-1252 or shift_jis.');
 }
+
+/** An address whose port is optional. */
+export type AnnouncedAddress = Pick<Address, 'host'> & Partial<Address>;
+
+/** Parses `host` or `host:port`, for an address that clients must be able to connect to. */
+export function announceValue(text: string): AnnouncedAddress {
+  const hasPort = /^(?:\[.*\]|[^:[]*):/su.test(text);
+  const { host, port } = addressValue(hasPort ? text : `${text}:1`);
+  if (/^[0:.]+$/u.test(host))
+    throw new InvalidArgumentError('Give an address that clients can connect to, not a wildcard.');
+  return hasPort ? { host, port } : { host };
+}

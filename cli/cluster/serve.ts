@@ -11,10 +11,11 @@ import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
 import type { KvGroupOptions } from '../../services/kv/server/kvServerOptions.js';
 import { CliError, throwAsCliError } from '../cliError.js';
-import { addressText } from '../optionValues.js';
+import { type AnnouncedAddress, addressText } from '../optionValues.js';
 import { assertBootstrapped } from './assertBootstrapped.js';
 import { readFolderContent, validateFolderOwner } from './bootstrapCluster.js';
 import { groupAddress, groupAddresses } from './groups/groupPorts.js';
+import { isGroupRemoved, markGroupRemoved, removedGroupText } from './groups/removedGroups.js';
 import { bootstrapFolder, type InitOptions } from './init.js';
 import { fetchMembership, prepareJoin } from './members/join.js';
 import { joinInstructions } from './members/joinAdvice.js';
@@ -34,6 +35,8 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
   /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
   readonly redis: Address;
+  /** The Redis address for cluster clients and the CLI. Its port defaults to that of `redis`. */
+  readonly announce?: AnnouncedAddress;
   readonly password?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster?: boolean;
@@ -70,7 +73,17 @@ export async function serve(options: ServeOptions): Promise<void> {
     const authError = checkRedisAuth({ redisHost: redis.host, password, noPasswordBeyondLoopback });
     if (authError !== undefined) throwAsCliError(new Error(authError));
     const instructions = await prepareFolder(options);
-    const server = createServer(await hostedGroups(options));
+    if (isGroupRemoved(options.data)) {
+      supervisor.report({ type: 'removed' });
+      return console.log(`${serverLabel}: ${removedGroupText(cluster, options.data)}`);
+    }
+    const groups = (await hostedGroups(options)).filter(({ folder }) => !isGroupRemoved(folder));
+    const server = createServer(groups);
+    server.onGroupRemoval((name) => {
+      const folder = groups.find((group) => group.cluster === name)?.folder ?? options.data;
+      const line = markGroupRemoved(name, folder);
+      if (line !== undefined) supervisor.report({ type: 'notice', notice: { about: id, line } });
+    });
     await runUntilStopped(server, supervisor, options, instructions);
   } finally {
     supervisor.close();
@@ -114,6 +127,7 @@ function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[
     folder: data,
     redisHost: redis.host,
     redisPort: redis.port,
+    announce: options.announce && addressText({ port: redis.port, ...options.announce }),
     password,
     isForClusters: options.redisCluster,
     noPasswordBeyondLoopback: options.redisWithoutPassword,

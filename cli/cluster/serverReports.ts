@@ -22,11 +22,12 @@ export interface ReportResult {
 export function fetchReports(
   { connect, password }: ServersOptions,
   timeoutMs = defaultReplyTimeoutMs,
+  group?: string,
 ): Promise<readonly ReportResult[]> {
   return Promise.all(
     connect.map(async (address): Promise<ReportResult> => {
       try {
-        const report = await fetchReport(address, password, timeoutMs);
+        const report = await fetchReport(address, password, timeoutMs, group);
         return { address, report, error: undefined };
       } catch (error) {
         if (!(error instanceof CliError)) throw error;
@@ -36,13 +37,18 @@ export function fetchReports(
   );
 }
 
-/** Fetches one server's status report. Rejects with a {@link CliError} on failure. */
+/**
+ * Fetches the status report of a process, or of its server in `group`. Rejects with a {@link
+ * CliError} on failure.
+ */
 export async function fetchReport(
   address: Address,
   password: string | undefined,
   timeoutMs = defaultReplyTimeoutMs,
+  group?: string,
 ): Promise<KvReport> {
-  const [reply] = await sendRedisCommands(address, [['RAFTCHART', 'STATUS']], password, timeoutMs);
+  const command = ['RAFTCHART', 'STATUS', ...(group === undefined ? [] : [group])];
+  const [reply] = await sendRedisCommands(address, [command], password, timeoutMs);
   const isOtherProduct = reply?.type === 'error' && reply.text.startsWith('ERR unknown command');
   if (!isOtherProduct) assertNoError(address, reply!);
   const report = reply?.type === 'bytes' ? parseReport(reply.bytes) : undefined;
@@ -54,7 +60,9 @@ export async function fetchReport(
  * Returns the leader's report. A deposed leader may still claim to lead, so the report with the
  * highest term is chosen.
  */
-export function leaderReport(results: readonly ReportResult[]): KvReport | undefined {
+export function leaderReport(
+  results: readonly Pick<ReportResult, 'report'>[],
+): KvReport | undefined {
   const leaders = results.flatMap(({ report }) => (report?.role === 'leader' ? report : []));
   return leaders.sort((a, b) => b.term - a.term)[0];
 }

@@ -4,8 +4,10 @@ import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 import { poll } from '../polling.js';
-import { assertNoError, sendRedisCommands } from './redisClient.js';
-import { fetchReport, type ServersOptions } from './serverReports.js';
+import { type ClusterView, fetchClusterView, respondingGroup } from './groups/clusterView.js';
+import type { GroupOptions } from './groups/selectGroups.js';
+import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
+import { fetchReport, firstError } from './serverReports.js';
 
 /**
  * How long the command waits for one snapshot. A snapshot that takes longer continues on the
@@ -18,17 +20,38 @@ const pollIntervalMs = 20;
  * Makes the servers take their snapshots one at a time, so that a majority is never slowed down at
  * once. Rejects with a {@link CliError} on failure.
  */
-export async function takeSnapshots({ connect, password }: ServersOptions): Promise<void> {
-  for (const address of connect) {
-    const { groups } = await fetchReport(address, password);
-    for (const group of groups === undefined ? [undefined] : Object.keys(groups)) {
-      const startedMs = performance.now();
-      const { id, snapshotIndex } = await takeSnapshot(address, password, group);
-      const durationMs = Math.round(performance.now() - startedMs);
-      const serverLabel = group === undefined ? id : `${id} in ${group}`;
-      const message = `a snapshot up to index ${snapshotIndex} is in place`;
-      console.log(`${serverLabel}: ${message}, after ${durationMs} ms`);
-    }
+export async function takeSnapshots(options: GroupOptions): Promise<void> {
+  const view = await fetchClusterView(options);
+  for (const { address, group } of snapshotTargets(view, options.group)) {
+    const startedMs = performance.now();
+    const { id, snapshotIndex } = await takeSnapshot(address, options.password, group);
+    const durationMs = Math.round(performance.now() - startedMs);
+    const serverLabel = group === undefined ? id : `${id} in ${group}`;
+    const message = `a snapshot up to index ${snapshotIndex} is in place`;
+    console.log(`${serverLabel}: ${message}, after ${durationMs} ms`);
+  }
+  const error = firstError(view.named);
+  if (error !== undefined) throw error;
+}
+
+/**
+ * Yields each group's servers in the named processes. For a group that has none there, yields all
+ * its servers that respond. Throws a {@link CliError} on reaching a silent group.
+ */
+function* snapshotTargets(
+  view: ClusterView,
+  onlyGroup: string | undefined,
+): Generator<{ readonly address: Address; readonly group: string | undefined }> {
+  if (view.groups.length === 0) {
+    for (const { address, report } of view.named) if (report) yield { address, group: onlyGroup };
+    return;
+  }
+  const allGroups = view.groups.filter(({ hasLeft }) => !hasLeft).map(({ name }) => name);
+  for (const group of onlyGroup === undefined ? allGroups : [onlyGroup]) {
+    const { servers } = respondingGroup(view, group);
+    const processes = servers.flatMap(({ process, report }) => (report ? process! : []));
+    const named = processes.filter(({ isNamed }) => isNamed);
+    for (const { address } of named.length > 0 ? named : processes) yield { address, group };
   }
 }
 
@@ -37,10 +60,7 @@ async function takeSnapshot(
   password: string | undefined,
   group: string | undefined,
 ): Promise<KvReport> {
-  const fetchGroupReport = async (): Promise<KvReport> => {
-    const report = await fetchReport(address, password);
-    return group === undefined ? report : report.groups![group]!;
-  };
+  const fetchGroupReport = () => fetchReport(address, password, defaultReplyTimeoutMs, group);
   const { id, lastApplied } = await fetchGroupReport();
   const command = ['RAFTCHART', 'SNAPSHOT', ...(group === undefined ? [] : [group])];
   const [reply] = await sendRedisCommands(address, [command], password);

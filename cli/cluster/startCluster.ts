@@ -185,6 +185,7 @@ class LocalCluster {
 
   #onChange(server: ServerProcess): void {
     if (server.state === 'down' && this.#stopping === undefined) this.#onServerDown(server);
+    if (this.#servers.every(({ state }) => state === 'removed')) void this.stop();
     if (!this.#wereAllUp && this.#servers.every(({ state }) => state === 'up')) {
       this.#wereAllUp = true;
       for (const line of gettingStartedLines(this.#plan)) this.#display.printLine(line);

@@ -9,7 +9,17 @@ import { LinesInPlace } from '../terminal/redrawLines.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { type Column, textTable } from '../terminal/textTable.js';
 import {
-  fetchReports,
+  type ClusterView,
+  completeView,
+  type Directory,
+  fetchClusterView,
+  fetchDirectory,
+  type GroupView,
+  hostedGroups,
+  queryProcesses,
+  silentGroupError,
+} from './groups/clusterView.js';
+import {
   firstError,
   leaderReport,
   type ReportResult,
@@ -27,29 +37,50 @@ export interface StatusOptions extends ServersOptions {
 const watchIntervalMs = 1_000;
 
 /**
- * Prints a line per server. Rejects with a CliError if a server does not respond, except with
- * `--watch`.
+ * Prints a line per server of every group. Except with `--watch`, rejects with a CliError if a
+ * named server or a whole group does not respond.
  */
 export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watchStatus(options);
-  const results = await fetchReports(options);
-  for (const line of formatStatus(options, results)) console.log(line);
-  const error = firstError(results);
+  const view = await fetchClusterView(options);
+  for (const line of formatStatus(options, view)) console.log(line);
+  const silentGroup = view.groups.find(({ servers }) => servers.every(({ report }) => !report));
+  const error = firstError(view.named) ?? (silentGroup && silentGroupError(silentGroup));
   if (error !== undefined) throw error;
+}
+
+/**
+ * Returns a function that fetches the view for each round of `--watch`. After the first round, the
+ * directory is refreshed in the background, because a silent group delays it.
+ */
+function viewFetcher(options: StatusOptions): () => Promise<ClusterView> {
+  let directory: Directory;
+  let isFirstRound = true;
+  let refresh: Promise<void> | undefined;
+  return async () => {
+    const named = await queryProcesses(options, true, watchIntervalMs);
+    refresh ??= fetchDirectory(options, named).then((latest) => {
+      directory = latest ?? directory;
+      refresh = undefined;
+    });
+    if (isFirstRound) await refresh;
+    isFirstRound = false;
+    return completeView(options, named, directory, watchIntervalMs);
+  };
 }
 
 async function watchStatus(options: StatusOptions): Promise<void> {
   const { stdout } = process;
   const liveLines = stdout.isTTY && options.json !== true ? new LinesInPlace(stdout) : undefined;
   const stopSignals = new StopSignals();
+  const fetchView = viewFetcher(options);
   const stdoutClosed = new AbortController();
   stdout.once('error', () => stdoutClosed.abort());
   await repeatUntilAborted(
     watchIntervalMs,
     AbortSignal.any([stopSignals.signal, stdoutClosed.signal]),
     async (round) => {
-      const results = await fetchReports(options, watchIntervalMs);
-      const lines = formatStatus(options, results);
+      const lines = formatStatus(options, await fetchView());
       if (liveLines !== undefined)
         return liveLines.draw(lines.map((line) => line.slice(0, liveLines.width)));
       // Without a terminal, the header is printed only once.
@@ -60,8 +91,10 @@ async function watchStatus(options: StatusOptions): Promise<void> {
   stopSignals.dispose();
 }
 
-function formatStatus({ json }: StatusOptions, results: readonly ReportResult[]): string[] {
-  return json === true ? [JSON.stringify(statusDocument(results))] : statusTable(results);
+function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
+  const { named, groups } = view;
+  if (json === true) return [JSON.stringify(clusterDocument(view))];
+  return groups.length === 0 ? statusTable(named) : groupsTable(view);
 }
 
 type Cell = string | number | null | undefined;
@@ -89,33 +122,79 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
 ];
 
-/**
- * Returns a table with a header and one line per server and group. Unknown values appear as dashes.
- */
+const addressColumn: Column = { title: 'REDIS CLIENTS', align: 'left' };
+
+/** Returns a table with a header and one line per server. Unknown values appear as dashes. */
 export function statusTable(results: readonly ReportResult[]): string[] {
-  const groupNames = new Set(results.flatMap(({ report }) => Object.keys(report?.groups ?? {})));
-  const addressColumn: Column = { title: 'REDIS CLIENTS', align: 'left' };
-  if (groupNames.size === 0) return textTable([addressColumn, ...statusColumns], rowsOf(results));
-  const rows = [...groupNames].flatMap((name) => {
-    const groupResults = results.map((result) => ({
-      ...result,
-      report: result.report?.groups?.[name],
-    }));
-    return rowsOf(groupResults).map((cells) => [name, ...cells]);
-  });
-  return textTable([{ title: 'GROUP', align: 'left' }, addressColumn, ...statusColumns], rows);
+  const leader = leaderReport(results);
+  const rows = results.map(({ address, report }) => [
+    addressText(address),
+    ...cellsOf(report, leader),
+  ]);
+  return textTable([addressColumn, ...statusColumns], rows);
 }
 
-/** Returns the table rows of one Raft group, with one row per server. */
-function rowsOf(results: readonly ReportResult[]): readonly string[][] {
-  const leader = leaderReport(results);
-  return results.map(({ address, report }) => {
-    const cells = statusColumns.map((column): string => {
-      if (report === undefined) return column.title === 'ROLE' ? 'down' : '-';
-      return String(column.cellOf(report, leader?.followers[report.id]) ?? '-');
+/** Returns a table with one line per server and group. */
+function groupsTable({ named, groups }: ClusterView): string[] {
+  const rows = groups.flatMap(({ name, servers }) => {
+    const leader = leaderReport(servers);
+    return servers.map(({ id, process, report }) => {
+      // A server that has an id but no address may be up: its group has just named it.
+      const isUnasked = process === undefined && id !== undefined;
+      const cells = cellsOf(report, leader, id, isUnasked ? 'unknown' : 'down');
+      return [name, process === undefined ? '-' : addressText(process.address), ...cells];
     });
-    return [addressText(address), ...cells];
   });
+  const listed = new Set(groups.flatMap(({ servers }) => servers.map(({ process }) => process)));
+  const unlistedRows = named
+    .filter((process) => !listed.has(process))
+    .map(({ address, report }) => ['-', addressText(address), ...cellsOf(report, undefined)]);
+  const groupColumn: Column = { title: 'GROUP', align: 'left' };
+  return textTable([groupColumn, addressColumn, ...statusColumns], [...rows, ...unlistedRows]);
+}
+
+/** Returns a server's cells. `id` and `role` are shown if the server has not responded. */
+function cellsOf(
+  report: KvReport | undefined,
+  leader: KvReport | undefined,
+  id = '-',
+  role = 'down',
+): readonly string[] {
+  if (report === undefined) return [id, role, ...statusColumns.slice(2).map(() => '-')];
+  return statusColumns.map((column) =>
+    String(column.cellOf(report, leader?.followers[report.id]) ?? '-'),
+  );
+}
+
+/** Returns the JSON form of the named processes' status, and of all groups if there are any. */
+function clusterDocument({ named, groups }: ClusterView): object {
+  if (groups.length === 0) return statusDocument(named);
+  const [firstGroup] = named.flatMap(hostedGroups);
+  const leader = leaderReport(groups.find(({ name }) => name === firstGroup)?.servers ?? []);
+  return {
+    ...statusDocument(named),
+    leaderId: leader?.id ?? null,
+    term: leader?.term ?? null,
+    groups: Object.fromEntries(groups.map((group) => [group.name, groupDocument(group)])),
+  };
+}
+
+function groupDocument({ name, servers }: GroupView): object {
+  const leader = leaderReport(servers);
+  return {
+    leaderId: leader?.id ?? null,
+    term: leader?.term ?? null,
+    servers: servers.map(({ id = null, process, report = null }) => {
+      const cause =
+        process === undefined ? 'no usable Redis address is known' : `it does not host ${name}`;
+      return {
+        id,
+        address: process === undefined ? null : addressText(process.address),
+        error: report === null ? (process?.error?.message ?? cause) : null,
+        status: report,
+      };
+    }),
+  };
 }
 
 /** Returns the JSON form of the status. Every field is present, and null if it has no value. */

@@ -3,6 +3,12 @@ import type { ServerId } from '../../machines/entry.js';
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { CliError } from '../cliError.js';
 import { poll } from '../polling.js';
+import {
+  addressesOfGroup,
+  fetchClusterView,
+  hostedGroups,
+  respondingGroup,
+} from './groups/clusterView.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 import {
   fetchReports,
@@ -31,7 +37,8 @@ const replyTimeoutMs = 2_000;
  * Transfers leadership, and prints the new leader and the time taken. Rejects with a {@link
  * CliError} on failure.
  */
-export async function transferLeadership(options: TransferOptions): Promise<void> {
+export async function transferLeadership(givenOptions: TransferOptions): Promise<void> {
+  const options = await locateGroup(givenOptions);
   const { to, password, group } = options;
   const results = await fetchGroupReports(options);
   const leader = leaderReport(results);
@@ -53,12 +60,18 @@ export async function transferLeadership(options: TransferOptions): Promise<void
   console.log(line);
 }
 
+/** Returns the options with the name of the selected group, and the addresses of its servers. */
+async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
+  const view = await fetchClusterView(options, replyTimeoutMs);
+  const [firstGroup] = view.named.flatMap(hostedGroups);
+  const { group = firstGroup, ...others } = options;
+  if (group === undefined || (view.groups.length === 0 && group === firstGroup)) return others;
+  return { ...others, group, connect: addressesOfGroup(respondingGroup(view, group)) };
+}
+
 /** Fetches each server's report for the selected group. */
-async function fetchGroupReports(options: TransferOptions): Promise<readonly ReportResult[]> {
-  const results = await fetchReports(options, replyTimeoutMs);
-  const { group } = options;
-  if (group === undefined) return results;
-  return results.map((result) => ({ ...result, report: result.report?.groups?.[group] }));
+function fetchGroupReports(options: TransferOptions): Promise<readonly ReportResult[]> {
+  return fetchReports(options, replyTimeoutMs, options.group);
 }
 
 async function waitForNewLeader(leader: KvReport, options: TransferOptions): Promise<KvReport> {

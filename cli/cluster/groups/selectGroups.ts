@@ -1,33 +1,88 @@
-/**
- * Selects the groups to which a membership command applies. By default, these are all groups that
- * the server processes host.
- */
+/** Selects the groups to which a membership command applies, and finds their servers. */
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { groupNumber } from '../../../services/kv/hosting/groupName.js';
-import { fetchReports, firstError, type ServersOptions } from '../serverReports.js';
+import { CliError } from '../../cliError.js';
+import { firstError, type ServersOptions } from '../serverReports.js';
+import {
+  addressesOfGroup,
+  type ClusterView,
+  fetchClusterView,
+  type GroupView,
+  hostedGroups,
+  respondingGroup,
+} from './clusterView.js';
 import { groupAddresses } from './groupPorts.js';
 
 const replyTimeoutMs = 2_000;
 
 export interface GroupOptions extends ServersOptions {
-  /** The group to which the command applies. Default: all groups that the processes host. */
-  readonly group?: string;
+  /** The group to which the command applies. Undefined for a cluster that is not sharded. */
+  readonly group?: string | undefined;
 }
 
 /**
- * Returns the names of the groups to which the command applies, or `[undefined]` for an unsharded
- * cluster. Rejects with a `CliError` if no server responds.
+ * Returns the options with which to reach each selected group. Without `--group`, a listing selects
+ * all groups, and a `change` selects the groups that share the processes of the affected server.
+ * Rejects with a {@link CliError} if no server responds, or if the selection is ambiguous.
  */
-export async function selectGroups(
-  options: GroupOptions,
-): Promise<readonly (string | undefined)[]> {
-  if (options.group !== undefined) return [options.group];
-  const results = await fetchReports(options, replyTimeoutMs);
-  const names = results.flatMap(({ report }) => Object.keys(report?.groups ?? {}));
-  if (names.length > 0) return [...new Set(names)];
-  if (results.some(({ report }) => report !== undefined)) return [undefined];
-  throw firstError(results)!;
+export async function selectGroups<T extends GroupOptions>(
+  options: T,
+  change?: MembersChange,
+): Promise<readonly T[]> {
+  const view = await fetchClusterView(options, replyTimeoutMs);
+  if (view.named.every(({ report }) => report === undefined)) throw firstError(view.named)!;
+  if (view.groups.length === 0) return [options];
+  const optionsFor = (group: GroupView): T => ({
+    ...options,
+    group: group.name,
+    connect: addressesOfGroup(group),
+  });
+  if (options.group !== undefined) return [optionsFor(respondingGroup(view, options.group))];
+  const groups = view.groups.filter((group) => !group.hasLeft || ownsFolders(group));
+  if (change === undefined) return groups.map(optionsFor);
+  return groupsToChange({ ...view, groups }, change).map(({ name }) =>
+    optionsFor(respondingGroup(view, name)),
+  );
+}
+
+/** Whether a group is the first one of its processes. Such a group runs as long as they do. */
+function ownsFolders({ name, servers }: GroupView): boolean {
+  return servers.some(({ process }) => process !== undefined && hostedGroups(process)[0] === name);
+}
+
+/**
+ * Groups on separate machines may use the same server ids. So the named processes' groups take
+ * precedence, and other groups are selected only if they alone know the server.
+ */
+function groupsToChange(
+  { groups }: ClusterView,
+  { remove = [], move = {} }: MembersChange,
+): readonly GroupView[] {
+  const ids = [...remove, ...Object.keys(move)];
+  const knowsServer = ({ servers }: GroupView) =>
+    servers.some(({ id = '', process }) =>
+      [id, ...(process?.members?.retired ?? [])].some((known) => ids.includes(known)),
+    );
+  const isNamed = ({ servers }: GroupView) =>
+    servers.some(({ process, report }) => process?.isNamed && report !== undefined);
+  const sets = colocatedGroups(groups);
+  const named = sets.filter((set) => set.some(isNamed));
+  const candidates = [named, sets].map((some) => some.filter((set) => set.some(knowsServer)));
+  const selected = candidates.find((some) => some.length > 0) ?? named;
+  if (selected.length === 1) return selected[0]!;
+  const names = selected.flat().map(({ name }) => name);
+  throw new CliError(`this could mean any of ${names.join(', ')}: name the group with --group`);
+}
+
+/** Partitions the groups into sets that have no process in common. */
+function colocatedGroups(groups: readonly GroupView[]): readonly (readonly GroupView[])[] {
+  const sharesProcess = (a: GroupView, b: GroupView) =>
+    a.servers.some(({ process }) => process && b.servers.some((it) => it.process === process));
+  return groups.reduce<readonly (readonly GroupView[])[]>((sets, group) => {
+    const joined = sets.filter((set) => set.some((other) => sharesProcess(group, other)));
+    return [...sets.filter((set) => !joined.includes(set)), [...joined.flat(), group]];
+  }, []);
 }
 
 /**

@@ -15,7 +15,10 @@ import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
 import { groupName, groupNumber } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder } from '../../../services/kv/nodeKvFolder.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
-import type { ShardConfiguration } from '../../../services/shards/shardConfiguration.js';
+import {
+  type ShardConfiguration,
+  supersedes,
+} from '../../../services/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
@@ -38,15 +41,9 @@ const retryDelayMs = 50;
  */
 export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
-  const otherGroups = [...colocatedGroupNumbers(report, plan)].map((groupOrdinal) =>
-    optionsForGroup(options, groupOrdinal),
-  );
-  const reports = [
-    report,
-    ...(await Promise.all(
-      otherGroups.map(async (groupOptions) => (await fetchMembership(groupOptions)).report),
-    )),
-  ];
+  const others = await fetchColocatedGroups(options, report, plan);
+  const otherGroups = others.map(({ groupOptions }) => groupOptions);
+  const reports = [report, ...others.map((other) => other.report)];
   const allGroups = [options, ...otherGroups];
   for (const [i, groupOptions] of allGroups.entries()) {
     const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
@@ -62,12 +59,36 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
   return report;
 }
 
+/**
+ * Fetches the membership of the additional groups that the first group's processes host. If the
+ * first group was removed, its plan is outdated, so the newest plan of any of these groups counts.
+ */
+async function fetchColocatedGroups(
+  options: JoinClusterOptions,
+  report: MembersReport,
+  plan: ShardConfiguration | undefined,
+): Promise<readonly { groupOptions: JoinClusterOptions; report: MembersReport }[]> {
+  if (plan === undefined || groupNumber(options.cluster) > 1) return [];
+  const results = await Promise.allSettled(
+    [...colocatedGroupNumbers(report, plan)].map(async (groupOrdinal) => {
+      const groupOptions = optionsForGroup(options, groupOrdinal);
+      return { groupOptions, ...(await fetchMembership(groupOptions)) };
+    }),
+  );
+  const groups = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const newer = groups.find((group) => group.plan !== undefined && supersedes(group.plan, plan));
+  if (newer !== undefined) return fetchColocatedGroups(options, report, newer.plan);
+  const failure = results.find((result) => result.status === 'rejected');
+  if (failure !== undefined) throw failure.reason;
+  return groups;
+}
+
 /** Returns the numbers of the additional groups that the first group's processes also host. */
 function colocatedGroupNumbers(
   { members }: MembersReport,
-  plan: ShardConfiguration | undefined,
+  plan: ShardConfiguration,
 ): ReadonlySet<number> {
-  const groups = { ...plan?.leaving, ...plan?.groups };
+  const groups = { ...plan.leaving, ...plan.groups };
   const groupNumbers = Object.entries(groups).flatMap(([name, servers]) => {
     const groupOrdinal = groupNumber(name);
     const addresses = Object.values(
@@ -99,17 +120,12 @@ export async function fetchMembership(options: JoinClusterOptions) {
   const port = openClientPort(options);
   try {
     const report = decodeReport(await requestWithRetry(port, options, 'members', new Uint8Array()));
-    const isFirstGroup = groupNumber(options.cluster) === 1;
-    const status = isFirstGroup
-      ? await requestWithRetry(port, options, 'query', slotCodec.statusQuery)
-      : emptyBytes;
+    const status = await requestWithRetry(port, options, 'query', slotCodec.statusQuery);
     return { report, plan: (slotCodec.readAnswer(status) as ShardStatus | undefined)?.plan };
   } finally {
     await promisify((done: () => void) => port.close(done))();
   }
 }
-
-const emptyBytes = new Uint8Array();
 
 function openClientPort(options: JoinClusterOptions): TcpClientPort {
   const { cluster, join: servers, password, plainTextBeyondLoopback } = options;

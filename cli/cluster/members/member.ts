@@ -9,7 +9,7 @@ import { repeatUntilAborted } from '../../polling.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';
-import { sendRedisCommands } from '../redisClient.js';
+import { sendRedisCommands, undecidedExitCode } from '../redisClient.js';
 import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
 import {
   fetchMembersView,
@@ -25,8 +25,6 @@ export interface MemberOptions extends GroupOptions {
 }
 
 const pollIntervalMs = 200;
-/** The CLI's exit code for an operation that is not known to have succeeded or failed. */
-const undecidedExitCode = 3;
 
 /**
  * Prints the members. If a membership change is in progress, also prints what it is waiting for.
@@ -34,12 +32,22 @@ const undecidedExitCode = 3;
  */
 export async function listMembers(options: MemberOptions): Promise<void> {
   const views = new Map<string | undefined, MembersView>();
-  for (const group of await selectGroups(options)) {
-    views.set(group, await fetchMembersView({ ...options, group }));
-  }
-  if (options.json === true) return printDocument(views);
+  const groups = await selectGroups(options);
+  const results = await Promise.allSettled(groups.map(fetchMembersView));
+  for (const [i, result] of results.entries())
+    if (result.status === 'fulfilled') views.set(groups[i]!.group, result.value);
+  if (options.json !== true) printTables(views, groups.length > 1);
+  else if (views.size > 0) printDocument(views);
+  const failure = results.find((result) => result.status === 'rejected');
+  if (failure !== undefined) throw failure.reason;
+}
+
+function printTables(
+  views: ReadonlyMap<string | undefined, MembersView>,
+  hasTitles: boolean,
+): void {
   for (const [group, view] of views) {
-    if (views.size > 1) console.log(`group ${group}`);
+    if (hasTitles) console.log(`group ${group}`);
     for (const line of membersTable(view)) console.log(line);
     const text = changeProgressText(view);
     if (text !== undefined) console.log(`a change to ${targetVoters(view).join(', ')}: ${text}`);
@@ -55,17 +63,12 @@ export async function changeMembers(change: MembersChange, options: MemberOption
   const stopSignals = new StopSignals();
   const views = new Map<string | undefined, MembersView>();
   try {
-    const groups = await selectGroups(options);
-    for (const group of groups) {
-      const [groupChange, groupLabel] =
-        groups.length === 1 ? [change, ''] : [changeForGroup(group, change), group];
-      const view = await changeGroup(
-        groupChange,
-        { ...options, group },
-        stopSignals.signal,
-        groupLabel,
-      );
-      views.set(group, view);
+    const groups = await selectGroups(options, change);
+    for (const groupOptions of groups) {
+      const { group } = groupOptions;
+      const groupChange = groups.length === 1 ? change : changeForGroup(group, change);
+      const label = options.group === undefined ? group : undefined;
+      views.set(group, await changeGroup(groupChange, groupOptions, stopSignals.signal, label));
     }
     if (options.json === true) printDocument(views);
   } finally {
@@ -84,8 +87,7 @@ function printDocument(views: ReadonlyMap<string | undefined, MembersView>): voi
 }
 
 /**
- * Changes the membership of one group. If there are several groups, the printed result starts with
- * this group's name.
+ * Changes the membership of one group. The printed result starts with `groupLabel`, if any.
  */
 async function changeGroup(
   change: MembersChange,

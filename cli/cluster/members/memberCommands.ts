@@ -26,8 +26,8 @@ export function addMemberCommands(
       .option('--json', 'print the final membership as one JSON document')
       .option(
         '--group <name>',
-        'only this group, such as main/2, with its own addresses; default: all groups of ' +
-          'these servers',
+        'only this group, such as main/2, with its own addresses; default: all groups ' +
+          'of the affected server',
         groupValue,
       );
   addSubcommand('list', 'list the members and their replication lag').action(

@@ -25,7 +25,9 @@ const replyTimeoutMs = 2_000;
 
 /** Queries all servers. Rejects with a {@link CliError} if none responds. */
 export async function fetchMembersView(options: GroupOptions): Promise<MembersView> {
-  const { connect } = options;
+  const { connect, group } = options;
+  if (connect.length === 0)
+    throw new CliError(`no server of ${group} responds: start them, or name one with --connect`);
   const results = await Promise.allSettled(
     connect.map((address) => fetchViewFrom(address, options)),
   );

@@ -1,0 +1,218 @@
+/**
+ * Finds the servers of all groups, starting from the processes that `--connect` names. A cluster of
+ * one group that has never had a plan consists of the named processes only.
+ */
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { isUsableFrom } from '../../../services/kv/hosting/adminClient.js';
+import type { GroupDirectory } from '../../../services/kv/hosting/groupDirectory.js';
+import { groupNumber } from '../../../services/kv/hosting/groupName.js';
+import type { KvReport } from '../../../services/kv/server/kvReport.js';
+import { CliError } from '../../cliError.js';
+import { addressText } from '../../optionValues.js';
+import { defaultReplyTimeoutMs, sendRedisCommands } from '../redisClient.js';
+import {
+  fetchReports,
+  firstError,
+  type ReportResult,
+  type ServersOptions,
+} from '../serverReports.js';
+
+/** A process that was asked for its status. */
+export interface ProcessResult extends ReportResult {
+  /** The membership of the process's first group. Undefined for release 0.1.0. */
+  readonly members: MembersReport | undefined;
+  /** Whether `--connect` names the process. */
+  readonly isNamed: boolean;
+}
+
+/** One server of a group. */
+export interface GroupServer {
+  readonly id: ServerId | undefined;
+  /** Undefined if the server's Redis address is unknown, or unusable from this machine. */
+  readonly process: ProcessResult | undefined;
+  /** Undefined if the server did not respond. */
+  readonly report: KvReport | undefined;
+}
+
+export interface GroupView {
+  readonly name: string;
+  readonly servers: readonly GroupServer[];
+  /** Whether the group was removed from the cluster, although some of its servers run. */
+  readonly hasLeft: boolean;
+}
+
+export interface ClusterView {
+  /** The processes that `--connect` names, in that order. */
+  readonly named: readonly ProcessResult[];
+  /** Empty for a cluster that is not sharded. */
+  readonly groups: readonly GroupView[];
+}
+
+/** The reply of RAFTCHART GROUPS, without the addresses that this machine cannot use. */
+export type Directory = GroupDirectory | undefined;
+
+/** Queries the named processes, and then all others that they know of. */
+export async function fetchClusterView(
+  options: ServersOptions,
+  timeoutMs = defaultReplyTimeoutMs,
+): Promise<ClusterView> {
+  const named = await queryProcesses(options, true, timeoutMs);
+  return completeView(options, named, await fetchDirectory(options, named), timeoutMs);
+}
+
+export function queryProcesses(
+  options: ServersOptions,
+  isNamed: boolean,
+  timeoutMs: number,
+): Promise<readonly ProcessResult[]> {
+  const query = async (address: Address): Promise<ProcessResult> => {
+    const [[result], members] = await Promise.all([
+      fetchReports({ ...options, connect: [address] }, timeoutMs),
+      fetchJson<MembersReport>(address, 'MEMBERS', options, timeoutMs),
+    ]);
+    return { ...result!, members, isNamed };
+  };
+  return Promise.all(options.connect.map(query));
+}
+
+/** Returns the directory of the first process that has one. Release 0.2.0 has none. */
+export async function fetchDirectory(
+  options: ServersOptions,
+  named: readonly ProcessResult[],
+): Promise<Directory> {
+  for (const { address } of named.filter(({ report }) => report !== undefined)) {
+    const directory = await fetchJson<GroupDirectory>(address, 'GROUPS', options);
+    if (directory === undefined || directory.groups.length === 0) continue;
+    const usable = (front: string | null) =>
+      front !== null && isUsableFrom(addressText(address), front) ? front : null;
+    const groups = directory.groups.map((group) => ({
+      ...group,
+      servers: group.servers.map((server) => ({ ...server, front: usable(server.front) })),
+    }));
+    return { ...directory, groups };
+  }
+  return undefined;
+}
+
+/** Queries the directory's processes that are not named, and sorts all servers into groups. */
+export async function completeView(
+  options: ServersOptions,
+  named: readonly ProcessResult[],
+  directory: Directory,
+  timeoutMs: number,
+): Promise<ClusterView> {
+  const { groups: listed = [], left = [] } = directory ?? {};
+  const fronts = listed.flatMap(({ name, servers }) =>
+    servers.flatMap(({ id, front }) =>
+      front === null || findProcess(named, name, id, front) !== undefined ? [] : front,
+    ),
+  );
+  const connect = [...new Set(fronts)].map((front) => parseAddress(front)!);
+  const others = await queryProcesses({ ...options, connect }, false, timeoutMs);
+  const processes = [...named, ...others.map((other) => rejectForeign(other, directory!))];
+  const names = new Set([...listed.map(({ name }) => name), ...processes.flatMap(hostedGroups)]);
+  if (directory === undefined && names.size <= 1) return { named, groups: [] };
+  const groups = [...names].map((name): GroupView => {
+    const members = (listed.find((group) => group.name === name)?.servers ?? []).map(
+      ({ id, front }) => ({
+        id: id ?? undefined,
+        process: findProcess(processes, name, id, front),
+      }),
+    );
+    // These host a server that is not a member yet, or a group that is not in the plan.
+    const unlisted = processes
+      .filter((process) => hostedGroups(process).includes(name))
+      .filter((process) => !members.some((member) => member.process === process))
+      .map((process) => ({ id: reportOf(process, name)!.id, process }));
+    const servers = [...members, ...unlisted].map((server) => ({
+      ...server,
+      report: server.process && reportOf(server.process, name),
+    }));
+    return { name, servers, hasLeft: left.includes(name) };
+  });
+  return { named, groups: groups.toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name)) };
+}
+
+/** Returns the named group. Throws a {@link CliError} if none of its servers responds. */
+export function respondingGroup({ named, groups }: ClusterView, name: string): GroupView {
+  if (named.every(({ report }) => report === undefined)) throw firstError(named)!;
+  const group = groups.find((candidate) => candidate.name === name);
+  if (group === undefined) {
+    const names = groups.length > 0 ? groups.map((it) => it.name) : named.flatMap(hostedGroups);
+    throw new CliError(`${name} is no group here; these are: ${[...new Set(names)].join(', ')}`);
+  }
+  if (group.servers.some(({ report }) => report !== undefined)) return group;
+  throw silentGroupError(group);
+}
+
+export function silentGroupError({ name, servers }: GroupView): CliError {
+  const cause = servers.find(({ process }) => process?.error)?.process?.error?.message;
+  const remedy = 'start its servers, or give the Redis address of one with --connect';
+  return new CliError(`no server of ${name} responds: ${cause ?? remedy}`);
+}
+
+/** Returns the Redis addresses of a group's servers, starting with those that have responded. */
+export function addressesOfGroup({ servers }: GroupView): readonly Address[] {
+  return servers
+    .toSorted((a, b) => Number(a.report === undefined) - Number(b.report === undefined))
+    .flatMap(({ process }) => process?.address ?? []);
+}
+
+/** Returns the names of the groups that a process hosts, starting with its first one. */
+export function hostedGroups({ report, members }: ProcessResult): readonly string[] {
+  if (report?.groups !== undefined) return Object.keys(report.groups);
+  return report === undefined || members === undefined ? [] : [members.cluster];
+}
+
+function reportOf(process: ProcessResult, group: string): KvReport | undefined {
+  if (!hostedGroups(process).includes(group)) return undefined;
+  return process.report!.groups?.[group] ?? process.report;
+}
+
+/** A named process may be known to the cluster under another address, so ids are compared first. */
+function findProcess(
+  processes: readonly ProcessResult[],
+  group: string,
+  id: ServerId | null,
+  front: string | null,
+): ProcessResult | undefined {
+  return (
+    processes.find((process) => reportOf(process, group)?.id === id) ??
+    processes.find(({ address }) => front !== null && isSameAddress(addressText(address), front))
+  );
+}
+
+/** Treats a process as silent if it belongs to another cluster, which may reuse a dead one's port. */
+function rejectForeign(process: ProcessResult, { groups, left }: GroupDirectory): ProcessResult {
+  const { members, address } = process;
+  if (members === undefined || left.includes(members.cluster)) return process;
+  const group = groups.find(({ name }) => name === members.cluster);
+  const foundings = [group?.founding, members.founding];
+  if (group !== undefined && (!foundings.every(Boolean) || foundings[0] === foundings[1]))
+    return process;
+  const error = new CliError(`the server at ${addressText(address)} belongs to another cluster`);
+  return { ...process, report: undefined, members: undefined, error };
+}
+
+/** Returns the JSON reply of a RAFTCHART command, or undefined if there is none. */
+async function fetchJson<T>(
+  address: Address,
+  subcommand: string,
+  { password }: ServersOptions,
+  timeoutMs = defaultReplyTimeoutMs,
+): Promise<T | undefined> {
+  try {
+    const [reply] = await sendRedisCommands(
+      address,
+      [['RAFTCHART', subcommand]],
+      password,
+      timeoutMs,
+    );
+    return reply?.type === 'bytes' ? JSON.parse(new TextDecoder().decode(reply.bytes)) : undefined;
+  } catch {
+    // The process's status report shows why it does not respond.
+    return undefined;
+  }
+}
