@@ -43,8 +43,21 @@ export interface Shardable<C, R, Q = never, A = never>
   /**
    * Exports a chunk of about `bytesMax` bytes of the shards' data. The chunk starts at `from`, the
    * cursor returned with the previous chunk. The destination group installs the chunk with `take`.
+   * `clockOffsetMs` is how far the destination's log time is ahead, if `sharded` can probe it. Add
+   * it to the deadlines in the data, so that they keep their remaining time.
    */
-  give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece;
+  give(
+    shards: Shards,
+    from: Uint8Array | undefined,
+    bytesMax: number,
+    clockOffsetMs?: number,
+  ): ShardPiece;
+  /**
+   * Returns about how many bytes `give` would export for the shards. If this method is absent, a
+   * move is not checked against the destination's memory, and counts against the rate limit only
+   * when it has finished.
+   */
+  bytesOf?(shards: Shards): number;
   /**
    * Returns the last shard of the longest prefix of `shards` that holds about `bytesMax` bytes.
    * This lets all moves take about equally long, even if shard sizes vary. If this method is

@@ -72,10 +72,15 @@ export class MoveWindow {
     return Math.max(1, Math.floor(this.#window / this.#limits.max));
   }
 
-  /** Returns the prefix of the range that fits into one move: at least one shard. */
-  nextRange({ first, last }: Shards): Shards {
+  /**
+   * Returns the prefix of the range that fits into one move, and into `bytesMax` if sizes are known.
+   * The prefix has at least one shard, and only one if a limit cannot be measured.
+   */
+  nextRange({ first, last }: Shards, bytesMax = Number.POSITIVE_INFINITY): Shards {
     const max = Math.floor(Math.min(this.#window, this.#limits.max));
-    const lastFittingShard = this.#fitShards?.({ first, last }, max) ?? first + max - 1;
+    const lastFittingShard =
+      this.#fitShards?.({ first, last }, Math.min(max, bytesMax)) ??
+      (Number.isFinite(bytesMax) ? first : first + max - 1);
     return { first, last: Math.min(last, Math.max(first, lastFittingShard)) };
   }
 

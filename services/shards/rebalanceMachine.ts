@@ -11,6 +11,8 @@ export type RebalanceEvent =
   | { readonly type: 'silent' }
   /** A move has started, or was rejected by the source group. */
   | { readonly type: 'begun' | 'notBegun' }
+  /** The next move must wait for the rate limit, or for memory at the destination. */
+  | { readonly type: 'throttled' }
   /** The source group has no more shards that the plan assigns to the destination. */
   | { readonly type: 'nothingDue' }
   /** The destination's decision: it accepted the shards, or they stay with the source. */
@@ -24,6 +26,7 @@ export const rebalanceMachine = setup({
     ask: () => {},
     /** Starts to move the next shards. */
     begin: () => {},
+    throttle: () => {},
     rest: () => {},
   },
 }).createMachine({
@@ -33,8 +36,9 @@ export const rebalanceMachine = setup({
     asking: { entry: 'ask', on: { alive: 'beginning', silent: 'resting' } },
     beginning: {
       entry: 'begin',
-      on: { begun: 'moving', notBegun: 'resting', nothingDue: 'ended' },
+      on: { begun: 'moving', notBegun: 'resting', throttled: 'throttled', nothingDue: 'ended' },
     },
+    throttled: { entry: 'throttle', on: { wake: 'beginning' } },
     // An accepted move also proves that the destination is alive.
     moving: { on: { taken: 'beginning', refused: 'resting' } },
     resting: { entry: 'rest', on: { wake: 'asking' } },

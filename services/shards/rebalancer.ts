@@ -1,6 +1,7 @@
 /**
  * The rebalancer runs on a group's leader. It starts moves, a few shards at a time, for the shards
- * that the plan assigns to other groups. Progress is in the log, so a new leader resumes it.
+ * that the plan assigns to other groups. Progress is in the log, so a new leader resumes it. A move
+ * starts only when the plan's rate limit allows it and the destination has memory for it.
  */
 import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/leaderContext.js';
@@ -13,6 +14,8 @@ import {
   type Shards,
   subtractRange,
 } from '../shardable/shardRanges.js';
+import type { Destinations } from './destinations.js';
+import { MoveRateLimit } from './moveRateLimit.js';
 import { MoveWindow } from './moveWindow.js';
 import type { PlanExchange } from './planExchange.js';
 import { type RebalanceEvent, rebalanceMachine } from './rebalanceMachine.js';
@@ -22,9 +25,10 @@ import type { ShardStatus } from './shardStatus.js';
 export interface RebalancerOptions<C> {
   readonly office: Office<C>;
   readonly group: string;
-  readonly machine: Pick<Shardable<C, unknown>, 'fit'>;
+  readonly machine: Pick<Shardable<C, unknown>, 'fit' | 'bytesOf'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
+  readonly destinations: Pick<Destinations, 'reserve' | 'unblock'>;
   /** Returns this group's shards and its newest plan. */
   readonly status: () => ShardStatus;
   /**
@@ -37,15 +41,20 @@ export interface RebalancerOptions<C> {
 const backoffMinMs = 200;
 const backoffMaxMs = 3_000;
 
+/** The longest wait of a throttled move before it checks the plan and its limits again, in ms. */
+const throttleMaxMs = 200;
+
 export class Rebalancer<C> {
   readonly #options: RebalancerOptions<C>;
   readonly #streams = new Map<string, MoveStream<C>>();
   readonly #windows = new Map<string, MoveWindow>();
   /** Ranges whose `begin` command is proposed but not yet applied. */
   readonly #proposedRanges = new Set<Shards>();
+  readonly #rateLimit: MoveRateLimit;
 
   constructor(options: RebalancerOptions<C>) {
     this.#options = options;
+    this.#rateLimit = new MoveRateLimit(options.office.clock, () => this.#bytesPerSecond());
     this.reconcile();
   }
 
@@ -68,14 +77,17 @@ export class Rebalancer<C> {
     for (let streamIndex = 0; streamIndex < moveWindow.concurrency; streamIndex++) {
       const streamKey = `${streamIndex} ${destination}`;
       if (this.#streams.has(streamKey)) continue;
-      const onEnded = () => this.#streams.delete(streamKey);
+      const onEnded = () => {
+        this.#streams.delete(streamKey);
+        if (streamIndex === 0) this.#options.destinations.unblock(destination);
+      };
       const nextShards = () =>
         streamIndex < moveWindow.concurrency
           ? this.#shardsToMove().find(({ group }) => group === destination)
           : undefined;
       const proposed = this.#proposedRanges;
       const options = { ...this.#options, destination, moveWindow, nextShards, proposed, onEnded };
-      this.#streams.set(streamKey, new MoveStream(options));
+      this.#streams.set(streamKey, new MoveStream({ ...options, rateLimit: this.#rateLimit }));
     }
   }
 
@@ -83,8 +95,20 @@ export class Rebalancer<C> {
    * Tells the streams whether the destination accepted the shards. Called before the entry that
    * ends the move is committed.
    */
-  onDecided(shards: Shards, isTaken: boolean): void {
+  onDecided(shards: Shards, isTaken: boolean, sentBytes: number): void {
+    if (this.#options.machine.bytesOf === undefined) this.#rateLimit.record(sentBytes);
     for (const stream of this.#streams.values()) stream.onDecided(shards, isTaken);
+  }
+
+  /**
+   * Returns this group's share of the cluster's rate limit. Every group to which this one sends
+   * nothing may be a source too.
+   */
+  #bytesPerSecond(): number | undefined {
+    const { moveBytesPerSecond, groups, leaving } = this.#options.status().plan;
+    if (moveBytesPerSecond === undefined) return undefined;
+    const groupCount = Object.keys({ ...groups, ...leaving }).length;
+    return moveBytesPerSecond / Math.max(1, groupCount - this.#windows.size);
   }
 
   stop(): void {
@@ -113,6 +137,7 @@ export class Rebalancer<C> {
 interface MoveStreamOptions<C> extends RebalancerOptions<C> {
   readonly destination: string;
   readonly moveWindow: MoveWindow;
+  readonly rateLimit: MoveRateLimit;
   /**
    * Returns the next shards to move to the destination. Returns undefined if there are none, or if
    * no move may start now.
@@ -134,6 +159,7 @@ class MoveStream<C> {
   /** The move in flight, with its start time and the commit latency of its `begin` entry. */
   #moveInFlight: MoveInFlight | undefined;
   #backoffMs = backoffMinMs;
+  #throttleMs = 0;
   #cancelBackoff: Cancel | undefined;
   #isStopped = false;
 
@@ -147,6 +173,9 @@ class MoveStream<C> {
         actions: {
           ask: deferred(() => this.#probeDestination()),
           begin: deferred(() => this.#beginMove()),
+          throttle: () => {
+            this.#cancelBackoff = clock.schedule(this.#throttleMs, () => this.#send('wake'));
+          },
           rest: () => {
             this.#cancelBackoff = clock.schedule(this.#backoffMs, () => this.#send('wake'));
             this.#backoffMs = Math.min(2 * this.#backoffMs, backoffMaxMs);
@@ -202,11 +231,13 @@ class MoveStream<C> {
   }
 
   #beginMove(): void {
-    const { nextShards, destination: to, moveWindow } = this.#options;
+    const { nextShards, destination: to, moveWindow, rateLimit } = this.#options;
     const { office, codec, proposed, status } = this.#options;
     const misplacedShards = nextShards();
     if (misplacedShards === undefined) return this.#send('nothingDue');
-    const shards = moveWindow.nextRange(misplacedShards);
+    const shards = moveWindow.nextRange(misplacedShards, rateLimit.moveBytesMax);
+    this.#throttleMs = Math.min(this.#admit(shards), throttleMaxMs);
+    if (this.#throttleMs > 0) return this.#send('throttled');
     proposed.add(shards);
     const sentMs = office.clock.monotonicMs();
     office.propose(codec.order({ order: 'begin', ...shards, to }), () => {
@@ -216,6 +247,20 @@ class MoveStream<C> {
       if (isOpen) this.#moveInFlight = { shards, startMs, commitMs: startMs - sentMs };
       this.#send(isOpen ? 'begun' : 'notBegun');
     });
+  }
+
+  /** Counts a move against the limits and returns 0, or returns how long it must wait, in ms. */
+  #admit(shards: Shards): number {
+    const { rateLimit, machine, destinations, destination } = this.#options;
+    const delayMs = rateLimit.delayMs();
+    if (delayMs > 0) return delayMs;
+    const bytes = machine.bytesOf?.(shards) ?? 0;
+    const outcome = destinations.reserve(destination, bytes);
+    if (outcome === 'full') return throttleMaxMs;
+    // Poll for the destination's report with exponential backoff.
+    if (outcome === 'unknown') return 2 * this.#throttleMs + 1;
+    rateLimit.record(bytes);
+    return 0;
   }
 
   #send(type: RebalanceEvent['type']): void {

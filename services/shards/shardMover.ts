@@ -10,6 +10,7 @@ import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
 import type { Shardable } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
+import type { Destinations } from './destinations.js';
 import { isMoveResult, type MoveEvent, moveMachine } from './moveMachine.js';
 import { chunkBytesMax } from './moveWindow.js';
 import type { ShardNeighbours } from './planExchange.js';
@@ -24,6 +25,7 @@ export interface ShardMoverOptions<C> {
   readonly machine: Pick<Shardable<C, unknown>, 'give'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
+  readonly destinations: Pick<Destinations, 'clockOffset'>;
   /** Returns the current shard table. Restoring a snapshot replaces the table. */
   readonly table: () => Pick<ShardTable, 'open' | 'floor' | 'plan'>;
   /** Whether a transaction has locked any of the shards. Locked shards may still change. */
@@ -97,6 +99,8 @@ class Transfer<C> {
   #attemptCount = 0;
   /** The size of the chunks of all attempts. */
   #sentBytes = 0;
+  /** How far the destination's clock is ahead, as of the start of this attempt. */
+  #clockOffsetMs = 0;
   /** The cursor at which the next chunk starts. */
   #cursor: Uint8Array | undefined;
   /** The last chunk, which is sent with the request to accept or reject the move. */
@@ -113,7 +117,7 @@ class Transfer<C> {
   }
 
   stageChunk(chunkIndex: number): void {
-    this.#defer(() => this.#stageChunk(chunkIndex));
+    this.#defer(() => (chunkIndex === 0 ? this.#startAttempt() : this.#stageChunk(chunkIndex)));
   }
 
   requestDecision(chunkCount: number): void {
@@ -160,20 +164,27 @@ class Transfer<C> {
     if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#proposeEnd(false);
     this.#cancelTimer = clock.schedule(lockPollMs, () => {
       if (this.#options.isLocked(this.#move)) this.#awaitTransactions(startMs);
-      else this.#stageChunk(0);
+      else this.#startAttempt();
+    });
+  }
+
+  #startAttempt(): void {
+    const { office, isLocked, destinations } = this.#options;
+    if (isLocked(this.#move)) return this.#awaitTransactions(office.clock.monotonicMs());
+    destinations.clockOffset(this.#move.to, (offsetMs) => {
+      if (this.#isStopped) return;
+      if (offsetMs === undefined) return this.#sendEvent({ type: 'lost' });
+      this.#clockOffsetMs = offsetMs;
+      this.#attemptCount++;
+      this.#cursor = undefined;
+      this.#stageChunk(0);
     });
   }
 
   #stageChunk(chunkIndex: number): void {
-    const { machine, office, isLocked } = this.#options;
-    if (chunkIndex === 0 && isLocked(this.#move)) {
-      return this.#awaitTransactions(office.clock.monotonicMs());
-    }
-    if (chunkIndex === 0) {
-      this.#attemptCount++;
-      this.#cursor = undefined;
-    }
-    const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax);
+    const { machine } = this.#options;
+    const offsetMs = this.#clockOffsetMs;
+    const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax, offsetMs);
     this.#cursor = next;
     this.#sentBytes += piece.length;
     if (next !== undefined)

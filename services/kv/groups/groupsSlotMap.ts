@@ -1,21 +1,29 @@
-/** Builds the slot map for cluster-aware clients from the statuses of the groups. */
+/**
+ * Builds the slot map for cluster-aware clients from the statuses of the groups.
+ *
+ * A client is given only addresses that it can use. If a group's leader has no such address, or has
+ * failed, the group is listed under this process, which forwards the commands.
+ */
 
 import type { Clock } from '../../../actors/time/clock.js';
+import { isLoopback } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { coalesceRanges, type Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routingTable.js';
+import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
-import type { SlotGroup, SlotMap, SlotProcess } from '../redis/slotMap.js';
+import {
+  type ClientLocation,
+  endpointOf,
+  type SlotGroup,
+  type SlotMap,
+  type SlotProcess,
+} from '../redis/slotMap.js';
+import { decodeHealth, encodeHealthQuery, type GroupHealth } from '../store/groupHealth.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
+import { GroupQueryCache } from './groupQueryCache.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-
-/** Timeout for a status query to a remote group, in ms. */
-const statusTimeoutMs = 1_000;
-/** How long a remote group's status is cached, in ms. */
-const statusCacheMs = 1_000;
-const longAgoMs = Number.NEGATIVE_INFINITY;
 
 export interface GroupsSlotMapOptions {
   readonly hosted: readonly HostedGroup[];
@@ -24,20 +32,22 @@ export interface GroupsSlotMapOptions {
   readonly clock: Clock;
 }
 
-/** The cached status of a group that this process does not host. */
-interface CachedStatus {
-  status: ShardStatus | undefined;
-  receivedMs: number;
-  /** Callbacks that wait for the status query in flight. */
-  readonly waiters: (() => void)[];
-}
-
 export class GroupsSlotMap implements SlotMap {
   readonly #options: GroupsSlotMapOptions;
-  readonly #remoteStatuses = new Map<string, CachedStatus>();
+  readonly #remoteStatuses: GroupQueryCache<ShardStatus>;
+  readonly #health: GroupQueryCache<GroupHealth>;
+  /** Whether all servers of a plan are on one machine, for the plan that was last examined. */
+  #placement: { readonly plan: ShardConfiguration; readonly isOneMachine: boolean } | undefined;
 
   constructor(options: GroupsSlotMapOptions) {
     this.#options = options;
+    this.#remoteStatuses = new GroupQueryCache(options, slotCodec.statusQuery, (reply, group) => {
+      const status = slotCodec.readAnswer(reply);
+      if (status === undefined || !('owned' in status)) return undefined;
+      options.routingTable.learnStatus(group, status);
+      return status;
+    });
+    this.#health = new GroupQueryCache(options, encodeHealthQuery(), decodeHealth);
   }
 
   get id(): string {
@@ -51,117 +61,157 @@ export class GroupsSlotMap implements SlotMap {
     return this.#options.routingTable.plan.number;
   }
 
-  groups(done: (groups: readonly SlotGroup[]) => void): void {
-    const names = this.#remoteGroupNames();
-    let pendingCount = names.length + 1;
+  groups(done: (groups: readonly SlotGroup[]) => void, client: ClientLocation = 'local'): void {
+    const { groups, leaving } = this.#options.routingTable.plan;
+    let pendingCount = 1;
     const onFetched = () => {
-      if (--pendingCount === 0) done(this.#buildGroups());
+      if (--pendingCount === 0) done(this.#buildGroups(client));
     };
-    for (const name of names) this.#fetchStatus(name, onFetched);
+    for (const name of Object.keys({ ...groups, ...leaving })) {
+      const caches = this.#hostedGroup(name)
+        ? [this.#health]
+        : [this.#health, this.#remoteStatuses];
+      pendingCount += caches.length;
+      for (const cache of caches) cache.refresh(name, onFetched);
+    }
     onFetched();
   }
 
-  ownSlots(): readonly Shards[] | undefined {
-    const { hosted, routingTable } = this.#options;
+  ownSlots(client: ClientLocation = 'local'): readonly Shards[] | undefined {
     if (this.planNumber === 0) return undefined;
-    const slots = routingTable.rangesByGroup();
-    const ledGroups = hosted.filter((group) => group.leaderId() === group.serverId);
-    return coalesceRanges(ledGroups.flatMap(({ name }) => slots.get(name) ?? []));
+    const isListedHere = (name: string) => {
+      const hostedGroup = this.#hostedGroup(name);
+      const { fronts = {}, leader: announcedLeader } = this.#statusOf(name) ?? {};
+      const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
+      if (hostedGroup !== undefined && leader === hostedGroup.serverId) return true;
+      // A remote group that has not been queried yet probably binds like this process.
+      if (hostedGroup === undefined && leader === undefined)
+        return !this.#isUsable(this.#ownAddress, client);
+      const address = leader === undefined ? undefined : fronts[leader];
+      return address !== undefined && !this.#isOtherProcess(address, client);
+    };
+    const slots = [...this.#options.routingTable.rangesByGroup()];
+    return coalesceRanges(slots.flatMap(([name, ranges]) => (isListedHere(name) ? ranges : [])));
   }
 
-  redirectFor(command: Uint8Array): Reply | undefined {
-    const { hosted, routingTable } = this.#options;
+  redirectFor(command: Uint8Array, client: ClientLocation = 'local'): Reply | undefined {
+    const { routingTable } = this.#options;
     const slots = slotsOf(command);
     if (slots === 'all' || slots.length === 0) return undefined;
     const [slot = 0] = slots;
     const group = routingTable.groupOf(slot);
     if (slots.some((otherSlot) => routingTable.groupOf(otherSlot) !== group)) return undefined;
-    const hostedGroup = hosted.find(({ name }) => name === group);
-    // Until the remote leader's address is known, this process forwards the command itself.
-    if (hostedGroup === undefined) this.#fetchStatus(group, () => {});
-    const status = hostedGroup?.shardStatus() ?? this.#remoteStatuses.get(group)?.status;
-    const { fronts = {}, leader } = status ?? {};
-    // For a hosted group, redirect only to a leader that has announced itself in the log.
-    // Redirecting to any other presumed leader could cause a loop.
-    const isLeaderTrusted =
-      hostedGroup === undefined ||
-      (hostedGroup.leaderId() === leader && leader !== hostedGroup.serverId);
-    const address = isLeaderTrusted && leader !== undefined ? fronts[leader] : undefined;
-    return address === undefined ? undefined : errorReply(`MOVED ${slot} ${address}`);
+    const address = this.#leaderAddress(group);
+    if (address === undefined || !this.#isOtherProcess(address, client)) return undefined;
+    const { host, port } = endpointOf(address);
+    return errorReply(`MOVED ${slot} ${host}:${port}`);
   }
 
-  #remoteGroupNames(): readonly string[] {
+  /** Returns the address of a group's leader, if that is known to be another server. */
+  #leaderAddress(group: string): string | undefined {
+    const hostedGroup = this.#hostedGroup(group);
+    if (hostedGroup === undefined) {
+      this.#remoteStatuses.refresh(group);
+      const status = this.#remoteStatuses.recent(group);
+      return status?.leader === undefined ? undefined : status.fronts[status.leader];
+    }
+    // Redirect only to a leader that has announced itself in the log. Redirecting to any other
+    // presumed leader could cause a loop.
+    const { fronts, leader } = hostedGroup.shardStatus();
+    const isTrusted = hostedGroup.leaderId() === leader && leader !== hostedGroup.serverId;
+    return isTrusted && leader !== undefined ? fronts[leader] : undefined;
+  }
+
+  #hostedGroup(name: string): HostedGroup | undefined {
+    return this.#options.hosted.find((group) => group.name === name);
+  }
+
+  #statusOf(name: string): ShardStatus | undefined {
+    return this.#hostedGroup(name)?.shardStatus() ?? this.#remoteStatuses.latest(name);
+  }
+
+  /** The address that this process has recorded in its groups' logs, if it has yet. */
+  get #ownAddress(): string | undefined {
+    for (const group of this.#options.hosted) {
+      const address = group.shardStatus().fronts[group.serverId];
+      if (address !== undefined) return address;
+    }
+    return undefined;
+  }
+
+  /** Whether the client reaches a process other than this one at the address. */
+  #isOtherProcess(address: string, client: ClientLocation): boolean {
+    return address !== this.#ownAddress && this.#isUsable(address, client);
+  }
+
+  /** A loopback address is usable only on the machine that it refers to. */
+  #isUsable(address: string | undefined, client: ClientLocation): boolean {
+    if (address === undefined) return true;
+    const endpoint = endpointOf(address);
+    if (endpoint.port === 0) return false;
+    if (client === 'mapped' || !isLoopback(endpoint)) return true;
+    const { plan } = this.#options.routingTable;
+    if (this.#placement?.plan !== plan)
+      this.#placement = { plan, isOneMachine: isOneMachine(plan) };
+    return client === 'local' && this.#placement.isOneMachine;
+  }
+
+  #buildGroups(client: ClientLocation): readonly SlotGroup[] {
     const { hosted, routingTable } = this.#options;
-    const { groups, leaving = {} } = routingTable.plan;
-    const isRemote = (name: string) => !hosted.some((group) => group.name === name);
-    return [...Object.keys(groups), ...Object.keys(leaving)].filter(isRemote);
-  }
-
-  /** Queries a remote group's status, unless the cached one is fresh. */
-  #fetchStatus(name: string, done: () => void): void {
-    const { access, clock, routingTable } = this.#options;
-    const cached = this.#remoteStatuses.get(name) ?? {
-      status: undefined,
-      receivedMs: longAgoMs,
-      waiters: [],
-    };
-    this.#remoteStatuses.set(name, cached);
-    if (clock.monotonicMs() - cached.receivedMs < statusCacheMs) return done();
-    if (cached.waiters.push(done) > 1) return;
-    const notifyWaiters = () => {
-      for (const waiter of cached.waiters.splice(0)) waiter();
-    };
-    const cancel = clock.schedule(statusTimeoutMs, notifyWaiters);
-    access(name).query(slotCodec.statusQuery, (outcome) => {
-      cancel();
-      const status = decodeStatus(outcome);
-      if (status !== undefined) {
-        routingTable.learnStatus(name, status);
-        cached.status = status;
-        cached.receivedMs = clock.monotonicMs();
-      }
-      notifyWaiters();
-    });
-  }
-
-  /**
-   * Builds the slot map from the known group statuses. A group with no known address is listed
-   * under this process, because this process can forward any command.
-   */
-  #buildGroups(): readonly SlotGroup[] {
-    const { hosted, routingTable } = this.#options;
+    const { groups, leaving } = routingTable.plan;
     const statuses = new Map<string, ShardStatus>();
-    for (const [name, { status }] of this.#remoteStatuses) {
+    for (const name of [...Object.keys({ ...groups, ...leaving }), ...hosted.map((g) => g.name)]) {
+      const status = this.#statusOf(name);
       if (status !== undefined) statuses.set(name, status);
     }
-    for (const group of hosted) statuses.set(group.name, group.shardStatus());
     const ids = processIdsByAddress(statuses);
+    const liveAddresses = this.#liveAddresses(statuses);
+    const ownAddress = this.#isUsable(this.#ownAddress, client) ? this.#ownAddress : undefined;
+    const thisProcess: SlotProcess = { id: this.id, address: ownAddress };
+    const processAt = (address: string | undefined): SlotProcess | undefined => {
+      if (address === undefined || address === this.#ownAddress) return thisProcess;
+      if (!this.#isUsable(address, client)) return undefined;
+      const process = { id: ids.get(address)!, address };
+      return liveAddresses.has(address) ? process : { ...process, isFailed: true };
+    };
     return sortByGroupName([...routingTable.rangesByGroup()]).map(([name, slots]) => {
-      const hostedGroup = hosted.find((group) => group.name === name);
-      const { fronts = {}, leader } = statuses.get(name) ?? {};
+      const hostedGroup = this.#hostedGroup(name);
+      const { fronts = {}, leader: announcedLeader } = statuses.get(name) ?? {};
+      const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
       const isServed =
         hostedGroup === undefined
-          ? this.#hasRespondedRecently(name)
-          : hostedGroup.leaderId() !== undefined;
-      // If no leader is known, direct clients to this process. This process is known to be up, and
-      // it holds the clients' commands until a leader is elected.
-      const preferredServer =
-        hostedGroup === undefined ? leader : (hostedGroup.leaderId() ?? hostedGroup.serverId);
-      const processes = processesOf(fronts, preferredServer, ids);
-      const thisProcess = { id: this.id, address: undefined };
-      return {
-        name,
-        slots,
-        isServed,
-        processes: processes.length === 0 ? [thisProcess] : processes,
-      };
+          ? this.#remoteStatuses.recent(name) !== undefined
+          : leader !== undefined;
+      // This process is known to be up, and it holds the clients' commands until there is a leader.
+      const leading = processAt(leader === undefined ? undefined : fronts[leader]);
+      const first = leading === undefined || leading.isFailed === true ? thisProcess : leading;
+      const all = [first, ...Object.values(fronts).flatMap((address) => processAt(address) ?? [])];
+      const processes = [...new Map(all.map((process) => [process.id, process])).values()];
+      return { name, slots, isServed, processes };
     });
   }
 
-  #hasRespondedRecently(name: string): boolean {
-    const { receivedMs = longAgoMs } = this.#remoteStatuses.get(name) ?? {};
-    return this.#options.clock.monotonicMs() - receivedMs < statusCacheMs + statusTimeoutMs;
+  /** Returns the addresses of the processes that have recently answered the leader of a group. */
+  #liveAddresses(statuses: ReadonlyMap<string, ShardStatus>): ReadonlySet<string> {
+    const addresses = new Set<string>();
+    for (const [name, { fronts }] of statuses) {
+      const health = this.#health.recent(name);
+      if (health === undefined) continue;
+      for (const [server, address] of Object.entries(fronts)) {
+        if (health.silentServers?.includes(server) !== true) addresses.add(address);
+      }
+    }
+    return addresses;
   }
+}
+
+/** Whether the Raft addresses of all servers are loopback addresses or have the same host. */
+function isOneMachine({ groups, leaving }: ShardConfiguration): boolean {
+  const endpoints = Object.values({ ...groups, ...leaving })
+    .flat()
+    .map(endpointOf);
+  const hosts = endpoints.filter((endpoint) => !isLoopback(endpoint)).map(({ host }) => host);
+  return new Set(hosts).size <= 1;
 }
 
 /** Sorts by group name in creation order: `main`, `main/2`, `main/10`. */
@@ -183,23 +233,6 @@ function processIdsByAddress(
     }
   }
   return ids;
-}
-
-/** Returns the processes that host a group's servers, with the leader first. */
-function processesOf(
-  fronts: ShardStatus['fronts'],
-  leader: ServerId | undefined,
-  ids: ReadonlyMap<string, string>,
-): readonly SlotProcess[] {
-  return Object.keys(fronts)
-    .toSorted((a, b) => Number(b === leader) - Number(a === leader))
-    .map((server) => ({ id: ids.get(fronts[server]!)!, address: fronts[server]! }));
-}
-
-function decodeStatus(outcome: PortOutcome): ShardStatus | undefined {
-  if (outcome.type !== 'done') return undefined;
-  const status = slotCodec.readAnswer(outcome.value);
-  return status !== undefined && 'owned' in status ? status : undefined;
 }
 
 /** Returns the Redis node id, 40 hexadecimal digits, of the process that hosts a group's server. */

@@ -30,6 +30,8 @@ export interface CommandPort {
   wallMs(): number;
   /** Called while a large request arrives, so that the server can send overdue heartbeats. */
   sendOverdueHeartbeats?(): void;
+  /** Registers a listener for the port's unexpected exceptions that end no request. */
+  whenUnexpected?(listener: (error: unknown) => void): void;
   /** Memory use and limit. If absent, there is no limit. */
   readonly memory?: DataMemory | undefined;
   /** Implements the RAFTCHART commands. If absent, they return an error. */
@@ -104,7 +106,12 @@ export interface ProcessAdmin extends ServerAdmin {
  */
 export type PortOutcome =
   | PortResult
-  | { readonly type: 'notDone' | 'unknown'; readonly reason: string };
+  | {
+      readonly type: 'notDone' | 'unknown';
+      readonly reason: string;
+      /** The unexpected exception that ended the request, if any. It closes the connection. */
+      readonly error?: unknown;
+    };
 
 export type OnOutcome = (outcome: PortOutcome) => void;
 

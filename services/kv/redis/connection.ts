@@ -6,6 +6,9 @@
  * Commands that only concern the connection run as soon as they are parsed, and their replies wait
  * in the same queue. A write with an unknown outcome gets no reply: the earlier replies are sent,
  * and the connection is closed.
+ *
+ * An unexpected exception in any method or callback closes this connection at once, and is logged.
+ * It never reaches the caller, which serves other connections too.
  */
 
 import { errorReply, type Reply } from '../protocol/reply.js';
@@ -14,6 +17,8 @@ import { Pipeline } from './pipeline.js';
 import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
 import type { ClientState, CommandHooks, FrontEnd, RedisSession } from './session.js';
+import { locateClient } from './slotMap.js';
+import { describeUnexpected } from './unexpectedError.js';
 
 /**
  * A received chunk of at least this size makes the server send overdue heartbeats. After a shorter
@@ -68,13 +73,19 @@ export class RedisConnection implements RedisSession {
    */
   #isEnding = false;
   #isClosed = false;
+  #isAborted = false;
 
   constructor(frontEnd: FrontEnd, output: ConnectionOutput, options: RedisConnectionOptions) {
     this.frontEnd = frontEnd;
     this.#output = output;
     this.#parser = new RequestParser(frontEnd.limits);
     const { unansweredBytesMax } = frontEnd.limits;
-    this.#pipeline = new Pipeline(frontEnd.port, () => this.#scheduleFlush(), unansweredBytesMax);
+    this.#pipeline = new Pipeline(
+      frontEnd.port,
+      () => this.#scheduleFlush(),
+      unansweredBytesMax,
+      (error) => this.#abort(error),
+    );
     const buffered = () => ({
       requestBytes: this.#parser.unparsedBytes,
       replyBytes: output.unsentBytes(),
@@ -85,16 +96,20 @@ export class RedisConnection implements RedisSession {
   /** Receives bytes from the client. The caller must not modify them afterwards. */
   push(chunk: Uint8Array): void {
     if (this.#isEnding) return;
-    this.client.lastActiveMs = this.frontEnd.port.wallMs();
-    if (chunk.length >= longChunkBytes) this.frontEnd.port.sendOverdueHeartbeats?.();
-    this.#parser.push(chunk);
-    this.#processRequests();
+    try {
+      this.client.lastActiveMs = this.frontEnd.port.wallMs();
+      if (chunk.length >= longChunkBytes) this.frontEnd.port.sendOverdueHeartbeats?.();
+      this.#parser.push(chunk);
+      this.#processRequests();
+    } catch (error) {
+      this.#abort(error);
+    }
   }
 
   /** Handles a half-close by the client. Its pending requests still get replies. */
   onInputEnd(): void {
     this.#isInputEnded = true;
-    this.#processRequests();
+    this.guard(() => this.#processRequests())();
   }
 
   /** Writes the replies that are ready, in request order. */
@@ -102,17 +117,21 @@ export class RedisConnection implements RedisSession {
     this.#isFlushScheduled = false;
     if (this.#isClosed) return;
     const pipeline = this.#pipeline;
-    pipeline.writeTo(writer, this.frontEnd.limits.unsentBytesMax - this.#output.unsentBytes());
-    for (const bytes of writer.take()) this.#output.write(bytes);
-    if (pipeline.isOutcomeUnknown || (pipeline.isEmpty && this.#isEnding)) return this.#close();
-    this.#processRequests();
-    this.#scheduleFlushIfReady();
+    try {
+      pipeline.writeTo(writer, this.frontEnd.limits.unsentBytesMax - this.#output.unsentBytes());
+      for (const bytes of writer.take()) this.#output.write(bytes);
+      if (pipeline.isOutcomeUnknown || (pipeline.isEmpty && this.#isEnding)) return this.#close();
+      this.#continue();
+    } catch (error) {
+      // All connections share the writer, so a partial reply must not stay in it.
+      writer.take();
+      this.#abort(error);
+    }
   }
 
   /** Called when the socket's write buffer has drained. */
   onDrain(): void {
-    this.#processRequests();
-    this.#scheduleFlushIfReady();
+    this.guard(() => this.#continue())();
   }
 
   /**
@@ -161,7 +180,9 @@ export class RedisConnection implements RedisSession {
   #submit(isWrite: boolean, command: Uint8Array, hooks: CommandHooks | undefined): void {
     const { client } = this;
     const mayRedirect = client.isClusterAware && hooks === undefined;
-    const redirect = mayRedirect ? this.frontEnd.port.slots?.redirectFor(command) : undefined;
+    const redirect = mayRedirect
+      ? this.frontEnd.port.slots?.redirectFor(command, client.location)
+      : undefined;
     if (redirect === undefined) this.#pipeline.enqueueCommand(isWrite, command, client, hooks);
     else this.reply(redirect);
   }
@@ -170,6 +191,16 @@ export class RedisConnection implements RedisSession {
     this.#isSuspended = true;
     return () => {
       this.#isSuspended = false;
+    };
+  }
+
+  guard<A extends readonly unknown[]>(callback: (...args: A) => void): (...args: A) => void {
+    return (...args) => {
+      try {
+        callback(...args);
+      } catch (error) {
+        this.#abort(error);
+      }
     };
   }
 
@@ -215,7 +246,9 @@ export class RedisConnection implements RedisSession {
     );
   }
 
-  #scheduleFlushIfReady(): void {
+  /** Runs the requests that waited for capacity, and schedules the replies that are ready. */
+  #continue(): void {
+    this.#processRequests();
     const hasCapacity = this.#output.unsentBytes() < this.frontEnd.limits.unsentBytesMax;
     if (hasCapacity && this.#pipeline.isReady) this.#scheduleFlush();
   }
@@ -226,7 +259,18 @@ export class RedisConnection implements RedisSession {
     this.#output.scheduleFlush();
   }
 
+  /** Closes the connection without further replies, because its state cannot be trusted. */
+  #abort(error: unknown): void {
+    if (this.#isAborted) return;
+    this.#isAborted = true;
+    const { address, lastCommand } = this.client;
+    const connection = `the connection of ${address} (last command: ${lastCommand || 'none'})`;
+    this.frontEnd.report(`closed ${connection} after an ${describeUnexpected(error)}`);
+    this.#kill();
+  }
+
   #close(): void {
+    if (this.#isClosed) return;
     this.onClose();
     this.#output.close();
   }
@@ -245,6 +289,7 @@ function newClient(
   const nowMs = frontEnd.port.wallMs();
   return {
     ...options,
+    location: locateClient(options.localAddress, frontEnd.announce),
     connectedMs: nowMs,
     lastActiveMs: nowMs,
     name: '',

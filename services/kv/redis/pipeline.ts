@@ -27,6 +27,7 @@ const loggedReadsMax = 16;
 export class Pipeline {
   readonly #port: CommandPort;
   readonly #onReady: () => void;
+  readonly #onError: (error: unknown) => void;
   /** The oldest and the newest request whose reply has not been written. */
   #head: PendingRequest | undefined = undefined;
   #tail: PendingRequest | undefined = undefined;
@@ -52,9 +53,16 @@ export class Pipeline {
 
   /**
    * `onReady` is called when `isReady` may have become true. While the queue holds `bytesMax` bytes
-   * or more, only the oldest request may produce a long reply.
+   * or more, only the oldest request may produce a long reply. `onError` receives the exceptions
+   * of the callbacks that the port calls.
    */
-  constructor(port: CommandPort, onReady: () => void, bytesMax = Number.POSITIVE_INFINITY) {
+  constructor(
+    port: CommandPort,
+    onReady: () => void,
+    bytesMax = Number.POSITIVE_INFINITY,
+    onError: (error: unknown) => void = rethrow,
+  ) {
+    this.#onError = onError;
     this.#port = port;
     this.#onReady = onReady;
     this.#bytesMax = bytesMax;
@@ -216,15 +224,25 @@ export class Pipeline {
     if (!this.#isWriting) return this.#submitQuery(request, command);
     request.mayHaveLongReply = mayHaveLongReply(command);
     if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
-    this.#port.execute(command, (outcome) => this.#settle(request, outcome));
+    this.#port.execute(command, (outcome) => {
+      try {
+        this.#settle(request, outcome);
+      } catch (error) {
+        this.#onError(error);
+      }
+    });
   }
 
   #submitQuery(request: PendingRequest, query: Uint8Array): void {
     if (request.hooks === undefined) request.query = query;
     const done = (outcome: PortOutcome) => {
-      const isAcceptable = outcome.type !== 'done' || this.#isInOrder(request, outcome);
-      if (isAcceptable) this.#settle(request, outcome);
-      else this.#submitQuery(request, query);
+      try {
+        const isAcceptable = outcome.type !== 'done' || this.#isInOrder(request, outcome);
+        if (isAcceptable) this.#settle(request, outcome);
+        else this.#submitQuery(request, query);
+      } catch (error) {
+        this.#onError(error);
+      }
     };
     this.#port.query(query, done, (produceReply) => this.produceWhenRoom(request, produceReply));
   }
@@ -292,6 +310,8 @@ export class Pipeline {
     this.#inFlightCount--;
     if (outcome.type === 'done') {
       request.reply = outcome.value;
+    } else if (outcome.error !== undefined) {
+      return this.#onError(outcome.error);
     } else if (outcome.type === 'notDone' || !request.isWrite) {
       // A read has no effect, so an unknown outcome is reported as a failure.
       request.reply = clusterDown(outcome.reason);
@@ -328,6 +348,10 @@ export class Pipeline {
       this.#tail = last;
     }
   }
+}
+
+function rethrow(error: unknown): never {
+  throw error;
 }
 
 /** A request whose reply has not been written yet. */

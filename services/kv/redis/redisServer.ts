@@ -15,6 +15,7 @@
  * - Replies leave in request order, and a connection's commands appear to run sequentially.
  * - An error reply means that the command had no effect. If the outcome of a write is unknown,
  *   the connection is closed without a reply, as it would be by a crash of Redis.
+ * - An unexpected exception closes the connection that was being served, and no other.
  * - Memory per connection is bounded (`limits.ts`). At a limit, the socket is paused.
  * - A client that half-closes after its last request still gets its replies.
  *
@@ -33,6 +34,7 @@ import type { ClientListener, ClientSocket, RedisPlatform } from './platform.js'
 import { ReplyWriter } from './respReply.js';
 import type { ClientState, FrontEnd } from './session.js';
 import { ConfigSettings } from './settings.js';
+import { describeUnexpected } from './unexpectedError.js';
 
 export interface RedisServerOptions {
   readonly port: CommandPort;
@@ -44,6 +46,8 @@ export interface RedisServerOptions {
   readonly password?: string;
   /** Treats every client as cluster-aware, as Redis Cluster does. Default false. */
   readonly isForClusters?: boolean | undefined;
+  /** The `host:port` that cluster clients are given. Default: the one that they connected to. */
+  readonly announce?: string | undefined;
   readonly limits?: Partial<RedisLimits>;
   /** How long `close` and a closing connection wait for the client, in ms. Default 2,000. */
   readonly lingerMs?: number;
@@ -64,9 +68,19 @@ export class RedisServer {
     const report = options.report ?? (() => {});
     const sockets = new SocketSet(platform.clock, options.lingerMs ?? 2000, report);
     const frontEnd = createFrontEnd(platform, options, sockets.clients, () => this.tcpPort);
+    options.port.whenUnexpected?.((error) => report(describeUnexpected(error)));
     this.#sockets = sockets;
     this.#listener = platform.createListener({
-      onSocket: (socket) => sockets.add(socket, frontEnd),
+      onSocket(socket) {
+        try {
+          sockets.add(socket, frontEnd);
+        } catch (error) {
+          report(
+            `closed the connection of ${socket.address} after an ${describeUnexpected(error)}`,
+          );
+          socket.destroy();
+        }
+      },
       onError: (error) => report(`A Redis client could not connect: ${error.message}.`),
     });
   }
@@ -128,6 +142,8 @@ function createFrontEnd(
     get tcpPort() {
       return tcpPort();
     },
+    announce: options.announce,
+    report: (line) => options.report?.(line),
     startedMs: options.port.wallMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),

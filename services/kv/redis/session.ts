@@ -4,6 +4,7 @@ import type { CommandPort } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
 import type { RespVersion } from './respReply.js';
 import type { ConfigSettings } from './settings.js';
+import type { ClientLocation } from './slotMap.js';
 import type { QueuedTransaction, WatchedKeys } from './transaction.js';
 
 /**
@@ -35,6 +36,11 @@ export interface RedisSession {
   query(query: Uint8Array, hooks?: CommandHooks): void;
   /** Stops parsing requests until the returned function is called. */
   suspend(): () => void;
+  /**
+   * Wraps a callback that a handler passes on. An exception in the callback closes this connection
+   * and is logged, instead of reaching the caller.
+   */
+  guard<A extends readonly unknown[]>(callback: (...args: A) => void): (...args: A) => void;
   /** Stops reading, and closes once all pending replies have been sent. */
   end(): void;
 }
@@ -47,6 +53,7 @@ export interface ClientState {
    */
   readonly address: string;
   readonly localAddress: string;
+  readonly location: ClientLocation;
   /** When the client connected and when it last sent input, in wall-clock ms. */
   readonly connectedMs: number;
   lastActiveMs: number;
@@ -89,6 +96,10 @@ export interface FrontEnd {
   readonly settings: ConfigSettings;
   readonly clients: ReadonlyMap<number, ClientState>;
   readonly tcpPort: number;
+  /** The `host:port` that cluster clients are given for this process, if the operator chose one. */
+  readonly announce?: string | undefined;
+  /** Logs a one-line notice for the operator. */
+  report(line: string): void;
   /** When the front end started, in wall-clock ms. */
   readonly startedMs: number;
   /** Memory use of the process: heap plus external memory, and resident set size. */

@@ -2,6 +2,7 @@
  * The assignment of slots to processes, for cluster-aware clients. It backs the CLUSTER commands
  * and MOVED redirects.
  */
+import { type Address, isLoopback } from '../../../actors/transport/address.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { slotCount } from '../store/keySlot.js';
@@ -13,19 +14,44 @@ export interface SlotMap {
   readonly planNumber: number;
   /**
    * Calls `done` with the groups in creation order. Takes about a second at most, even if some
-   * groups are unreachable.
+   * groups are unreachable. A group whose leader the client cannot reach is listed under this
+   * process, which forwards the commands.
    */
-  groups(done: (groups: readonly SlotGroup[]) => void): void;
+  groups(done: (groups: readonly SlotGroup[]) => void, client?: ClientLocation): void;
   /**
-   * Returns the slots that this process leads. Returns undefined if the cluster is a single group,
-   * because any process then serves all slots.
+   * Returns the slots that are listed under this process. Returns undefined if the cluster is a
+   * single group, because any process then serves all slots.
    */
-  ownSlots(): readonly Shards[] | undefined;
+  ownSlots(client?: ClientLocation): readonly Shards[] | undefined;
   /**
    * Returns the `MOVED` reply for a command whose slot another process leads. Returns undefined if
-   * no other leader is known.
+   * no other leader is known that the client can reach.
    */
-  redirectFor(command: Uint8Array): Reply | undefined;
+  redirectFor(command: Uint8Array, client?: ClientLocation): Reply | undefined;
+}
+
+/**
+ * Where a client is, which decides whether it can use loopback addresses:
+ * - `local` (the default): on this machine.
+ * - `remote`: on another machine.
+ * - `mapped`: on a machine whose loopback ports are forwarded to the processes, as with containers.
+ */
+export type ClientLocation = 'local' | 'remote' | 'mapped';
+
+/** `localAddress` is the server's end of the connection, and `announce` the operator's choice. */
+export function locateClient(localAddress: string, announce: string | undefined): ClientLocation {
+  if (announce !== undefined) return isLoopback(endpointOf(announce)) ? 'mapped' : 'remote';
+  return isLoopback(endpointOf(localAddress)) ? 'local' : 'remote';
+}
+
+/**
+ * Splits `host:port`. The host has the form that Redis sends: IPv6 without brackets, and IPv4
+ * without the prefix that maps it to IPv6.
+ */
+export function endpointOf(address: string): Address {
+  const colon = address.lastIndexOf(':');
+  const host = address.slice(0, colon).replace(/^\[(.*)\]$/u, '$1');
+  return { host: host.replace(/^::ffff:(?=.*\.)/iu, ''), port: Number(address.slice(colon + 1)) };
 }
 
 /** A group and the slots that it currently serves. */
@@ -34,7 +60,7 @@ export interface SlotGroup {
   readonly slots: readonly Shards[];
   /** Whether the group has a leader, as far as this process knows. */
   readonly isServed: boolean;
-  /** The group's processes, at least one. The leader, if known, comes first. */
+  /** The group's processes, at least one. The first has not failed, and serves the slots. */
   readonly processes: readonly SlotProcess[];
 }
 
@@ -50,6 +76,8 @@ export interface SlotProcess {
    * connected to.
    */
   readonly address: string | undefined;
+  /** Set if the process has not answered for some seconds. */
+  readonly isFailed?: boolean;
 }
 
 /** The slot map of a port that serves all slots itself. */

@@ -14,6 +14,7 @@ import { ConfigSettings } from './settings.js';
 export interface FrontEndOptions {
   readonly password?: string;
   readonly isForClusters?: boolean;
+  readonly announce?: string;
   readonly limits?: Partial<RedisLimits>;
 }
 
@@ -38,6 +39,7 @@ export interface TestClient {
 export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
   const limits = { ...defaultRedisLimits, ...options.limits };
   const clients = new Map<number, ClientState>();
+  const notices: string[] = [];
   const frontEnd: FrontEnd = {
     port,
     limits,
@@ -46,16 +48,22 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     settings: new ConfigSettings({ maxclients: String(limits.clientsMax) }),
     clients,
     tcpPort: 6379,
+    announce: options.announce,
+    report: (line) => notices.push(line),
     startedMs: port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
     totals: { connections: 0, commands: 0 },
   };
-  return { frontEnd, connect: () => connect(frontEnd, clients) };
+  const writer = new ReplyWriter();
+  return { frontEnd, notices, connect: () => connect(frontEnd, clients, writer) };
 }
 
-function connect(frontEnd: FrontEnd, clients: Map<number, ClientState>): TestClient {
-  const writer = new ReplyWriter();
+function connect(
+  frontEnd: FrontEnd,
+  clients: Map<number, ClientState>,
+  writer: ReplyWriter,
+): TestClient {
   const state = {
     isClosed: false,
     isKilled: false,

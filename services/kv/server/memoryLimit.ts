@@ -11,19 +11,25 @@
  * query itself. A leader of an earlier release replies with an error, which counts as an empty
  * list.
  *
+ * Each report also says how much room the server has left, so that other groups stop moving slots
+ * to this one before it is full (`roomFor`).
+ *
  * The limit is soft: about two seconds of writes can exceed it. Native clients ignore the limit,
  * and so do front ends of earlier releases. A server's limit is not enforced while it is down.
  */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
+import type { DestinationReport } from '../../shards/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
 import type { DataMemory } from '../redis/commandPort.js';
-import { CommandReader, encodeCommand, reservedOpcodes } from '../store/kvCommand.js';
+import { CommandReader, commandFromFields, reservedOpcodes } from '../store/kvCommand.js';
 
 const pollIntervalMs = 1_000;
-/** How long the leader remembers that a server reported being full, in ms. */
-const fullReportTtlMs = 5_000;
+/** How long the leader remembers a server's report, in ms. */
+const reportTtlMs = 5_000;
+/** Moves may fill this fraction of the limit. The rest is left for the writes of clients. */
+const moveFraction = 0.9;
 /**
  * A server that has logged being full does not log it again until its memory use has first fallen
  * below the limit by this fraction.
@@ -36,6 +42,10 @@ export interface MemoryLimitOptions {
   readonly maxBytes: number;
   /** Returns the memory used by the data. */
   readonly usedBytes: () => number;
+  /** Returns the part of `usedBytes` that belongs to this server's group. Default: all. */
+  readonly groupBytes?: () => number;
+  /** Returns the groups that share this process's memory. */
+  readonly hostedGroups?: () => readonly string[];
   readonly clock: Clock;
   /** Sends a query to the leader. `done` receives undefined if there is no reply. */
   readonly queryLeader: (query: Uint8Array, done: (reply: Reply | undefined) => void) => void;
@@ -43,14 +53,28 @@ export interface MemoryLimitOptions {
   readonly report: (line: string) => void;
 }
 
+/** A server's room for moves, in bytes, and the groups that its process hosts. */
+interface Room {
+  readonly bytes: number;
+  readonly groups: readonly string[];
+}
+
+/** A server's latest report, as the leader keeps it. */
+interface MemoryReport {
+  readonly isFull: boolean;
+  /** Undefined if the server has no limit, or runs an earlier release. */
+  readonly room: Room | undefined;
+  /** When the report arrived, in monotonic ms, and the leader's own memory use at that time. */
+  readonly receivedMs: number;
+  readonly usedBytes: number;
+  readonly groupBytes: number;
+}
+
 export class MemoryLimit implements DataMemory {
   readonly maxBytes: number;
   readonly #options: MemoryLimitOptions;
-  /**
-   * On the leader: the servers that reported being full, and when each report expires (monotonic
-   * ms).
-   */
-  readonly #fullUntilMs = new Map<ServerId, number>();
+  /** On the leader: the latest report of each server. */
+  readonly #reports = new Map<ServerId, MemoryReport>();
   /** The other servers that are over their memory limit, according to the leader's latest reply. */
   #otherFullServers: readonly ServerId[] = [];
   #hasLoggedFull = false;
@@ -82,7 +106,7 @@ export class MemoryLimit implements DataMemory {
     if (this.#isStopped) return;
     this.logIfNewlyFull();
     const { id, clock, queryLeader } = this.#options;
-    const query = encodeFullServersQuery(id, this.#isFullHere);
+    const query = encodeFullServersQuery(id, this.#isFullHere, this.#roomHere);
     queryLeader(query, (reply) => {
       if (reply !== undefined)
         this.#otherFullServers = decodeFullServers(reply).filter((other) => other !== id);
@@ -108,15 +132,60 @@ export class MemoryLimit implements DataMemory {
     };
   }
 
+  /**
+   * On the leader: returns the least room that a server has for slots of the group `source`, or
+   * undefined if there is no limit. Processes that also host `source` do not count, because a move
+   * frees as much of their memory as it takes. There is no room until each of `followers` has
+   * reported.
+   */
+  roomFor(source: string, followers: readonly ServerId[]): DestinationReport['room'] {
+    this.#forgetOldReports();
+    const unreported = followers.find((server) => !this.#reports.has(server));
+    if (unreported !== undefined) return { bytes: 0, server: unreported, isPending: true };
+    const { id, usedBytes, groupBytes = usedBytes } = this.#options;
+    let least: DestinationReport['room'];
+    const consider = (server: ServerId, room: Room | undefined, growth: number) => {
+      if (room === undefined || room.groups.includes(source)) return;
+      const bytes = Math.max(0, room.bytes - growth);
+      if (least === undefined || bytes < least.bytes) least = { bytes, server };
+    };
+    consider(id, this.#roomHere, 0);
+    for (const [server, report] of this.#reports) {
+      // A follower's data has grown like the leader's since its report.
+      const growth = Math.max(this.usedBytes - report.usedBytes, groupBytes() - report.groupBytes);
+      if (server !== id) consider(server, report.room, Math.max(0, growth));
+    }
+    return least;
+  }
+
   #handleQuery(query: Uint8Array): Reply {
-    const nowMs = this.#options.clock.monotonicMs();
+    const { clock, usedBytes, groupBytes = usedBytes } = this.#options;
     const reader = new CommandReader(query);
-    const id = decoder.decode(reader.field());
-    if (reader.flags === 0) this.#fullUntilMs.delete(id);
-    else this.#fullUntilMs.set(id, nowMs + fullReportTtlMs);
-    for (const [other, untilMs] of this.#fullUntilMs)
-      if (untilMs <= nowMs) this.#fullUntilMs.delete(other);
-    return bulkText([...this.#fullUntilMs.keys()].join(','));
+    const fields: string[] = [];
+    while (reader.hasMore) fields.push(decoder.decode(reader.field()));
+    const [id = '', bytes, ...groups] = fields;
+    this.#reports.set(id, {
+      isFull: reader.flags !== 0,
+      room: bytes === undefined ? undefined : { bytes: Number(bytes), groups },
+      receivedMs: clock.monotonicMs(),
+      usedBytes: this.usedBytes,
+      groupBytes: groupBytes(),
+    });
+    this.#forgetOldReports();
+    const fullServers = [...this.#reports].filter(([, { isFull }]) => isFull);
+    return bulkText(fullServers.map(([server]) => server).join(','));
+  }
+
+  #forgetOldReports(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [server, { receivedMs }] of this.#reports)
+      if (nowMs - receivedMs >= reportTtlMs) this.#reports.delete(server);
+  }
+
+  get #roomHere(): Room | undefined {
+    if (this.maxBytes === 0) return undefined;
+    const bytes = Math.max(0, Math.floor(this.maxBytes * moveFraction) - this.usedBytes);
+    return { bytes, groups: this.#options.hostedGroups?.() ?? [] };
   }
 
   get #isFullHere(): boolean {
@@ -142,8 +211,10 @@ const decoder = new TextDecoder();
  * Encodes the query that asks which servers of a group are over their memory limit. The query also
  * tells the leader whether server `id` is over its own limit.
  */
-export function encodeFullServersQuery(id: ServerId, isFull: boolean): Uint8Array {
-  return encodeCommand(reservedOpcodes.fullServers, Number(isFull), encoder.encode(id));
+export function encodeFullServersQuery(id: ServerId, isFull: boolean, room?: Room): Uint8Array {
+  const texts = room === undefined ? [id] : [id, String(room.bytes), ...room.groups];
+  const fields = texts.map((text) => encoder.encode(text));
+  return commandFromFields(reservedOpcodes.fullServers, Number(isFull), fields);
 }
 
 /** Decodes the reply to the query from `encodeFullServersQuery`. */

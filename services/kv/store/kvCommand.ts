@@ -77,9 +77,12 @@ export const reservedOpcodes = {
   identityStamp: 123,
   /**
    * The query that asks which servers are over their memory limit; see `MemoryLimit`. Its argument
-   * is the sender's id, and flag 1 means that the sender is full.
+   * is the sender's id, and flag 1 means that the sender is full. A server with a limit adds its
+   * room for moves, in bytes, and the groups that its process hosts.
    */
   fullServers: 160,
+  /** The query for a group's clock, free memory and failed servers; see `groupHealth.ts`. */
+  health: 161,
   /** The query for a group's shard status. */
   shardStatus: 250,
 } as const;

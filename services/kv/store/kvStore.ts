@@ -38,10 +38,12 @@ import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { isNewerCommand } from './kvCommand.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
+import { shiftExpiries } from './migratedRecords.js';
 import { versionsPerGroup } from './operations/operation.js';
 import { onlyReads, runOperation, runQuery } from './operations/runOperation.js';
 import { failedPrecondition, needsCreationTracking } from './operations/transaction.js';
 import { slotOfHash } from './slotRanges.js';
+import { measureSlots } from './slotSizes.js';
 import { dropSlots, encodeRedirect, exportSlots, fitSlots, importSlots, slotsOf } from './slots.js';
 
 /**
@@ -82,7 +84,12 @@ export function shardableKvStateMachine(
     whenAged: (listener) => void (onSlotsExpired = listener),
     shardCount: slotCount,
     shardsOf: slotsOf,
-    give: (shards, from, bytesMax) => exportSlots(keyspace, shards, from, bytesMax),
+    give(shards, from, bytesMax, clockOffsetMs = 0) {
+      const exported = exportSlots(keyspace, shards, from, bytesMax);
+      if (clockOffsetMs === 0) return exported;
+      return { ...exported, piece: shiftExpiries(exported.piece, clockOffsetMs) };
+    },
+    bytesOf: (shards) => measureSlots(keyspace, shards).bytes,
     fit: (shards, bytesMax) => fitSlots(keyspace, shards, bytesMax),
     onlyReads,
     refuses: (command) => failedPrecondition(keyspace, command),

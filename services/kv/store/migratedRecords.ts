@@ -5,6 +5,7 @@
  */
 
 import {
+  FieldReader,
   fieldEnd,
   MalformedDataError,
   putBytes,
@@ -128,6 +129,27 @@ export class MigratedRecords {
     readValue(value);
     return { key: { bytes: this.#bytes, start: value.keyStart, end: value.keyEnd }, value };
   }
+}
+
+/** Returns a copy of a chunk in which every expiry time is later by `offsetMs`. */
+export function shiftExpiries(chunk: Uint8Array, offsetMs: number): Uint8Array {
+  // An expiry time grows by seven bytes at most, and the record's length prefix by one.
+  const shifted = new Uint8Array(chunk.length + 8 * countFields(chunk));
+  const reader = new FieldReader(chunk);
+  let length = 0;
+  while (reader.hasMore) {
+    reader.next();
+    const { start, end } = reader;
+    const expiryOffset = varintEnd(chunk, fieldEnd(chunk, start));
+    const valueOffset = varintEnd(chunk, expiryOffset);
+    const stored = new FieldReader(chunk, expiryOffset).varint();
+    // 0 means that the key does not expire.
+    const expiry = stored && Math.min(Math.max(1, stored + offsetMs), Number.MAX_SAFE_INTEGER);
+    const size = expiryOffset - start + varintSize(expiry) + end - valueOffset;
+    length = putBytes(shifted, putVarint(shifted, length, size), chunk, start, expiryOffset);
+    length = putBytes(shifted, putVarint(shifted, length, expiry), chunk, valueOffset, end);
+  }
+  return shifted.subarray(0, length);
 }
 
 function bufferFor(length: number): Uint8Array {

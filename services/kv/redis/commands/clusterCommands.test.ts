@@ -56,6 +56,19 @@ function client(slots?: Partial<SlotMap>, options?: FrontEndOptions) {
 }
 
 describe('CLUSTER', () => {
+  it('marks a failed process, and leaves it out of SLOTS', () => {
+    const processes = [groups[0]!.processes[0]!, { ...groups[0]!.processes[1]!, isFailed: true }];
+    const { send, values } = client({ groups: (done) => done([{ ...groups[0]!, processes }]) });
+    expect(values('CLUSTER SLOTS')).not.toContain(second);
+    expect(send('CLUSTER NODES')).toContain(`:7002@0 slave,fail ${first} 0 0 7 disconnected`);
+    expect(values('CLUSTER SHARDS')).toMatch(/health online .* health fail$/u);
+  });
+
+  it('gives the announced address for a cluster of one group', () => {
+    const { values } = client(undefined, { announce: 'nat.example:16379' });
+    expect(values('CLUSTER SLOTS')).toContain('nat.example :16379');
+  });
+
   it('reports which process serves which slots', () => {
     const { values } = client({});
     const firstEndpoint = `10.0.0.1 :7001 ${first}`;

@@ -24,7 +24,7 @@ import { keySlot, slotCount } from '../../store/keySlot.js';
 import { commandFromFields, encodeCommand, operation } from '../../store/kvCommand.js';
 import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
-import { type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';
+import { endpointOf, type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 
 /** The cluster as one connection sees it. */
@@ -32,12 +32,12 @@ export interface ClusterView {
   readonly groups: readonly SlotGroup[];
   /** Number of the current shard plan. */
   readonly planNumber: number;
-  /** This process's id, and the address that the client connected to. */
+  /** This process's id, and its announced address or the one that the client connected to. */
   readonly ownId: string;
   readonly ownAddress: string;
 }
 
-/** Builds the reply to CLUSTER SLOTS, which lists the bounds and the nodes of each slot range. */
+/** Builds the reply to CLUSTER SLOTS, which lists the bounds and the live nodes of each range. */
 function slotsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   const ranges = view.groups.flatMap((group) =>
@@ -46,8 +46,9 @@ function slotsReply(view: ClusterView): Reply {
   const sorted = ranges.toSorted((a, b) => a.first - b.first);
   return array(
     sorted.map(({ first, last, servers }) => {
-      const nodeReplies = servers.map(({ server }) => {
-        const { host, port } = endpointOf(server, view);
+      const liveServers = servers.filter(({ server }) => server.isFailed !== true);
+      const nodeReplies = liveServers.map(({ server }) => {
+        const { host, port } = endpointOf(server.address ?? view.ownAddress);
         return array([bulkText(host), integer(port), bulkText(server.id), mapReply([])]);
       });
       return array([integer(first), integer(last), ...nodeReplies]);
@@ -62,7 +63,7 @@ function shardsReply(view: ClusterView): Reply {
     view.groups.map((group) => {
       const bounds = group.slots.flatMap(({ first, last }) => [integer(first), integer(last)]);
       const nodeReplies = serversOf(group, nodes).map(({ server, master }) => {
-        const { host, port } = endpointOf(server, view);
+        const { host, port } = endpointOf(server.address ?? view.ownAddress);
         return mapReply([
           ['id', bulkText(server.id)],
           ['port', integer(port)],
@@ -70,7 +71,7 @@ function shardsReply(view: ClusterView): Reply {
           ['endpoint', bulkText(host)],
           ['role', bulkText(master === undefined ? 'master' : 'replica')],
           ['replication-offset', integer(0)],
-          ['health', bulkText('online')],
+          ['health', bulkText(server.isFailed === true ? 'fail' : 'online')],
         ]);
       });
       return mapReply([
@@ -165,20 +166,13 @@ function nodesOf({ groups }: ClusterView): readonly RedisNode[] {
  * bus port is always 0.
  */
 function formatNode({ server, slots, master }: RedisNode, view: ClusterView): string {
-  const { host, port } = endpointOf(server, view);
+  const { host, port } = endpointOf(server.address ?? view.ownAddress);
   const role = master === undefined ? 'master' : 'slave';
-  const flags = server.id === view.ownId ? `myself,${role}` : role;
+  const isFailed = server.isFailed === true;
+  const flags = `${server.id === view.ownId ? 'myself,' : ''}${role}${isFailed ? ',fail' : ''}`;
   const ranges = slots.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`));
   const prefix = `${server.id} ${host}:${port}@0 ${flags} ${master ?? '-'} 0 0 ${view.planNumber}`;
-  return [prefix, 'connected', ...ranges].join(' ');
-}
-
-function endpointOf({ address }: SlotProcess, { ownAddress }: ClusterView) {
-  const endpoint = address ?? ownAddress;
-  const colon = endpoint.lastIndexOf(':');
-  const host = endpoint.slice(0, colon).replace(/^\[(.*)\]$/u, '$1');
-  // Strip the prefix of an IPv4-mapped IPv6 address.
-  return { host: host.replace(/^::ffff:/u, ''), port: Number(endpoint.slice(colon + 1)) };
+  return [prefix, isFailed ? 'disconnected' : 'connected', ...ranges].join(' ');
 }
 
 const countSlots = (ranges: readonly Shards[]) =>
@@ -189,14 +183,16 @@ const slotMapOf = (session: RedisSession) => session.frontEnd.port.slots ?? stan
 /** Fetches the cluster's topology, converts it to a reply with `format`, and sends the reply. */
 function replyWithTopology(session: RedisSession, format: (view: ClusterView) => Reply): void {
   const slotMap = slotMapOf(session);
-  const { localAddress: ownAddress } = session.client;
+  const { localAddress, location } = session.client;
+  const ownAddress = session.frontEnd.announce ?? localAddress;
   const resume = session.suspend();
-  slotMap.groups((groups) => {
+  const onGroups = session.guard((groups: readonly SlotGroup[]) => {
     resume();
     session.reply(
       format({ groups, planNumber: slotMap.planNumber, ownId: slotMap.id, ownAddress }),
     );
   });
+  slotMap.groups(onGroups, location);
 }
 
 /**

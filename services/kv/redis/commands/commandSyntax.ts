@@ -96,6 +96,7 @@ const commandSyntax: Readonly<Record<string, string>> = {
   'raftchart|transfer': '[server] [group]',
   'raftchart|change': 'change [group]',
   'raftchart|plan': 'event',
+  'raftchart|preview': 'event',
 };
 
 /**

@@ -121,7 +121,7 @@ const flushAll: CommandHandler = (request, session) => {
  * the slots that it leads.
  */
 function ownSlots({ client, frontEnd }: RedisSession): readonly Shards[] | undefined {
-  return client.isClusterAware ? frontEnd.port.slots?.ownSlots() : undefined;
+  return client.isClusterAware ? frontEnd.port.slots?.ownSlots(client.location) : undefined;
 }
 
 export const keyspaceCommands: readonly RedisCommand[] = [

@@ -101,6 +101,7 @@ function interceptedSession(
     client,
     frontEnd,
     suspend,
+    guard: (callback) => session.guard(callback),
     end,
     execute: onCommand,
     query: onCommand,

@@ -1,0 +1,129 @@
+/**
+ * Keeps an unexpected exception in the routing from ending the process.
+ *
+ * The routing's queues are shared by all connections, so an exception may leave them inconsistent,
+ * for example with a slot that stays busy. The supervisor therefore replaces the routing. New
+ * requests wait while the pending ones finish. Those that have not finished after `graceMs` are the
+ * ones that the exception interrupted: they end with the error, which closes their connections.
+ */
+import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type { GroupAccess } from './hostedGroup.js';
+
+/** How long pending requests may take to finish after an exception, in ms. */
+const graceMs = 1_000;
+
+export interface RoutingEnvironment {
+  readonly clock: Clock;
+  readonly access: (group: string) => GroupAccess;
+}
+
+type Start<T> = (routing: T, done: OnOutcome) => void;
+
+interface Recovery<T> {
+  readonly error: unknown;
+  /** Whether a request has already ended with the error. */
+  readonly isReported: boolean;
+  readonly cancelTimer: Cancel;
+  readonly waiting: (readonly [Start<T>, OnOutcome])[];
+}
+
+export class RoutingSupervisor<T> {
+  /** Receives an exception that has interrupted no request. */
+  onError: (error: unknown) => void = () => {};
+  readonly #environment: RoutingEnvironment;
+  readonly #create: (environment: RoutingEnvironment) => T;
+  #routing: T;
+  /** Counts the replacements. The callbacks of a replaced routing are not called. */
+  #generation = 0;
+  readonly #pending = new SequenceMap<OnOutcome>();
+  #lastId = 0;
+  #recovery: Recovery<T> | undefined;
+
+  /** `create` builds the routing, which must reach groups and timers only through its argument. */
+  constructor(environment: RoutingEnvironment, create: (environment: RoutingEnvironment) => T) {
+    this.#environment = environment;
+    this.#create = create;
+    this.#routing = this.#createRouting();
+  }
+
+  /** Starts a request. Calls `done` once, even if the routing throws. */
+  run(start: Start<T>, done: OnOutcome): void {
+    if (this.#recovery !== undefined) return void this.#recovery.waiting.push([start, done]);
+    const id = ++this.#lastId;
+    this.#pending.set(id, done);
+    try {
+      start(this.#routing, (outcome) => this.#settle(id, outcome));
+    } catch (error) {
+      this.#beginRecovery(error, true);
+      this.#settle(id, outcomeOf(error));
+    }
+  }
+
+  #settle(id: number, outcome: PortOutcome): void {
+    this.#pending.take(id)?.(outcome);
+    const recovery = this.#recovery;
+    if (recovery !== undefined && this.#pending.size === 0)
+      this.#environment.clock.defer(() => this.#replaceRouting(recovery));
+  }
+
+  #beginRecovery(error: unknown, isReported = false): void {
+    if (this.#recovery !== undefined) return;
+    const cancelTimer = this.#environment.clock.schedule(graceMs, () =>
+      this.#replaceRouting(recovery),
+    );
+    const recovery: Recovery<T> = { error, isReported, cancelTimer, waiting: [] };
+    this.#recovery = recovery;
+  }
+
+  #replaceRouting(recovery: Recovery<T>): void {
+    if (this.#recovery !== recovery) return;
+    recovery.cancelTimer();
+    this.#generation++;
+    const interrupted = this.#pending.takeAll();
+    if (interrupted.length === 0 && !recovery.isReported) this.onError(recovery.error);
+    for (const done of interrupted) done(outcomeOf(recovery.error));
+    this.#routing = this.#createRouting();
+    this.#recovery = undefined;
+    for (const [start, done] of recovery.waiting) this.run(start, done);
+  }
+
+  #createRouting(): T {
+    const { clock, access } = this.#environment;
+    const generation = this.#generation;
+    const guard =
+      <A = void>(callback: (argument: A) => void) =>
+      (argument: A) => {
+        if (generation !== this.#generation) return;
+        try {
+          callback(argument);
+        } catch (error) {
+          this.#beginRecovery(error);
+        }
+      };
+    const guardedAccess = new WeakMap<GroupAccess, GroupAccess>();
+    const guardAccess = (group: GroupAccess): GroupAccess => ({
+      execute: (command, done) => group.execute(command, guard(done)),
+      query: (query, done, whenRoom) => group.query(query, guard(done), whenRoom),
+      ...(group.peek && { peek: group.peek.bind(group) }),
+      ...(group.flush && { flush: group.flush.bind(group) }),
+    });
+    return this.#create({
+      clock: {
+        monotonicMs: () => clock.monotonicMs(),
+        wallMs: () => clock.wallMs(),
+        schedule: (ms, run) => clock.schedule(ms, guard(run)),
+        defer: (run) => clock.defer(guard(run)),
+      },
+      access(name) {
+        const group = access(name);
+        return guardedAccess.get(group) ?? guardedAccess.set(group, guardAccess(group)).get(group)!;
+      },
+    });
+  }
+}
+
+function outcomeOf(error: unknown): PortOutcome {
+  return { type: 'unknown', reason: 'the routing failed', error: error ?? new Error('no cause') };
+}

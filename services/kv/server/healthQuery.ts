@@ -1,0 +1,34 @@
+/** Answers the query for a group's health (`../store/groupHealth.ts`) on the group's leader. */
+import type { Status } from '../../../actors/observing/status.js';
+import { encodeHealth, sourceOfHealthQuery } from '../store/groupHealth.js';
+import { reservedOpcodes } from '../store/kvCommand.js';
+import type { GroupStateMachine } from './creationTracking.js';
+import type { MemoryLimit } from './memoryLimit.js';
+
+/** A server that has not answered its leader for this long counts as failed, in ms. */
+const silentMsMin = 2_000;
+
+export interface HealthQueryOptions {
+  readonly server: () => { status(): Pick<Status, 'followers'>; wallMs(): number };
+  readonly memory: Pick<MemoryLimit, 'roomFor'>;
+}
+
+export function withHealthQuery<M extends GroupStateMachine>(
+  stateMachine: M,
+  { server, memory }: HealthQueryOptions,
+): M {
+  const answer = (query: Uint8Array) => {
+    const followers = Object.entries(server().status().followers);
+    const silentServers = followers.flatMap(([id, { silentMs }]) =>
+      silentMs >= silentMsMin ? [id] : [],
+    );
+    const answering = followers.map(([id]) => id).filter((id) => !silentServers.includes(id));
+    const room = memory.roomFor(sourceOfHealthQuery(query), answering);
+    return encodeHealth({ wallMs: server().wallMs(), room, silentServers });
+  };
+  return {
+    ...stateMachine,
+    query: (query: Uint8Array) =>
+      query[0] === reservedOpcodes.health ? answer(query) : stateMachine.query!(query),
+  };
+}
