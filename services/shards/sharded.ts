@@ -21,6 +21,7 @@
  * - `groupShards.ts`, `shardTable.ts`, `incomingMoves.ts`: a group's replicated metadata.
  * - `shardController.ts`, `nextConfiguration.ts`: the plan and its transitions.
  * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
+ * - `destinations.ts`, `moveRateLimit.ts`, `moveWindow.ts`: when a move may start, and its size.
  * - `shardedWatches.ts`: ends the watches of shards that leave.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
  * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
@@ -56,6 +57,7 @@ import type { Shards } from '../shardable/shardRanges.js';
 import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
+import { Destinations, type ProbeDestination } from './destinations.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
 import { PlanBroadcaster } from './planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planExchange.js';
@@ -70,9 +72,10 @@ import type { ShardStatus } from './shardStatus.js';
 export interface ShardLeaderOptions<C> {
   readonly office: Office<C>;
   readonly group: string;
-  readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit'>;
+  readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit' | 'bytesOf'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
+  readonly probe?: ProbeDestination | undefined;
   /** Returns the current metadata. Restoring a snapshot replaces the metadata. */
   readonly shards: () => GroupShards;
   /** Whether a transaction has locked any of the shards. Locked shards may still change. */
@@ -100,6 +103,7 @@ function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): re
  * plan.
  */
 export class ShardLeader<C> {
+  readonly destinations: Destinations;
   readonly #mover: ShardMover<C>;
   readonly #broadcaster: PlanBroadcaster<C>;
   readonly #rebalancer: Rebalancer<C>;
@@ -108,15 +112,18 @@ export class ShardLeader<C> {
     const { shards } = options;
     const status = () => shards().status;
     const exchange = new PlanExchange({ ...options, plan: () => status().plan });
+    const destinations = new Destinations(options.office.clock, options.probe);
+    this.destinations = destinations;
     this.#mover = new ShardMover({
       ...options,
+      destinations,
       table: () => shards().table,
-      onDecided: (range, isTaken) => this.#rebalancer.onDecided(range, isTaken),
+      onDecided: (range, isTaken, bytes) => this.#rebalancer.onDecided(range, isTaken, bytes),
     });
     const onBroadcast = () => this.#rebalancer.reconcile();
     const mayBegin = () => this.#broadcaster.isBroadcastComplete;
     this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status, onBroadcast });
-    this.#rebalancer = new Rebalancer({ ...options, exchange, status, mayBegin });
+    this.#rebalancer = new Rebalancer({ ...options, exchange, destinations, status, mayBegin });
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
@@ -145,6 +152,11 @@ export interface ShardedOptions<C, R> {
   readonly neighbours: ShardNeighbours<C>;
   /** The encoding of control commands. Default: JSON. */
   readonly codec?: ShardCodec<C, R> | undefined;
+  /**
+   * Asks another group for its time and its free memory before shards move there. Default: every
+   * group has room, and the same time as this one.
+   */
+  readonly probe?: ProbeDestination | undefined;
 }
 
 /** A state machine that owns a subset of the shards. */
@@ -307,10 +319,18 @@ class Sharded<C, R, Q, A> {
   }
 
   #applyControlCommand(command: ShardOrder, entry: AppliedEntry): R {
-    this.#machine.tick?.(entry.at, entry.index);
+    this.#machine.tick?.(entry.at);
     const result = this.#rejectLockedMove(command, entry) ?? this.#metadata.apply(command, entry);
     this.#onMetadataChanged();
-    return this.#codec.answer(result);
+    // The planner keeps a leaving group for as long as a transaction needs it.
+    if (result.verdict !== 'followed' || result.status.identity === undefined)
+      return this.#codec.answer(result);
+    return this.#codec.answer({ ...result, status: this.#withLockHolders(result.status) });
+  }
+
+  #withLockHolders(status: ShardStatus): ShardStatus {
+    const transactions = this.#transactions.lockHolders;
+    return transactions.length === 0 ? status : { ...status, transactions };
   }
 
   /**
@@ -353,10 +373,11 @@ class Sharded<C, R, Q, A> {
     if (!this.#codec.isStatusQuery(query)) {
       return this.#serveOrRedirect(query, true, () => this.#machine.query?.(query) as A);
     }
-    const transactions = this.#transactions.lockHolders;
-    const status = this.#metadata.status;
-    const fullStatus = transactions.length === 0 ? status : { ...status, transactions };
-    return this.#codec.answer(fullStatus) as unknown as A;
+    const fullStatus = this.#withLockHolders(this.#metadata.status);
+    const blocked = this.#leader?.destinations.blocked ?? [];
+    return this.#codec.answer(
+      blocked.length === 0 ? fullStatus : { ...fullStatus, blocked },
+    ) as unknown as A;
   }
 
   /**
