@@ -57,13 +57,6 @@ function validationErrorOf(config: object, options: object = {}): string | undef
 
 describe('the dry run of a machine', () => {
   it.each([
-    [
-      'time',
-      { context: () => ({ at: Date.now() }) },
-      'Date.now() in a replicated machine',
-      'use now()',
-    ],
-    ['chance', { entry: assign(() => ({ id: Math.random() })) }, 'Math.random()', 'use random()'],
     ['a function', { context: () => ({ run: () => 1 }) }, 'context.run: a function', 'keep plain'],
     [
       'a huge number',
@@ -81,11 +74,9 @@ describe('the dry run of a machine', () => {
     },
   );
 
-  it('accepts an initial state that uses now(), or Date.now() without traps', () => {
-    expect(validationErrorOf({ context: () => ({ at: now() }) }, { traps: true })).toBeUndefined();
-    expect(
-      validationErrorOf({ context: () => ({ at: Date.now() }) }, { traps: false }),
-    ).toBeUndefined();
+  it('accepts an initial state that uses the time and random numbers', () => {
+    const context = () => ({ at: [now(), Date.now()], id: Math.random() });
+    expect(validationErrorOf({ context }, { traps: true })).toBeUndefined();
   });
 
   it('tolerates an input function that throws for the test key', () => {
