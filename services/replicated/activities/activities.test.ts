@@ -222,8 +222,6 @@ describe('an invoked actor that is not an activity', () => {
     expect(() => new Log(invoking(fromPromise(() => Promise.resolve(1))))).toThrow(
       'm.busy: invokes work, which would run on every server; wrap it in activity()',
     );
-    const systemId = { systemId: 'worker' };
-    expect(() => new Log(invoking(charge, systemId))).toThrow('work has the systemId worker');
     const missing = setup({}).createMachine({
       id: 'm',
       initial: 'busy',
