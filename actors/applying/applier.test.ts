@@ -179,6 +179,7 @@ describe('the applier', () => {
       'tick 6000',
       'command 7',
       'command 8',
+      'tick 9000',
     ]);
     expect(reported.slice(1, 6).map(([, value]) => value)).toEqual(Array(5).fill(undefined));
   });
