@@ -18,6 +18,12 @@ export interface Model<S, I, O> {
    */
   key?(input: I): string | undefined;
   /**
+   * Returns the parts of the state that an operation reads or writes. Operations without a common
+   * part must commute. The search then skips orders that differ only in such operations, which
+   * helps where multi-key operations rule out `key`.
+   */
+  footprint?(input: I): readonly unknown[];
+  /**
    * Returns a primitive value that identifies a state: two states get the same value exactly if
    * they are equivalent. Not needed if states are primitives. Without this method, objects are
    * compared by identity, which is slow but correct.

@@ -9,6 +9,9 @@
  * - it does not change the state;
  * - it overwrites the effect of the unknown operation just before it; or
  * - the same configuration was reached with a subset of the unknown operations (`visited.ts`).
+ *
+ * If the model has footprints, the search tries only the operations that are tied to the earliest
+ * return by a chain of common parts (partial-order reduction). Every other one can come later.
  */
 import type { Model } from './model.js';
 import { VisitedConfigurations } from './visited.js';
@@ -251,6 +254,8 @@ export type SearchResult<S> =
 const deadEndsMax = 8;
 
 export class LinearizationSearch<S, I, O> {
+  /** The footprint of each operation, if the model has them. */
+  readonly #footprints: readonly (readonly unknown[])[] | undefined;
   readonly #completedOperations: readonly CompletedOperation<I, O>[];
   readonly #unknownOperations: readonly UnknownOperation<I>[];
   readonly #timeline: Timeline;
@@ -280,6 +285,8 @@ export class LinearizationSearch<S, I, O> {
   ) {
     this.#completedOperations = completed;
     this.#unknownOperations = unknown;
+    this.#footprints =
+      model.footprint && [...completed, ...unknown].map(({ input }) => model.footprint!(input));
     this.#timeline = new Timeline(completed);
     this.#visited = new VisitedConfigurations(completed.length, unknown.length, statesMax);
     this.#lookAhead = new LookAhead(model, completed, unknown, this.#timeline, this.#visited);
@@ -314,9 +321,11 @@ export class LinearizationSearch<S, I, O> {
    * operation with an unknown outcome.
    */
   #linearizeNext(from: number): boolean {
+    const urgent = this.#urgentOperations();
     let position = from;
     while (position < this.#timeline.end && !this.#timeline.isReturn(position)) {
-      if (this.#linearizeCompleted(this.#timeline.operationAt(position))) return true;
+      const operation = this.#timeline.operationAt(position);
+      if (urgent?.has(operation) !== false && this.#linearizeCompleted(operation)) return true;
       position = this.#timeline.next(position);
     }
     if (this.#unknownOperations.length === 0) return false;
@@ -324,9 +333,35 @@ export class LinearizationSearch<S, I, O> {
     const firstUnknown = Math.max(0, from - this.#timeline.end);
     for (let i = firstUnknown; i < this.#unknownOperations.length; i++) {
       if (!this.#timeline.isCalledBefore(this.#unknownOperations[i]!.called, firstReturn)) break;
+      if (urgent?.has(this.#completedOperations.length + i) === false) continue;
       if (this.#linearizeUnknown(i)) return true;
     }
     return false;
+  }
+
+  /**
+   * Returns the operation with the earliest return, and those that may have to precede it.
+   * Undefined if the model has no footprints.
+   */
+  #urgentOperations(): ReadonlySet<number> | undefined {
+    const [footprints, timeline] = [this.#footprints, this.#timeline];
+    if (footprints === undefined) return undefined;
+    const firstReturn = timeline.firstReturn();
+    const candidates: number[] = [];
+    for (let position = timeline.first; position < firstReturn; position = timeline.next(position))
+      candidates.push(timeline.operationAt(position));
+    for (const [i, { called }] of this.#unknownOperations.entries()) {
+      if (!timeline.isCalledBefore(called, firstReturn)) break;
+      if (!this.#visited.hasUnknown(i)) candidates.push(this.#completedOperations.length + i);
+    }
+    const urgent = new Set([timeline.operationAt(firstReturn)]);
+    // The loop also visits the operations that it adds.
+    for (const operation of urgent) {
+      const parts = footprints[operation]!;
+      for (const candidate of candidates)
+        if (footprints[candidate]!.some((part) => parts.includes(part))) urgent.add(candidate);
+    }
+    return urgent;
   }
 
   #linearizeCompleted(operation: number): boolean {
