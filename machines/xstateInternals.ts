@@ -70,6 +70,12 @@ export function activeNodes(snapshot: object): readonly ActiveNode[] {
   return (snapshot as { readonly _nodes: readonly ActiveNode[] })._nodes;
 }
 
+/** Returns the active state nodes in document order. */
+export function activeStateNodes(snapshot: object): readonly AnyStateNode[] {
+  const nodes = activeNodes(snapshot) as readonly unknown[] as readonly AnyStateNode[];
+  return nodes.toSorted((a, b) => a.order - b.order);
+}
+
 /** Returns the active atomic state, or undefined if a parallel state is active. */
 export function innermostNode(snapshot: object): AnyStateNode | undefined {
   let innermost: AnyStateNode | undefined;

@@ -157,7 +157,7 @@ export class ActorSystem implements SystemHost {
     return this.#finish(restored);
   }
 
-  /** Starts children in states that are active already. */
+  /** Packs a state that an upgrade has adapted, and starts children in its active states. */
   invoke(base: StepBase, invocations: readonly NewInvocation[]): StepResult {
     const restored = this.#restore(base);
     const children = invocations.map(({ parent: number, id, src, systemId, isSynced, input }) => {
@@ -175,7 +175,7 @@ export class ActorSystem implements SystemHost {
       return child;
     });
     for (const child of children) if (!hostedActor.isStopped(child)) child.start();
-    return this.#finish(restored);
+    return this.#finish(restored, true);
   }
 
   // ---- restoring
@@ -225,7 +225,8 @@ export class ActorSystem implements SystemHost {
         ...Object(unpack(packed.snapshot, 'snapshot', extension)),
       };
       const restored = logic?.kind === 'reducer' ? restoreReducer(logic.original, stored) : stored;
-      if (input !== undefined) Object.assign(restored, { input: unpack(input, 'input') });
+      if (input !== undefined)
+        Object.assign(restored, { input: unpack(input, 'input', extension) });
       return this.#setSnapshot(member, restored);
     }
     try {
@@ -421,13 +422,13 @@ export class ActorSystem implements SystemHost {
 
   // ---- packing
 
-  #finish(base: StepBase | undefined): StepResult {
+  #finish(base: StepBase | undefined, isUpgrade = false): StepResult {
     this.#phase = 'over';
     if (this.#refusal !== undefined) throw this.#refusal;
     const root = this.#members.get(0)!;
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
-    const isChanged = base === undefined || this.#hasChanges();
+    const isChanged = base === undefined || isUpgrade || this.#hasChanges();
     const activities = base?.activities ?? [];
     const activityEvents = this.#activityEvents;
     // An event for an activity may hold references, through which the activity sends later.
@@ -488,7 +489,9 @@ export class ActorSystem implements SystemHost {
       const { id } = actor;
       const { input } = actor.getSnapshot() as { readonly input: unknown };
       const packed =
-        input === undefined ? {} : { input: pack(input, `the input of ${id}`, asData) };
+        input === undefined
+          ? {}
+          : { input: pack(input, `the input of ${id}`, this.#references.extension) };
       started.push({ id, source: activitySource(pathOf(member)), ...packed, actor: number });
     }
     return started;
@@ -594,7 +597,7 @@ const { cancel, emit, raise, sendTo, spawnChild, stopChild } = builtInActionType
 const replicatedActionTypes = new Set<string>([cancel, emit, raise, sendTo, spawnChild, stopChild]);
 
 /** Gives actors to the activities that began under rules 1 and 2, which the state does not list. */
-function withActivityActors(base: StepBase): StepBase {
+export function withActivityActors(base: StepBase): StepBase {
   if (base.activities.every(({ actor }) => actor !== undefined)) return base;
   const actors = [...(base.state.actors ?? [])];
   const children = [...(base.state.childIds ?? [])];

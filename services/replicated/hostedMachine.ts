@@ -12,18 +12,14 @@ import { type ActivityWork, activityFunctionOf } from './activities/activity.js'
 import { ActorSystem, type NewInvocation, type SystemOptions } from './actorSystem.js';
 import { DeterminismCheck } from './determinismCheck.js';
 import { type HostedChart, hostLogic, logicAtSource } from './hostedLogic.js';
+import { inSandbox } from './inSandbox.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, resolveSnapshot } from './packing/packedState.js';
-import {
-  areTrapsEnabled,
-  NotDeterministic,
-  withLogTime,
-  withTraps,
-} from './sandbox/nondeterminismGuards.js';
+import { areTrapsEnabled } from './sandbox/nondeterminismGuards.js';
 import { actorSystemRules, newestRules } from './semanticsVersions.js';
-import { olderServerReason, SingleActorStepper } from './singleActorStepper.js';
+import { SingleActorStepper } from './singleActorStepper.js';
 import type { Delivery, StepBase, StepResult } from './stepResult.js';
-import { type StepContext, withStepContext } from './validation/stepContext.js';
+import type { StepContext } from './validation/stepContext.js';
 import { needsActorSystem } from './validation/validateMachine.js';
 
 export interface HostedMachineOptions {
@@ -163,30 +159,6 @@ export class HostedMachine {
   /** Runs a step. It includes packing, which calls the context's getters, which are user code. */
   #inSandbox<T>(context: StepContext, salt: string, isSystem: boolean, step: () => T): T {
     return inSandbox({ context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem }, step);
-  }
-}
-
-export interface SandboxOptions {
-  readonly context: StepContext;
-  /** Gives steps with the same context different random values. */
-  readonly salt: string;
-  /** The `traps` option of `replicate`. */
-  readonly traps: boolean | undefined;
-  /** Whether rules 4 apply. */
-  readonly isSystem: boolean;
-}
-
-/** Runs user code with the time and the randomness of a log entry. */
-export function inSandbox<T>({ context, salt, traps, isSystem }: SandboxOptions, run: () => T): T {
-  const { at, seed, isSimulated } = context;
-  if (isSystem || !areTrapsEnabled(traps, isSimulated)) {
-    return withStepContext(context, () => withLogTime({ at, seed, salt }, isSystem, run));
-  }
-  try {
-    return withStepContext(context, () => withTraps(run));
-  } catch (error) {
-    if (error instanceof NotDeterministic) error.message += `, while ${olderServerReason}`;
-    throw error;
   }
 }
 

@@ -71,7 +71,7 @@ export function stepDraft(
   options: DraftOptions,
 ): Draft {
   const { stepContext, rules } = options;
-  const state = migratedStateOf(release, base, stepContext);
+  const state = migratedStateOf(release, base, stepContext, rules);
   if (state.status !== 'active') throw inactiveInstanceError(base);
   const { machine: name, key } = parseAddress(base.address);
   const machine = release.machines.get(name)!;

@@ -5,11 +5,18 @@
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { pack, unpack } from './packing/pack.js';
-import { type PackedState, parseState } from './packing/packedState.js';
-import { areTrapsEnabled, withTraps } from './sandbox/nondeterminismGuards.js';
+import { inSandbox } from './inSandbox.js';
+import { withActors } from './packing/extensions.js';
+import { type Extension, pack, unpack } from './packing/pack.js';
+import {
+  type PackedActor,
+  type PackedMachineState,
+  type PackedState,
+  parseState,
+} from './packing/packedState.js';
+import { actorSystemRules, newestRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
-import { type StepContext, withStepContext } from './validation/stepContext.js';
+import type { StepContext } from './validation/stepContext.js';
 
 /** An instance as an earlier version of the machines left it. */
 export interface OldInstance {
@@ -23,12 +30,31 @@ export interface OldInstance {
   readonly error?: unknown;
   /** For each history state, the ids of the states to return to. */
   readonly history?: { readonly [id: string]: readonly string[] };
+  /**
+   * The invoked and spawned actors by id; absent if there are none. A child that `migrate` leaves
+   * out of this object is stopped, and started anew if the new chart invokes it. If the result has
+   * no `children`, they stay as they are.
+   */
+  readonly children?: { readonly [id: string]: OldChild };
+}
+
+/** A child of an {@link OldInstance}. */
+export interface OldChild {
+  /** The name of the child's logic in `setup({ actors })`. */
+  readonly src: string;
+  /** The child's status. `migrate` cannot change it. */
+  readonly status: OldInstance['status'];
+  /** Absent unless the child is a machine. */
+  readonly value?: StateValue;
+  readonly context?: any;
+  readonly history?: OldInstance['history'];
+  readonly children?: OldInstance['children'];
 }
 
 /**
  * Converts an instance of version `from` to this version. The function must be deterministic. Every
- * server runs it when the instance gets its next event, and for each read until then. Clients run
- * it while the log uses an older version of the machines than they do.
+ * server runs it once for each instance after the upgrade, and for reads until then. Clients run it
+ * while the log uses an older version of the machines than they do.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
@@ -82,9 +108,10 @@ export function migratedStateOf(
   release: MachineRelease,
   instance: Pick<Instance, 'address' | 'text' | 'release'>,
   stepContext: StepContext,
+  rules = newestRules,
 ): PackedState {
   const { address, text, release: from } = instance;
-  return migrateState(release, { address, state: parseState(text), from }, stepContext);
+  return migrateState(release, { address, state: parseState(text), from }, stepContext, rules);
 }
 
 /** A state, its instance's address, and the version of the machines that produced it. */
@@ -99,33 +126,132 @@ export function migrateState(
   release: Omit<MachineRelease, 'machines'>,
   { address, state, from }: VersionedState,
   stepContext: StepContext,
+  rules = newestRules,
 ): PackedState {
   const { migrate, version, traps } = release;
   if (from >= version || migrate === undefined) return state;
-  const { machine, key } = parseAddress(address);
-  const { value, context, output, error, ...statusAndHistory } = state;
-  const old: OldInstance = {
-    machine,
-    key,
-    ...statusAndHistory,
-    value: value as StateValue,
-    context: unpack(context, 'context'),
-    ...(output === undefined ? {} : { output: unpack(output, 'output') }),
-    ...(error === undefined ? {} : { error: unpack(error, 'error') }),
-  };
-  const run = () => packMigrated(migrate(old, from));
-  const shouldUseTraps = areTrapsEnabled(traps, stepContext.isSimulated);
-  return withStepContext(stepContext, shouldUseTraps ? () => withTraps(run) : run);
+  const isSystem = rules >= actorSystemRules || state.lastActor !== undefined;
+  const migration = new Migration(state, isSystem);
+  const old: OldInstance = { ...parseAddress(address), ...migration.unpackRoot() };
+  const options = { context: stepContext, salt: `migrate ${address}`, traps, isSystem };
+  return inSandbox(options, () => migration.packRoot(migrate(old, from)));
 }
 
-function packMigrated(migrated: OldInstance): PackedState {
-  const { status, value, context, output, error, history } = migrated;
-  return {
-    status,
-    value: pack(value, 'the value of a migrated state'),
-    context: pack(context, 'the context of a migrated state'),
-    ...(output === undefined ? {} : { output: pack(output, 'output') }),
-    ...(error === undefined ? {} : { error: pack(error, 'error') }),
-    ...(history === undefined ? {} : { history }),
-  };
+/** Stands for a reference to an actor in a context that is being migrated. */
+class ActorToken {
+  readonly number: number;
+
+  constructor(number: number) {
+    this.number = number;
+  }
+}
+
+const withTokens = withActors(
+  (value) => (value instanceof ActorToken ? value.number : undefined),
+  (number) => new ActorToken(number),
+);
+
+/** Converts a state to the argument of `migrate`, and its result back. */
+class Migration {
+  readonly #state: PackedState;
+  readonly #actors: Map<number, PackedActor>;
+  readonly #extension: Extension | undefined;
+
+  constructor(state: PackedState, isSystem: boolean) {
+    this.#state = state;
+    this.#actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
+    this.#extension = isSystem ? withTokens : undefined;
+  }
+
+  unpackRoot(): Omit<OldInstance, 'machine' | 'key'> {
+    const { output, error } = this.#state;
+    return {
+      ...this.#unpackMachine(this.#state),
+      ...(output === undefined ? {} : { output: unpack(output, 'output', this.#extension) }),
+      ...(error === undefined ? {} : { error: unpack(error, 'error', this.#extension) }),
+    };
+  }
+
+  #unpackMachine({ status, value, context, history, childIds }: PackedMachineState) {
+    const children = childIds?.map(([id, number]) => [id, this.#unpackChild(number)]);
+    return {
+      status,
+      ...(history === undefined ? {} : { history }),
+      value: value as StateValue,
+      context: unpack(context, 'context', this.#extension),
+      ...(children === undefined ? {} : { children: Object.fromEntries(children) }),
+    };
+  }
+
+  #unpackChild(number: number): OldChild {
+    const { src, state, snapshot } = this.#actors.get(number)!;
+    if (state !== undefined) return { src, ...this.#unpackMachine(state) };
+    const { status, context } = unpack(snapshot, 'snapshot', this.#extension) as OldChild;
+    return { src, status, ...(context === undefined ? {} : { context }) };
+  }
+
+  packRoot(migrated: OldInstance): PackedState {
+    const { status, output, error, history } = migrated;
+    const { value, context, ...childIds } = this.#packMachine(this.#state, migrated);
+    const { actors, lastActor } = this.#state;
+    return {
+      status,
+      value,
+      context,
+      ...(output === undefined ? {} : { output: pack(output, 'output', this.#extension) }),
+      ...(error === undefined ? {} : { error: pack(error, 'error', this.#extension) }),
+      ...(history === undefined ? {} : { history }),
+      ...childIds,
+      ...(actors === undefined ? {} : { actors: [...this.#actors.values()] }),
+      ...(lastActor === undefined ? {} : { lastActor }),
+    };
+  }
+
+  #packMachine(before: PackedMachineState, migrated: OldInstance | OldChild) {
+    const { value, context, children } = migrated;
+    const unknownId = Object.keys(children ?? {}).find(
+      (id) => before.childIds?.some(([known]) => known === id) !== true,
+    );
+    if (unknownId !== undefined) throw new Error(`migrate cannot add the child ${unknownId}`);
+    const childIds = before.childIds?.filter(([id, number]) => {
+      if (children === undefined) return true;
+      const child = Object.hasOwn(children, id) ? children[id] : undefined;
+      if (child === undefined) endActor(this.#actors, number);
+      else this.#packChild(number, child);
+      return child !== undefined;
+    });
+    return {
+      value: pack(value, 'the value of a migrated state'),
+      context: pack(context, 'the context of a migrated state', this.#extension),
+      ...(childIds === undefined || childIds.length === 0 ? {} : { childIds }),
+    };
+  }
+
+  #packChild(number: number, migrated: OldChild): void {
+    const actor = { ...this.#actors.get(number)!, src: `${migrated.src}` };
+    if (actor.state !== undefined) {
+      const { order: _, history: _history, childIds: _ids, ...kept } = actor.state;
+      const { history } = migrated;
+      const fields = this.#packMachine(actor.state, migrated);
+      actor.state = { ...kept, ...fields, ...(history === undefined ? {} : { history }) };
+    } else if (migrated.context !== undefined) {
+      const context = pack(migrated.context, `the context of ${actor.id}`, this.#extension);
+      actor.snapshot = { ...(actor.snapshot as object), context };
+    }
+    this.#actors.set(number, actor);
+  }
+}
+
+/** Stops a stored actor and its descendants. As in XState, no exit actions run. */
+export function endActor(actors: Map<number, PackedActor>, number: number): void {
+  const { systemId: _, ...actor } = actors.get(number)!;
+  if (actor.hasEnded !== true) {
+    const { state, snapshot } = actor;
+    const stopped =
+      state === undefined
+        ? { snapshot: { ...(snapshot as object), status: 'stopped' } }
+        : { state: { ...state, status: 'stopped' as const } };
+    actors.set(number, { ...actor, ...stopped, hasEnded: true });
+  }
+  for (const child of actors.values()) if (child.parent === number) endActor(actors, child.number);
 }

@@ -12,6 +12,7 @@ import {
   inertScope,
   onTransitionsTaken,
 } from '../../machines/xstateInternals.js';
+import { olderServerReason } from './inSandbox.js';
 import { pack } from './packing/pack.js';
 import { packSnapshot, resolveSnapshot } from './packing/packedState.js';
 import {
@@ -141,8 +142,6 @@ export class SingleActorStepper {
     this.#timers.push({ type: 'arm', id, delayMs, event: packed });
   }
 }
-
-export const olderServerReason = 'a server of the cluster may run an earlier release of raftchart';
 
 function needsNewerRules(problem: string): Error {
   return new Error(`${problem} on every server: ${olderServerReason}`);

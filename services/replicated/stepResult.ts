@@ -1,7 +1,8 @@
 /** What one step of an instance takes and returns. */
 import type { EventObject } from 'xstate';
-import { type Packed, pack } from './packing/pack.js';
-import type { PackedState } from './packing/packedState.js';
+import { withActors } from './packing/extensions.js';
+import { type Packed, pack, unpack } from './packing/pack.js';
+import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import type { Activity, Timer } from './state/instance.js';
 
@@ -89,4 +90,32 @@ export function activityDelivery(
     default:
       return { event: { type: activityEventTypes[kind], value }, ...to };
   }
+}
+
+/** An actor of an instance as an activity sees it. It can only be sent events. */
+class ActorAddress {
+  readonly sessionId: string;
+  readonly send: (event: EventObject) => void;
+  readonly number: number;
+
+  constructor(number: number, send: (event: EventObject) => void) {
+    this.number = number;
+    this.sessionId = sessionIdOf(number);
+    this.send = send;
+  }
+}
+
+/** Unpacks the input of an activity. The references in it pass their events to `send`. */
+export function unpackActivityInput(
+  input: Packed | undefined,
+  send: (delivery: Delivery) => void,
+): unknown {
+  const extension = withActors(
+    (value) => (value instanceof ActorAddress ? value.number : undefined),
+    (number) =>
+      new ActorAddress(number, (event) =>
+        send({ event: pack(event, 'event', extension), ...(number === 0 ? {} : { to: number }) }),
+      ),
+  );
+  return unpack(input, 'input', extension);
 }

@@ -125,7 +125,11 @@ export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): A
     const actor = actors.get(number);
     const logic = logicOf(actor);
     if (actor?.state !== undefined && isMachine(logic)) {
-      return resolveMachineState(logic, actor.state, references);
+      try {
+        return resolveMachineState(logic, actor.state, references);
+      } catch {
+        // The child ended in a state that this version of its machine lacks.
+      }
     }
     const packed = actor?.snapshot ?? actor?.state ?? { status: 'stopped' };
     return unpack(packed, 'snapshot', references.extension);

@@ -1,0 +1,530 @@
+/**
+ * Adapts one instance to a new version of its machine: migrates its state, and makes the timers and
+ * invocations of all its actors match the new charts. Throws if that is not possible, which refuses
+ * the upgrade. No entry or exit actions run.
+ *
+ * - An `after` is due at the time when its state was entered plus the new delay. If no timer of the
+ *   state tells that time, the delay counts from the upgrade. An `after` that has fired already
+ *   does not fire again, unless the state could then never be left by it.
+ * - A delayed `raise` or `sendTo` keeps its deadline. The new chart must still handle its event.
+ * - An invocation that both charts have continues, also under a new id. One that the new chart
+ *   lacks is stopped, and one that it adds is started.
+ */
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateNode, EventObject } from 'xstate';
+import {
+  activeStateNodes,
+  afterEventType,
+  defaultInvokeId,
+  implementationsOf,
+  isInline,
+  parseBuiltInEvent,
+  transitionsByEvent,
+} from '../../machines/xstateInternals.js';
+import { type NewInvocation, withActivityActors } from './actorSystem.js';
+import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
+import { inSandbox } from './inSandbox.js';
+import { applyStep, type Draft, type DraftBase, type DraftOptions } from './instanceDraft.js';
+import { endActor, type MachineRelease, migrateState } from './machineVersions.js';
+import type { Packed } from './packing/pack.js';
+import {
+  type PackedActor,
+  type PackedMachineState,
+  type PackedState,
+  parseState,
+  resolveSnapshot,
+  stringifyState,
+  templateOf,
+} from './packing/packedState.js';
+import { type Activity, parseAddress, type Timer } from './state/instance.js';
+import { matchStates } from './stateMatching.js';
+import { timerDelayMs } from './stepResult.js';
+
+export interface ReleaseChange {
+  /** The version whose charts armed the instance's timers and started its invocations. */
+  readonly previous: MachineRelease;
+  readonly release: MachineRelease;
+}
+
+/** Thrown if the new chart lacks the state of an instance's root. */
+export class MissingState extends Error {}
+
+/** Drafts the instance as the new version continues it. A failed instance stays failed. */
+export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
+  const { failure, reason } = base;
+  if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
+  // The event on which the instance failed may be that of an `after`, whose type may change.
+  const { event, to } = failure;
+  const type = (event as EventObject | undefined)?.type ?? '';
+  const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to };
+  const timers = failure.timers.concat(event === undefined ? [] : { ...redelivery, actor: to });
+  const resumed = { ...base, timers, activities: failure.activities };
+  const upgrade = new InstanceUpgrade(change, resumed, options);
+  const draft = upgrade.draft();
+  const renamed = draft.timers.find(({ number }) => number === 0)?.event ?? event;
+  const state = { ...draft.state, status: 'error' } as const;
+  return {
+    ...draft,
+    state,
+    text: stringifyState(state),
+    timers: [],
+    activities: [],
+    failure: {
+      ...failure,
+      ...(renamed === undefined ? {} : { event: upgrade.renameOutcome(renamed) }),
+      timers: draft.timers.filter(({ number }) => number !== 0),
+      activities: draft.activities,
+    },
+    reason,
+  };
+}
+
+type InvokeDefinition = AnyStateNode['invoke'][number];
+
+interface Invocation {
+  readonly node: AnyStateNode;
+  readonly definition: InvokeDefinition;
+}
+
+/** One actor that runs a machine, under one version. */
+interface ActorVersion {
+  readonly chart: HostedChart;
+  readonly state: PackedMachineState;
+  readonly nodes: readonly AnyStateNode[];
+}
+
+/** An actor before and after the upgrade. */
+interface ActorChange {
+  readonly number: number;
+  readonly before: ActorVersion;
+  readonly after: ActorVersion;
+  /** For each active state, the state that it continues. */
+  readonly matches: ReadonlyMap<AnyStateNode, AnyStateNode>;
+}
+
+class InstanceUpgrade {
+  readonly #change: ReleaseChange;
+  readonly #base: DraftBase;
+  readonly #options: DraftOptions;
+  readonly #machineName: string;
+  readonly #key: string;
+  readonly #before: PackedState;
+  #root: PackedState;
+  readonly #actors: Map<number, PackedActor>;
+  /** The logic of each actor, before and after the upgrade. */
+  readonly #logics = new Map<number, readonly [HostedLogic | undefined, HostedLogic | undefined]>();
+  readonly #activities: readonly Activity[];
+  #timers: readonly Timer[];
+  #lastNumber: number;
+  readonly #newInvocations: NewInvocation[] = [];
+  /** The new id of each invocation of the root. */
+  readonly #rootIds = new Map<string, string>();
+
+  constructor(change: ReleaseChange, base: DraftBase, options: DraftOptions) {
+    const { address, release: from, timers } = base;
+    const { machine, key } = parseAddress(address);
+    this.#change = change;
+    this.#base = base;
+    this.#options = options;
+    this.#machineName = machine;
+    this.#key = key;
+    this.#timers = timers;
+    this.#lastNumber = options.lastNumber;
+    const stored = () => withActivityActors({ ...base, key, state: parseState(base.text) });
+    // Each migration gets its own copy, because `migrate` may mutate its argument.
+    const migrateTo = (release: MachineRelease) =>
+      migrateState(release, { address, state: stored().state, from }, options.stepContext);
+    this.#activities = stored().activities;
+    this.#before = migrateTo(change.previous);
+    this.#root = migrateTo(change.release);
+    if (base.failure !== undefined) this.#root = { ...this.#root, status: 'active' };
+    this.#actors = new Map(this.#root.actors?.map((actor) => [actor.number, actor]));
+  }
+
+  draft(): Draft {
+    const { previous, release } = this.#change;
+    const hosted = release.machines.get(this.#machineName)!;
+    if (!hosted.hasState(this.#root)) throw new MissingState();
+    const isFinal = templateOf(hosted.chart.machine, this.#root.value).status === 'done';
+    if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
+    // `migrate` may have revived a final instance, which has a timer for its removal.
+    this.#timers = this.#timers.filter(({ event }) => event !== undefined);
+    this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
+    this.#adaptMachine(0);
+    // A parent has a lower number than its children, so it has renamed or stopped them by now.
+    for (const number of this.#actors.keys()) this.#adaptChild(this.#actors.get(number)!);
+    const isRunning = (number = 0) => number === 0 || this.#isRunning(number);
+    const timers = this.#timers.filter(({ actor }) => isRunning(actor));
+    const activities = this.#activities
+      .filter(({ actor }) => isRunning(actor))
+      .map((activity) => this.#adaptActivity(activity));
+    const { actors: _, ...root } = this.#root;
+    const state = this.#actors.size === 0 ? root : { ...root, actors: [...this.#actors.values()] };
+    const options = { ...this.#options, lastNumber: this.#lastNumber };
+    const base = { ...this.#base, timers, activities };
+    const stepBase = { key: this.#key, state, timers, activities };
+    const result = hosted.invoke(stepBase, this.#newInvocations, options.stepContext);
+    if (result.state.status === 'error') throw new Error('a new invocation fails at its start');
+    return applyStep(base, result, release, options);
+  }
+
+  #finalDraft(): Draft {
+    const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
+    const nothing = { emitted: [], timers: [], kept: [], started: [], effects: [] };
+    const result = { state, isChanged: true, handled: false, activityEvents: [], ...nothing };
+    const draft = applyStep(this.#base, result as never, this.#change.release, this.#options);
+    if (!this.#timers.some(({ event }) => event === undefined)) return draft;
+    return { ...draft, timers: this.#timers, lastNumber: this.#options.lastNumber };
+  }
+
+  /** Renames the stored outcome of an activity that began under rules 1 or 2. */
+  renameOutcome(event: Packed): Packed {
+    const { type, actorId } = event as { readonly type: string; readonly actorId?: string };
+    const id = actorId === undefined ? undefined : this.#rootIds.get(actorId);
+    if (id === undefined || parseBuiltInEvent(type)?.isOfActor !== true) return event;
+    return { ...(event as object), type: type.slice(0, -actorId!.length) + id, actorId: id };
+  }
+
+  #isRunning(number: number): boolean {
+    const actor = this.#actors.get(number);
+    return actor !== undefined && actor.hasEnded !== true;
+  }
+
+  #adaptChild({ number, parent, id, src }: PackedActor): void {
+    const [oldParent, newParent] = this.#logics.get(parent)!;
+    const oldSrc = this.#before.actors?.find((actor) => actor.number === number)?.src ?? src;
+    const [oldLogic, logic] = [childLogic(oldParent, oldSrc), childLogic(newParent, src)];
+    this.#logics.set(number, [oldLogic, logic]);
+    if (!this.#isRunning(number)) return;
+    if (logic === undefined || (oldLogic !== undefined && classOf(logic) !== classOf(oldLogic))) {
+      const problem = logic === undefined ? 'lacks' : 'has another kind of logic for';
+      throw new Error(
+        `the new chart ${problem} ${src}, which the child ${id} runs; ${childRemedy}`,
+      );
+    }
+    if (logic.kind === 'machine') this.#adaptMachine(number);
+  }
+
+  #adaptActivity(activity: Activity): Activity {
+    const pathOf = (number: number): string[] => {
+      const actor = this.#actors.get(number);
+      return actor === undefined ? [] : [...pathOf(actor.parent), actor.src];
+    };
+    const { id } = this.#actors.get(activity.actor!)!;
+    return { ...activity, id, source: activitySource(pathOf(activity.actor!)) };
+  }
+
+  #adaptMachine(number: number): void {
+    const [oldChart, chart] = this.#logics.get(number) as [HostedChart | undefined, HostedChart];
+    const actor = this.#actors.get(number);
+    const state = actor?.state ?? this.#root;
+    const oldState =
+      this.#before.actors?.find((one) => one.number === number)?.state ?? this.#before;
+    const template = tryTemplate(chart, state);
+    if (template?.status !== 'active') {
+      const problem = template === undefined ? 'which its new chart lacks' : 'which is final';
+      const subject = `the child ${actor!.id} is in ${JSON.stringify(state.value)}`;
+      throw new Error(`${subject}, ${problem}; keep that state, or \`migrate\` the child`);
+    }
+    const oldTemplate = oldChart && tryTemplate(oldChart, oldState);
+    const wasActive = oldTemplate !== undefined && oldTemplate.status === 'active';
+    const oldNodes = wasActive ? activeStateNodes(oldTemplate) : [];
+    const nodes = activeStateNodes(template);
+    const change: ActorChange = {
+      number,
+      before: { chart: oldChart ?? chart, state: oldState, nodes: oldNodes },
+      after: { chart, state, nodes },
+      matches: matchStates(oldNodes, nodes),
+    };
+    this.#adaptAfterTimers(change);
+    this.#assertEventsHandled(change);
+    const childIds = this.#adaptInvocations(change);
+    const { childIds: _, ...rest } = state;
+    const adapted = { ...rest, value: template.value, ...(childIds.length > 0 && { childIds }) };
+    if (actor === undefined) this.#root = adapted;
+    else this.#actors.set(number, { ...actor, state: adapted });
+  }
+
+  // ---- timers
+
+  #adaptAfterTimers(change: ActorChange): void {
+    const isOwn = ({ id, event, actor = 0, to = 0 }: Timer) =>
+      actor === change.number &&
+      to === actor &&
+      id !== undefined &&
+      parseBuiltInEvent((event as unknown as EventObject).type)?.kind === 'after';
+    const pending = new Map(this.#timers.filter(isOwn).map((timer) => [timer.id!, timer]));
+    const timers = change.after.nodes.flatMap((node) => this.#afterTimersOf(node, change, pending));
+    this.#timers = this.#timers.filter((timer) => !isOwn(timer)).concat(timers);
+  }
+
+  #afterTimersOf(
+    node: AnyStateNode,
+    change: ActorChange,
+    pending: ReadonlyMap<string, Timer>,
+  ): readonly Timer[] {
+    const { number, before, after } = change;
+    const nowMs = this.#options.stepContext.at;
+    const oldNode = change.matches.get(node);
+    const oldDelays = oldNode === undefined ? [] : delaysOf(oldNode);
+    const timerOf = (delay: Delay) => oldNode && pending.get(afterEventType(oldNode.id, delay));
+    const enteredMs = oldDelays
+      .map((delay) => this.#armedMs(timerOf(delay), delay, number, before))
+      .find((ms) => ms !== undefined);
+    const delays = delaysOf(node);
+    const elapsed = oldDelays.filter((delay) => timerOf(delay) === undefined);
+    let spareElapsed = elapsed.filter((delay) => !delays.includes(delay)).length;
+    // A timer whose delay has changed keeps its number, which `upgradeDraft` relies on.
+    const spareTimers = oldDelays.flatMap((one) =>
+      delays.includes(one) ? [] : (timerOf(one) ?? []),
+    );
+    return delays.flatMap((delay): Timer[] => {
+      const type = afterEventType(node.id, delay);
+      const startMs = enteredMs ?? nowMs;
+      const delayMs = this.#delayMs(delay, number, after, startMs);
+      const carried = oldDelays.includes(delay) ? timerOf(delay) : undefined;
+      if (carried !== undefined) {
+        const oldDelayMs = this.#delayMs(delay, number, before, startMs);
+        const isSame = delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
+        const dueMs = isSame ? carried.dueMs : startMs + delayMs;
+        return [{ ...carried, id: type, event: { type }, dueMs }];
+      }
+      const transitions = node.after.filter((transition) => transition.eventType === type);
+      const isAhead = enteredMs !== undefined && enteredMs + (delayMs ?? 0) > nowMs;
+      if (!isAhead && !alwaysLeaves(node, transitions)) {
+        const isTargetless = transitions.every(({ target }) => target === undefined);
+        if (elapsed.includes(delay) || (isTargetless && spareElapsed-- > 0)) return [];
+      }
+      if (delayMs === undefined) {
+        const problem = `the new delay ${delay} of ${node.id} cannot be computed without an event`;
+        throw new Error(`${problem}; compute it from the context`);
+      }
+      const actor = number === 0 ? {} : { actor: number, to: number };
+      const armed = typeof delay === 'string' ? { armedMs: startMs } : {};
+      const timerNumber = spareTimers.shift()?.number ?? ++this.#lastNumber;
+      const dueMs = startMs + delayMs;
+      return [{ id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armed }];
+    });
+  }
+
+  /** Returns when a timer was armed, if that can be told. */
+  #armedMs(timer: Timer | undefined, delay: Delay, number: number, version: ActorVersion) {
+    if (timer === undefined || timer.number === 0) return undefined;
+    if (timer.armedMs !== undefined) return timer.armedMs;
+    const nowMs = this.#options.stepContext.at;
+    const delayMs = this.#delayMs(delay, number, version, nowMs);
+    return delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs);
+  }
+
+  /** Evaluates a delay as of `atMs`. Returns undefined if its function needs the event, or throws. */
+  #delayMs(delay: Delay, number: number, version: ActorVersion, atMs: number): number | undefined {
+    if (typeof delay === 'number') return timerDelayMs(delay);
+    const { machine } = version.chart;
+    const implementation = implementationsOf(machine).delays[delay];
+    if (typeof implementation !== 'function') return timerDelayMs(implementation as number);
+    const context = { ...this.#options.stepContext, at: atMs };
+    const salt = `delay ${this.#base.address} ${number}`;
+    try {
+      return inSandbox({ context, salt, traps: undefined, isSystem: true }, () => {
+        const snapshot = resolveSnapshot(machine, JSON.parse(JSON.stringify(version.state)));
+        return timerDelayMs(implementation({ context: snapshot.context, event: absentEvent }));
+      });
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Throws if a delayed event is pending for this actor, and only the old chart handles it. */
+  #assertEventsHandled({ number, before, after }: ActorChange): void {
+    for (const { event, to = 0, actor = 0 } of this.#timers) {
+      const { type } = event as unknown as EventObject;
+      if (to !== number || parseBuiltInEvent(type) !== undefined) continue;
+      if (actor !== 0 && !this.#isRunning(actor)) continue;
+      if (!handles(before.chart.machine.root, type) || handles(after.chart.machine.root, type))
+        continue;
+      throw new Error(
+        `a timer will send ${type}, which the new chart does not handle; keep a transition for it`,
+      );
+    }
+  }
+
+  // ---- invocations
+
+  /** Renames, stops and plans the invoked children of an actor. Returns its children. */
+  #adaptInvocations({ number, before, after, matches }: ActorChange) {
+    const children = new Map(after.state.childIds);
+    const hadChild = new Set(before.state.childIds?.map(([id]) => id));
+    const childOf = ({ definition }: Invocation) =>
+      this.#actors.get(children.get(definition.id) ?? 0);
+    // A child that `migrate` has removed is not continued.
+    const oldInvocations = invocationsIn(before.nodes).filter(
+      ({ definition: { id } }) => children.has(id) || !hadChild.has(id),
+    );
+    const srcOf = (old: Invocation) => childOf(old)?.src ?? (old.definition.src as string);
+    const newInvocations = invocationsIn(after.nodes);
+    const pairs = pairInvocations(oldInvocations, newInvocations, srcOf, matches);
+    const continued = new Set(pairs.values());
+    const added = newInvocations.filter((invocation) => !pairs.has(invocation));
+    const renames = new Map<string, string | undefined>();
+    for (const old of oldInvocations.filter((invocation) => !continued.has(invocation))) {
+      const child = childOf(old);
+      if (child === undefined) continue;
+      const rival = added.find(({ node }) => matches.get(node) === old.node);
+      if (rival !== undefined && child.hasEnded !== true) throw replacedError(child, rival);
+      endActor(this.#actors, child.number);
+      renames.set(child.id, undefined);
+    }
+    for (const [{ definition }, old] of pairs) {
+      if (number === 0) this.#rootIds.set(old.definition.id, definition.id);
+      const child = childOf(old);
+      if (child === undefined) continue;
+      const { id, src, systemId, isSynced } = describeInvocation(definition);
+      const links = child.hasEnded === true ? {} : { systemId, isSynced: isSynced || undefined };
+      this.#actors.set(child.number, { ...child, id, src, ...links });
+      renames.set(child.id, id);
+    }
+    for (const { definition } of added) {
+      const input = (snapshot: AnyMachineSnapshot, self: AnyActorRef) =>
+        inputOf(definition, snapshot, self);
+      this.#newInvocations.push({ parent: number, ...describeInvocation(definition), input });
+    }
+    return [...children].flatMap(([oldId, child]) => {
+      const id = renames.has(oldId) ? renames.get(oldId) : oldId;
+      return id === undefined ? [] : [[id, child] as const];
+    });
+  }
+}
+
+const childRemedy = 'keep it, or change or remove the child in `migrate`';
+
+function replacedError({ id, src }: PackedActor, { node, definition }: Invocation): Error {
+  const label = (source: unknown) => (isInline(source) ? 'inline logic' : source);
+  const problem = `${node.id} invokes ${label(definition.src)} while ${id} runs ${label(src)}`;
+  return new Error(`${problem}; wait for its end, or change or remove the child in \`migrate\``);
+}
+
+/** Maps each new invocation to the old one that it continues. */
+function pairInvocations(
+  oldInvocations: readonly Invocation[],
+  newInvocations: readonly Invocation[],
+  srcOf: (old: Invocation) => string,
+  matches: ReadonlyMap<AnyStateNode, AnyStateNode>,
+): ReadonlyMap<Invocation, Invocation> {
+  type Test = (old: Invocation, next: Invocation) => boolean;
+  const hasSameName: Test = (old, { definition }) =>
+    !isInline(definition.src) && srcOf(old) === definition.src;
+  const areInline: Test = (old, next) => isInline(srcOf(old)) && isInline(next.definition.src);
+  const isInSameState: Test = (old, next) => matches.get(next.node) === old.node;
+  const hasSameId: Test = (old, next) => hasOwnId(old) && old.definition.id === next.definition.id;
+  const isInNewState: Test = (old, next) =>
+    !hasStateId(old.node.machine.root, next.node.id) || matches.has(next.node);
+  const tests: readonly Test[] = [
+    (old, next) =>
+      hasSameId(old, next) &&
+      (hasSameName(old, next) || areInline(old, next)) &&
+      isInNewState(old, next),
+    (old, next) => isInSameState(old, next) && hasSameName(old, next),
+    // Inline logic has no name, so only its position can identify it.
+    (old, next) =>
+      isInSameState(old, next) &&
+      areInline(old, next) &&
+      inlineCount(old.node) === inlineCount(next.node),
+    // The invocation was moved to another active state.
+    (old, next) => hasSameName(old, next) && isInNewState(old, next),
+  ];
+  const pairs = new Map<Invocation, Invocation>();
+  const unpaired = new Set(oldInvocations);
+  for (const test of tests) {
+    for (const next of newInvocations) {
+      const old = pairs.has(next) ? undefined : [...unpaired].find((one) => test(one, next));
+      if (old === undefined) continue;
+      pairs.set(next, old);
+      unpaired.delete(old);
+    }
+  }
+  return pairs;
+}
+
+function invocationsIn(nodes: readonly AnyStateNode[]): readonly Invocation[] {
+  return nodes.flatMap((node) => node.invoke.map((definition) => ({ node, definition })));
+}
+
+function hasOwnId({ node, definition }: Invocation): boolean {
+  return definition.id !== defaultInvokeId(node.id, node.invoke.indexOf(definition));
+}
+
+function inlineCount(node: AnyStateNode): number {
+  return node.invoke.filter(({ src }) => isInline(src)).length;
+}
+
+function hasStateId(node: AnyStateNode, id: string): boolean {
+  return node.id === id || Object.values(node.states).some((child) => hasStateId(child, id));
+}
+
+function describeInvocation({ id, src, systemId, onSnapshot }: InvokeDefinition) {
+  return { id, src: src as string, systemId, isSynced: Boolean(onSnapshot) };
+}
+
+function inputOf(
+  { id, input }: InvokeDefinition,
+  { context }: AnyMachineSnapshot,
+  self: AnyActorRef,
+) {
+  if (typeof input !== 'function') return input;
+  try {
+    return input({ context, event: absentEvent, self }) as unknown;
+  } catch (cause) {
+    const problem = `the input of the new invocation ${id} cannot be computed`;
+    throw new Error(`${problem} (${(cause as Error).message}); compute it from the context`, {
+      cause,
+    });
+  }
+}
+
+/** Stands for the event that entered a state, which is not stored. */
+const absentEvent = new Proxy(
+  {},
+  {
+    get(): never {
+      throw new Error('an upgrade has no event');
+    },
+  },
+);
+
+/** Machines and reducers have different states, while any activity's state fits another. */
+function classOf({ kind }: HostedLogic): string {
+  return kind === 'effect' ? 'activity' : kind;
+}
+
+function tryTemplate({ machine }: HostedChart, state: PackedMachineState) {
+  try {
+    for (const id of Object.values(state.history ?? {}).flat()) machine.getStateNodeById(id);
+    return templateOf(machine, state.value);
+  } catch {
+    return undefined;
+  }
+}
+
+type Delay = number | string;
+
+function delaysOf(node: AnyStateNode): readonly Delay[] {
+  return [...new Set(node.after.map(({ delay }) => delay as Delay))];
+}
+
+/** Whether one of these transitions is always taken, and each of them exits or re-enters `node`. */
+function alwaysLeaves(node: AnyStateNode, transitions: AnyStateNode['after']): boolean {
+  const isOutside = (target: AnyStateNode | undefined): boolean =>
+    target === undefined || (target !== node && isOutside(target.parent));
+  const leaves = ({ target, reenter }: (typeof transitions)[number]) =>
+    target !== undefined && (reenter || target.every(isOutside));
+  return transitions.some(({ guard }) => guard === undefined) && transitions.every(leaves);
+}
+
+/** Whether any state of a chart has a transition for this event type. */
+function handles(node: AnyStateNode, type: string): boolean {
+  const matches = (descriptor: string) =>
+    descriptor === type ||
+    descriptor === '*' ||
+    (descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1)));
+  if ([...transitionsByEvent(node).keys()].some(matches)) return true;
+  return Object.values(node.states).some((child) => handles(child, type));
+}

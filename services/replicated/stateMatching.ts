@@ -1,0 +1,50 @@
+/** Finds, for each active state after a migration, the state that it continues. */
+import type { AnyStateNode } from 'xstate';
+
+/**
+ * Maps the active states of the new chart to those of the old one. A state continues the one with
+ * its id, or else the one with its name. A state that the old chart does not have at all continues
+ * the state in whose position it stands: it was renamed. Any other state counts as newly entered.
+ * Both lists must be in document order.
+ */
+export function matchStates(
+  oldNodes: readonly AnyStateNode[],
+  newNodes: readonly AnyStateNode[],
+): ReadonlyMap<AnyStateNode, AnyStateNode> {
+  const matches = new Map<AnyStateNode, AnyStateNode>();
+  const unmatched = new Set(oldNodes);
+  const matchBy = (isMatch: (old: AnyStateNode, node: AnyStateNode) => boolean) => {
+    for (const node of newNodes) {
+      const old = matches.has(node) ? undefined : [...unmatched].find((one) => isMatch(one, node));
+      if (old === undefined) continue;
+      matches.set(node, old);
+      unmatched.delete(old);
+    }
+  };
+  const isSibling = (old: AnyStateNode, node: AnyStateNode) =>
+    node.parent !== undefined &&
+    old.parent !== undefined &&
+    matches.get(node.parent) === old.parent;
+  const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
+  matchBy((old, node) => old.parent === undefined && node.parent === undefined);
+  matchBy((old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)));
+  // The state was moved into or out of another one, or its parent was renamed.
+  matchBy((old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes));
+  matchBy((old, node) => old.key === node.key && isSibling(old, node));
+  matchBy(
+    (old, node) =>
+      isSibling(old, node) &&
+      (old.key === node.key || !Object.hasOwn(old.parent!.states, node.key)),
+  );
+  return matches;
+}
+
+function hasPath(root: AnyStateNode, path: readonly string[]): boolean {
+  let node: AnyStateNode | undefined = root;
+  for (const key of path) node = node?.states[key];
+  return node !== undefined;
+}
+
+function isAmbiguous(node: AnyStateNode, nodes: readonly AnyStateNode[]): boolean {
+  return nodes.some((other) => other !== node && other.key === node.key);
+}
