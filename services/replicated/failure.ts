@@ -12,6 +12,7 @@ import {
   type InstanceFailure,
   parseAddress,
 } from './state/instance.js';
+import { finalMessage } from './state/instanceCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Delivery } from './stepResult.js';
 
@@ -63,7 +64,8 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   }
   let activityNumber = lastNumber;
   const activities = failure.activities.map((activity) => {
-    const { claim: _, ...unclaimed } = activity;
+    // The idempotency key stays, and the activity may fail as often as at first.
+    const { claim: _, failures: _failures, ...unclaimed } = activity;
     return { ...unclaimed, number: ++activityNumber };
   });
   const text = JSON.stringify({ ...parseState(instance.text), status: 'active' });
@@ -76,7 +78,7 @@ export function inactiveInstanceError({
   failure,
   reason,
 }: Pick<Instance, 'address' | 'failure' | 'reason'>): Error {
-  if (failure === undefined) return new Error(`${address} is final: it accepts no more events`);
+  if (failure === undefined) return new Error(finalMessage(address));
   const remedy = 'retry() resumes it, forget() removes it';
   return new Error(`${address} has failed (${unpackError(reason).message}): ${remedy}`);
 }

@@ -1,12 +1,9 @@
 /**
- * Applies events, timers and activity outcomes to the instances of one server. Each step is
- * computed as a draft and stored only if it succeeds. Every change follows from the log.
+ * Applies events, messages, timers and activity outcomes to the instances of one server. Each step
+ * is computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
-
-import { findPendingActivity } from './activities/activityRunner.js';
-import type { SettleCommand } from './activities/systemCommand.js';
-import { Watchers } from './changes/changeFeed.js';
-import type { InstanceUpdate } from './changes/watchable.js';
+import { findClaimedActivity, replaceActivity, scheduleRetry } from './activities/claims.js';
+import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
 import { markFailed, restoreFailed } from './failure.js';
 import {
   beginDraft,
@@ -16,135 +13,27 @@ import {
   removeTimer,
   stepDraft,
 } from './instanceDraft.js';
-import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
-import { describeEvent, type PackedState, parseState } from './packing/packedState.js';
+import { InstanceViews } from './instanceViews.js';
+import type { MachineRelease, Releases } from './machineVersions.js';
+import { isMessageEvent, MessageDelivery } from './messages/messageDelivery.js';
+import type { UndeliveredEvent } from './messages/sendToInstance.js';
+import { type Packed, unpack } from './packing/pack.js';
+import { describeEvent, parseState } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import { type Activity, addressOf, type Instance, type Timer } from './state/instance.js';
 import {
+  type EventOutcome,
   type InstanceCommand,
+  type InstanceResult,
   type InstanceView,
-  type ReleaseTag,
   resolveAddress,
+  type SendCommand,
+  type SendResult,
   unpackEvent,
 } from './state/instanceCommand.js';
-import { InstanceStore } from './state/instanceStore.js';
+import { shortened } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
-import {
-  countIncompatible,
-  type UpgradeCheckResult,
-  type UpgradeQuery,
-  upgradeProblem,
-} from './upgrade.js';
-import { type StepContext, seedOf } from './validation/stepContext.js';
-
-/**
- * Read access to the instances. Each state is returned in the format of the active machine version.
- */
-export class InstanceViews {
-  readonly watchers = new Watchers();
-  readonly #releases: Releases;
-  readonly #isSimulated: boolean;
-  #store = new InstanceStore();
-  /** The latest log time, in ms. */
-  protected logTimeMs = 0;
-
-  constructor(releases: Releases, isSimulated: boolean) {
-    this.#releases = releases;
-    this.#isSimulated = isSimulated;
-  }
-
-  get store(): InstanceStore {
-    return this.#store;
-  }
-
-  install(store: InstanceStore): void {
-    this.#store = store;
-    this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
-  }
-
-  /**
-   * Returns the version of the machines that the log uses, or `fallbackVersion` if it has none yet.
-   * Throws if this server lacks that version.
-   */
-  release(fallbackVersion = this.#releases.newest.version): MachineRelease {
-    return this.#releases.get(this.#store.release || fallbackVersion);
-  }
-
-  /** The tag for responses, which says which version of the machines the log uses. */
-  get releaseTag(): ReleaseTag {
-    const { release } = this.#store;
-    return release > 1 ? { release } : {};
-  }
-
-  viewOf(instance: Instance): InstanceView {
-    return { version: instance.version, snapshot: this.#stateOf(instance), ...this.releaseTag };
-  }
-
-  updateOf(address: string): InstanceUpdate {
-    const instance = this.#store.get(address);
-    const state = instance === undefined ? undefined : this.#stateForWatchers(instance);
-    const version = instance?.version ?? this.#store.version;
-    return { version, state, emitted: [], ...this.releaseTag };
-  }
-
-  /**
-   * Counts the instances whose state the new version cannot resolve. Each call scans one batch of
-   * the instance table, starting at `page`.
-   */
-  checkUpgrade({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
-    const { version, release, table } = this.#store;
-    if (upgrade <= release) return { unfit: {}, version };
-    if (!this.#releases.has(upgrade)) {
-      const reason = `the leader has version ${this.#releases.newest.version} of the machines`;
-      throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
-    }
-    const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
-    const unfit = this.#countIncompatible(instances, upgrade);
-    return { unfit, version, ...(next === undefined ? {} : { next }) };
-  }
-
-  /**
-   * Throws if an instance that has changed after change number `since` is incompatible with version
-   * `upgrade` of the machines.
-   */
-  assertUpgradable(upgrade: number, since: number): void {
-    const { rules, table } = this.#store;
-    // Skip the check while the log uses version 1 of the step semantics. Servers of this package's
-    // first release do not make this check, and all servers must reach the same result.
-    if (rules === 1) return;
-    const changedInstances = function* () {
-      for (const instance of table.instances()) if (instance.version > since) yield instance;
-    };
-    const problem = upgradeProblem(upgrade, this.#countIncompatible(changedInstances(), upgrade));
-    if (problem !== undefined) throw new Error(problem);
-  }
-
-  #countIncompatible(instances: Iterable<Instance>, upgrade: number) {
-    const release = this.#releases.get(upgrade);
-    return countIncompatible(instances, release, this.stepContext(this.logTimeMs, 0));
-  }
-
-  protected stepContext(logTimeMs: number, seed: number): StepContext {
-    return { at: logTimeMs, seed, isSimulated: this.#isSimulated };
-  }
-
-  #stateOf(instance: Instance): PackedState {
-    const state = migratedStateOf(this.release(), instance, this.stepContext(this.logTimeMs, 0));
-    return instance.reason === undefined ? state : { ...state, error: instance.reason };
-  }
-
-  /**
-   * Returns the state to send to watchers. If the migration fails, returns an error state instead
-   * of throwing, because a watcher must not interrupt `apply`.
-   */
-  #stateForWatchers(instance: Instance): PackedState {
-    try {
-      return this.#stateOf(instance);
-    } catch (error) {
-      return { ...parseState(instance.text), status: 'error', error: (error as Error).message };
-    }
-  }
-}
+import { seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {
   readonly releases: Releases;
@@ -153,42 +42,129 @@ export interface InstanceStepsOptions {
   readonly isSimulated?: boolean | undefined;
 }
 
+export interface StepListener {
+  onFailure(instance: Instance): void;
+  /** Called after a step that has plain function actions, or events for its activities. */
+  onLeaderWork(draft: Draft): void;
+}
+
 interface EventSource {
-  readonly at: number;
+  /** Seeds the step's random numbers. */
   readonly number: number;
   readonly activity?: Activity;
 }
 
 export class InstanceSteps extends InstanceViews {
+  readonly messages = new MessageDelivery(this);
   readonly #finalKeptMs: number;
-  readonly #onFailure: (instance: Instance) => void;
+  readonly #listener: StepListener;
 
   constructor(
     { releases, finalKeptMs, isSimulated = false }: InstanceStepsOptions,
-    onFailure: (instance: Instance) => void,
+    listener: StepListener,
   ) {
     super(releases, isSimulated);
-    this.#onFailure = onFailure;
+    this.#listener = listener;
     this.#finalKeptMs = finalKeptMs;
   }
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
-  send(command: InstanceCommand, index: number, logTimeMs: number): InstanceView {
+  send(command: InstanceCommand, index: number, logTimeMs: number): InstanceResult {
+    const address = this.#prepare(command, logTimeMs);
+    unpackEvent(command);
+    // Fire this instance's overdue timers before the event, even if that exceeds the limit on
+    // timers per log entry.
+    this.#fireInstanceTimers(address, logTimeMs);
+    const draft = this.#applyEvent(address, command.event as never, seedOf(index, address));
+    const view = this.#viewAfter(draft);
+    if (!this.store.hasLevel4) return { index, ...view };
+    return { index, ...view, at: logTimeMs, handled: draft.handled };
+  }
+
+  /** Applies a batch of events, unless its id has been seen. Throws only if nothing was applied. */
+  sendBatch(command: SendCommand, index: number, logTimeMs: number): SendResult {
+    const address = this.#prepare(command, logTimeMs);
+    const { store } = this;
+    const { id, start, events } = command;
+    this.#fireInstanceTimers(address, logTimeMs);
+    const receipt = id === undefined ? undefined : store.receipts.get(address, id);
+    if (receipt !== undefined) {
+      const { address: _, id: _id, ...first } = receipt;
+      return { ...first, ...this.#presentView(address), duplicate: true };
+    }
+    if (id !== undefined) store.receipts.reserve(logTimeMs);
+    const isCreated = start !== undefined && store.get(address) === undefined;
+    if (isCreated) {
+      const input = start.input === undefined ? undefined : { value: unpack(start.input, 'input') };
+      this.#store(this.#begin(address, input, this.#draftOptions(seedOf(index, address))));
+    }
+    const outcomes = events.map((event, position): EventOutcome => {
+      try {
+        unpackEvent({ event });
+        const seed = seedOf(index, `${position} ${address}`);
+        return { handled: this.#applyEvent(address, event, seed).handled };
+      } catch (thrown) {
+        return { error: toError(thrown).message };
+      }
+    });
+    const created = isCreated ? { created: true as const } : {};
+    if (id !== undefined) {
+      const fields = { address, id, at: logTimeMs, index };
+      store.receipts.add({ ...fields, outcomes: shortened(outcomes), ...created });
+    }
+    return { index, outcomes, ...created, ...this.#presentView(address) };
+  }
+
+  /** Does what precedes every event from a client, and returns the address of its instance. */
+  #prepare(command: InstanceCommand | SendCommand, logTimeMs: number): string {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
     this.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     const { machine, key } = resolveAddress(command, release.machines);
-    unpackEvent(command);
-    const delivery: Delivery = { event: command.event as never };
-    const address = addressOf(machine.name, key);
-    // Fire this instance's overdue timers before the event, even if that exceeds the limit on
-    // timers per log entry.
-    this.#fireInstanceTimers(address, logTimeMs);
-    const options = this.#draftOptions(logTimeMs, seedOf(index, address));
-    const instance = this.store.get(address);
-    if (instance === undefined) return this.#createInstance(release, address, delivery, options);
-    const draft = stepDraft(release, instance, delivery, options);
-    return draft.isChanged ? this.#storeDraft(draft) : this.viewOf(instance);
+    return addressOf(machine.name, key);
+  }
+
+  #presentView(address: string): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
+    const { version, state } = this.updateOf(address);
+    return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
+  }
+
+  #viewAfter({ address, isChanged, state }: Draft): InstanceView {
+    const instance = this.store.get(address)!;
+    if (!isChanged) return this.viewOf(instance);
+    return { version: instance.version, snapshot: state, ...this.releaseTag };
+  }
+
+  // ---- messages
+
+  /** Applies a message like an event from a client. Returns the reason if it is rejected. */
+  receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined {
+    // A server that lacks the log's version of the machines must stop, not reject the message.
+    this.store.release = this.release().version;
+    this.#fireInstanceTimers(address, this.logTimeMs);
+    try {
+      this.#applyEvent(address, event, seedOf(this.logTimeMs, address));
+      return undefined;
+    } catch (thrown) {
+      const instance = this.store.get(address);
+      if (instance === undefined) return 'threw';
+      this.reportRejection(address, event, toError(thrown));
+      if (instance.failure !== undefined) return 'failed';
+      return parseState(instance.text).status === 'active' ? 'threw' : 'final';
+    }
+  }
+
+  /** Tells the watchers of an existing instance about a rejected event, as a change. */
+  reportRejection(address: string, event: Packed, error: Error): void {
+    const { lastNumber } = this.store;
+    this.store.change({ ...this.store.get(address)!, lastNumber });
+    this.#notifyRejection(address, event, error);
+  }
+
+  #notifyRejection(address: string, event: Packed, error: Error): void {
+    const { version, state } = this.updateOf(address);
+    const rejected = { event: describeEvent(event), error };
+    this.watchers.notify({ address, version, text: JSON.stringify(state), emitted: [], rejected });
   }
 
   // ---- activities
@@ -198,32 +174,59 @@ export class InstanceSteps extends InstanceViews {
    * claimed it.
    */
   settle(outcome: SettleCommand, logTimeMs: number): void {
-    const { number, token } = outcome;
-    const pending = findPendingActivity(this.store, number);
-    if (pending === undefined || pending.activity.claim?.token !== token) return;
+    const pending = findClaimedActivity(this.store, outcome);
+    if (pending === undefined) return;
+    if (outcome.retryInMs !== undefined && this.store.hasLevel4) {
+      return scheduleRetry(this.store, pending, logTimeMs + outcome.retryInMs);
+    }
     const { instance, activity } = pending;
     const activities = instance.activities.filter((other) => other !== activity);
     const delivery =
       outcome.error === undefined
         ? activityDelivery(activity, 'done', outcome.output)
         : activityDelivery(activity, 'error', outcome.error);
-    const source = { at: logTimeMs, number, activity };
+    const source = { number: outcome.number, activity };
     this.#applyInternalEvent({ ...instance, activities }, delivery, source);
+  }
+
+  /** Applies the reports of a running activity in order, for as long as it runs. */
+  report(command: ReportCommand): void {
+    const { store } = this;
+    for (const [position, { kind, value }] of command.reports.entries()) {
+      const pending = findClaimedActivity(store, command);
+      const reports = command.after + position;
+      if (pending === undefined || (pending.activity.claim!.reports ?? 0) !== reports) return;
+      const claim = { ...pending.activity.claim!, reports: reports + 1 };
+      const { instance, activity } = replaceActivity(store, pending, {
+        ...pending.activity,
+        claim,
+      });
+      const source = { number: instance.version };
+      this.#applyInternalEvent(instance, activityDelivery(activity, kind, value), source);
+    }
+  }
+
+  /** Applies an event from a plain function action, if its instance is still active here. */
+  relay(address: string, delivery: Delivery, index: number): void {
+    const instance = this.store.isServed(address) ? this.store.get(address) : undefined;
+    if (instance === undefined || parseState(instance.text).status !== 'active') return;
+    this.#applyInternalEvent(instance, delivery, { number: index });
   }
 
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
    * failed activity. Throws, with no effect, if the instance fails again.
    */
-  retry(instance: Instance, index: number, logTimeMs: number): InstanceView {
+  retry(instance: Instance, index: number): InstanceView {
     const { address } = instance;
     const { store } = this;
     const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
     if (event !== undefined) {
-      const options = { ...this.#draftOptions(logTimeMs, seedOf(index, address)), lastNumber };
+      const options = { ...this.#draftOptions(seedOf(index, address)), lastNumber };
       const delivery = { event, to: instance.failure?.to };
       const draft = stepDraft(this.release(), restored, delivery, options);
-      if (draft.isChanged) return this.#storeDraft(draft);
+      this.#store(draft);
+      if (draft.isChanged) return this.#viewAfter(draft);
     }
     const after = store.change({ ...restored, lastNumber });
     const { version, text } = after;
@@ -241,9 +244,10 @@ export class InstanceSteps extends InstanceViews {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
     for (let fired = 0; fired < firedMax; fired++) {
-      const due = this.store.earliestTimer();
-      if (due === undefined || due.timer.dueMs > logTimeMs || due.timer.number > lastNumber) return;
-      this.#fireTimer(due.instance, due.timer, logTimeMs);
+      if (!this.store.hasDueTimer(logTimeMs)) return;
+      const due = this.store.earliestTimer()!;
+      if (due.timer.number > lastNumber) return;
+      this.#fireTimer(due.instance, due.timer);
     }
   }
 
@@ -271,40 +275,63 @@ export class InstanceSteps extends InstanceViews {
   }
 
   #fireInstanceTimers(address: string, logTimeMs: number): void {
+    if (!this.store.hasDueTimer(logTimeMs)) return;
     const due = this.store.get(address)?.timers.filter(({ dueMs }) => dueMs <= logTimeMs) ?? [];
     for (const { number } of due.toSorted(byDeadline)) {
       const instance = this.store.get(address);
       // An earlier timer may have cancelled this one or removed the instance.
       const timer = instance?.timers.find((other) => other.number === number);
-      if (timer !== undefined) this.#fireTimer(instance!, timer, logTimeMs);
+      if (timer !== undefined) this.#fireTimer(instance!, timer);
     }
   }
 
-  #fireTimer(instance: Instance, timer: Timer, logTimeMs: number): void {
+  #fireTimer(instance: Instance, timer: Timer): void {
     if (timer.event === undefined) return this.#expire(instance);
     const delivery = { event: timer.event, to: timer.to };
     const timers = removeTimer(instance.timers, timer);
     const { number } = timer;
-    this.#applyInternalEvent({ ...instance, timers }, delivery, { at: logTimeMs, number });
+    this.#applyInternalEvent({ ...instance, timers }, delivery, { number });
   }
 
   // ---- steps
 
-  #createInstance(
+  /** Applies an event, and begins the instance if needed. Has no effect if it throws. */
+  #applyEvent(address: string, event: Packed, seed: number): Draft {
+    const release = this.release();
+    const options = this.#draftOptions(seed);
+    const instance = this.store.get(address);
+    const draft =
+      instance === undefined
+        ? this.#draftFirstEvent(release, address, { event }, options)
+        : stepDraft(release, instance, { event }, options);
+    this.#store(draft);
+    return draft;
+  }
+
+  #draftFirstEvent(
     release: MachineRelease,
     address: string,
     delivery: Delivery,
     options: DraftOptions,
-  ): InstanceView {
+  ): Draft {
+    const initial = this.#begin(address, undefined, options);
+    // A machine whose initial state is final receives no event.
+    if (initial.state.status !== 'active') return { ...initial, handled: false };
+    const { lastNumber } = initial;
+    return joinDrafts(initial, stepDraft(release, initial, delivery, { ...options, lastNumber }));
+  }
+
+  #begin(address: string, input: { readonly value: unknown } | undefined, options: DraftOptions) {
     if (this.store.instanceCount >= limits.instancesMax) {
       throw new Error(`the limit of ${limits.instancesMax} instances is reached`);
     }
-    const initial = beginDraft(release, address, undefined, options);
-    // A machine whose initial state is final receives no event.
-    if (initial.state.status !== 'active') return this.#storeDraft(initial);
-    const { lastNumber } = initial;
-    const next = stepDraft(release, initial, delivery, { ...options, lastNumber });
-    return this.#storeDraft(joinDrafts(initial, next));
+    try {
+      return beginDraft(this.release(), address, input, options);
+    } catch (cause) {
+      if (input !== undefined || !(cause instanceof TypeError)) throw cause;
+      const remedy = 'if the machine needs input, call start({ input }) first';
+      throw new Error(`${address} cannot begin (${cause.message}); ${remedy}`, { cause });
+    }
   }
 
   /**
@@ -312,46 +339,61 @@ export class InstanceSteps extends InstanceViews {
    * or activity from the instance. If the machine throws, the error is reported to watchers.
    */
   #applyInternalEvent(instance: Instance, delivery: Delivery, source: EventSource): void {
-    const { at: logTimeMs, number, activity } = source;
+    const { number, activity } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
     // Look up the version of the machines outside the `try`: a server that lacks that version must
     // stop instead of rejecting the event.
     const release = this.release();
     try {
-      const options = this.#draftOptions(logTimeMs, seedOf(-number, address));
+      const options = this.#draftOptions(seedOf(-number, address));
       const draft = stepDraft(release, instance, delivery, options);
-      if (draft.isChanged) this.#storeDraft(draft);
-      else this.store.change({ ...instance, lastNumber });
+      if (!draft.isChanged) this.store.change({ ...instance, lastNumber });
+      this.#store(draft);
     } catch (thrown) {
-      const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+      const error = toError(thrown);
       const isFailure = this.store.rules > 1;
       const after = isFailure ? markFailed(instance, { delivery, error, activity }) : instance;
-      const { version } = this.store.change({ ...after, lastNumber });
-      if (isFailure) this.#onFailure(after);
-      const rejected = { event: describeEvent(delivery.event), error };
-      const text = JSON.stringify(this.updateOf(address).state);
-      this.watchers.notify({ address, version, text, emitted: [], rejected });
+      this.store.change({ ...after, lastNumber });
+      if (isFailure) this.#listener.onFailure(after);
+      this.#notifyRejection(address, delivery.event, error);
     }
   }
 
-  #draftOptions(logTimeMs: number, seed: number): DraftOptions {
+  #draftOptions(seed: number): DraftOptions {
     const { rules, lastNumber } = this.store;
-    const stepContext = this.stepContext(logTimeMs, seed);
+    // Commands that a router has batched share their log index, but not the store's version.
+    const salt = this.store.hasLevel4 ? Math.imul(this.store.version, 0x9e3779b1) : 0;
+    const stepContext = this.stepContext(this.logTimeMs, (seed ^ salt) >>> 0);
     return { stepContext, rules, finalKeptMs: this.#finalKeptMs, lastNumber };
   }
 
-  #storeDraft(draft: Draft): InstanceView {
-    const { address, state, text, timers, activities, emitted, lastNumber } = draft;
+  /** Stores a draft if it changes anything, and passes on what the step asks for. */
+  #store(draft: Draft): void {
+    if (draft.isChanged) this.#storeChange(draft);
+    if (draft.effects.length + draft.activityEvents.length > 0) this.#listener.onLeaderWork(draft);
+  }
+
+  #storeChange(draft: Draft): void {
+    const { address, text, timers, activities, lastNumber } = draft;
     if (this.store.timerCount + timers.length > limits.timersMax) {
       throw new Error(`the limit of ${limits.timersMax} pending timers is reached`);
     }
+    let { emitted } = draft;
+    if (emitted.some(isMessageEvent)) {
+      this.messages.send(address, emitted.filter(isMessageEvent), this.release());
+      emitted = emitted.filter((event) => !isMessageEvent(event));
+    }
     const { release } = this.store;
     const next = { address, text, timers, activities, lastNumber, release };
+    const previous = this.store.get(address)?.version;
     const { version } = this.store.change(next);
-    this.watchers.notify({ address, version, text, emitted });
-    return { version, snapshot: state, ...this.releaseTag };
+    this.watchers.notify({ address, version, previous, text, emitted });
   }
+}
+
+function toError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
 
 function byDeadline(a: Timer, b: Timer): number {

@@ -12,15 +12,13 @@ import {
   type AppliedEntry,
   CannotApply,
   type IncrementalRestore,
-  type StateMachine,
 } from '../../actors/applying/stateMachine.js';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
-import {
-  type ActivityExecutor,
-  ActivityRunner,
-  claimActivities,
-  type PendingActivity,
-} from './activities/activityRunner.js';
+import type { Shardable, ShardPiece } from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
+import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
+import { claimActivities } from './activities/claims.js';
+import { type ActionErrorListener, runLeaderActions } from './activities/leaderActions.js';
 import {
   type OperatorCommand,
   parseSystemCommand,
@@ -35,9 +33,11 @@ import {
 } from './changes/watchable.js';
 import { assertSameDigest, RecentDigests, StateChecks } from './divergenceDetection.js';
 import { describeFailure, listFailures } from './failure.js';
+import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
-import { unpack } from './packing/pack.js';
+import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
+import { Courier, type RouteCommand } from './messages/courier.js';
 import { limits } from './sandbox/limits.js';
 import {
   adoptNewestRules,
@@ -46,8 +46,11 @@ import {
   type ReleaseAndRules,
   rulesUpgradeCommand,
 } from './semanticsVersions.js';
-import { addressOf, formatDigest, parseAddress } from './state/instance.js';
+import { shardsOfRequest } from './sharding/shardsOfRequest.js';
+import { dropShards, exportShards, importShards } from './sharding/shardTransfer.js';
+import { addressOf, formatDigest } from './state/instance.js';
 import {
+  earlierReleaseReason,
   type InstanceChanges,
   type InstanceCommand,
   type InstanceQuery,
@@ -55,6 +58,7 @@ import {
   type InstanceView,
   resolveAddress,
 } from './state/instanceCommand.js';
+import { shardCount } from './state/shards.js';
 import type { UpgradeQuery } from './upgrade.js';
 
 /** Options for hosting instances. They must be identical on every server. */
@@ -63,9 +67,18 @@ export interface InstancesOptions extends InstanceStepsOptions {
   readonly compareEveryMs: number;
   /** Runs activities. The default awaits their promises. */
   readonly doWork?: ActivityExecutor | undefined;
+  readonly onActionError?: ActionErrorListener | undefined;
 }
 
-type InstancesStateMachine = StateMachine<
+/** What a server does only while it leads. */
+interface LeaderTasks {
+  readonly leaderContext: Office<SystemCommand>;
+  readonly runner: ActivityRunner;
+  readonly courier: Courier;
+  readonly checks: StateChecks;
+}
+
+type InstancesStateMachine = Shardable<
   InstanceCommand | SystemCommand,
   InstanceResult | { readonly index: number },
   InstanceQuery,
@@ -73,6 +86,7 @@ type InstancesStateMachine = StateMachine<
 >;
 
 export class Instances implements InstancesStateMachine, Watchable {
+  readonly shardCount = shardCount;
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
   readonly #changeFeed: ChangeFeed;
@@ -80,30 +94,47 @@ export class Instances implements InstancesStateMachine, Watchable {
   #onFailure: (failed: FailedInstance) => void = () => {};
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
-  /** The leader's activity runner and state checks. Set only while this server is the leader. */
-  #leaderTasks: { readonly runner: ActivityRunner; readonly checks: StateChecks } | undefined;
+  #leaderTasks: LeaderTasks | undefined;
+  #lastIndex = 0;
+  /** Set by sharding: which shards this group serves, and how to reach the others. */
+  #serves: ((shard: number) => boolean) | undefined;
+  #route: RouteCommand | undefined;
 
   constructor(options: InstancesOptions) {
     this.#options = options;
-    this.#steps = new InstanceSteps(options, (instance) => {
-      if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
+    this.#steps = new InstanceSteps(options, {
+      onFailure: (instance) => {
+        if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
+      },
+      onLeaderWork: (draft) => this.#doLeaderWork(draft),
     });
     this.#changeFeed = new ChangeFeed(this.#steps);
   }
 
   apply(command: InstanceCommand | SystemCommand, entry: AppliedEntry): InstanceResult {
     const { index, at: logTimeMs } = entry;
+    this.#lastIndex = index;
     try {
       const systemCommand = parseSystemCommand(command);
       if (systemCommand === undefined) {
-        return { index, ...this.#steps.send(command as InstanceCommand, index, logTimeMs) };
+        return this.#steps.send(command as InstanceCommand, index, logTimeMs);
+      }
+      if (systemCommand.duty === 'send') {
+        if (!this.#steps.store.hasLevel4) throw new Error(`send: ${earlierReleaseReason}`);
+        return this.#steps.sendBatch(systemCommand, index, logTimeMs) as InstanceResult;
       }
       return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceResult;
     } finally {
+      this.#finishEntry();
       this.#digests.record(index, this.#steps.store.digest);
       this.#leaderTasks?.checks.schedule();
-      this.#leaderTasks?.runner.reconcile();
     }
+  }
+
+  #finishEntry(): void {
+    this.#steps.messages.finishEntry();
+    this.#leaderTasks?.runner.reconcile();
+    this.#leaderTasks?.courier.reconcile();
   }
 
   query(query: InstanceQuery & { readonly watch: true }): InstanceChanges;
@@ -112,15 +143,17 @@ export class Instances implements InstancesStateMachine, Watchable {
     query[localInstances]?.(this);
     const { upgrade, page } = query as Partial<UpgradeQuery>;
     if (upgrade !== undefined) return this.#steps.checkUpgrade({ upgrade, page: page! }) as never;
+    if ('scan' in query) return scanInstances(this.#steps, query as unknown as ScanQuery) as never;
     const address = this.#addressOf(query);
     if (query.watch === true) return this.#changeFeed.read(address, validateAfter(query));
     const instance = this.#steps.store.get(address);
     return instance === undefined ? undefined : this.#steps.viewOf(instance);
   }
 
-  tick(logTimeMs: number): void {
+  tick(logTimeMs: number, index = this.#lastIndex): void {
+    this.#lastIndex = index;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
-    this.#leaderTasks?.runner.reconcile();
+    this.#finishEntry();
   }
 
   dueMs(): number | undefined {
@@ -140,6 +173,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   beginRestore(): IncrementalRestore {
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
+      if (this.#serves !== undefined) store.setServed(this.#serves);
       this.#steps.install(store);
     });
   }
@@ -166,22 +200,78 @@ export class Instances implements InstancesStateMachine, Watchable {
   lead(leaderContext: Office<InstanceCommand | SystemCommand>): LeaveOffice {
     const { releases, compareEveryMs, doWork } = this.#options;
     const { version } = releases.newest;
-    // An empty log starts at the newest version of the machines.
-    if (this.#steps.store.release === 0 && version > 1) {
+    const getStore = () => this.#steps.store;
+    // An empty log starts at the newest version of the machines. A group without shards takes its
+    // version from the first shards that arrive.
+    if (getStore().release === 0 && version > 1 && getStore().servesAnyShard) {
       leaderContext.propose({ duty: 'upgrade', release: version });
     }
-    const getActivityIndex = () => this.#steps.store.activities;
-    const runner = new ActivityRunner(leaderContext, getActivityIndex, doWork);
+    const runner = new ActivityRunner({
+      leaderContext,
+      getStore,
+      executor: doWork,
+      logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
+      getLogTimeMs: () => this.#steps.logTimeMs,
+    });
+    const courier = new Courier(leaderContext, getStore, this.#route);
     const checks = new StateChecks(leaderContext, this.#digests, compareEveryMs);
-    this.#leaderTasks = { runner, checks };
-    const cancel = adoptNewestRules(leaderContext, () => this.#steps.store);
+    this.#leaderTasks = { leaderContext, runner, courier, checks };
+    const cancel = adoptNewestRules(leaderContext, getStore);
     return () => {
       cancel();
       this.#leaderTasks = undefined;
       runner.stop();
+      courier.stop();
       checks.stop();
     };
   }
+
+  #doLeaderWork({ address, activities, activityEvents, effects }: Draft): void {
+    if (this.#leaderTasks === undefined) return;
+    const { leaderContext, runner } = this.#leaderTasks;
+    const { onActionError = () => {} } = this.#options;
+    if (effects.length > 0) runLeaderActions(leaderContext, address, effects, onActionError);
+    runner.reconcile();
+    for (const { actor, event } of activityEvents) {
+      const receiver = activities.find((activity) => activity.actor === actor);
+      if (receiver !== undefined) runner.send(receiver.number, event);
+    }
+  }
+
+  // ---- sharding
+
+  shardsOf(request: unknown): readonly number[] {
+    return shardsOfRequest(request);
+  }
+
+  whenServing(serves: (shard: number) => boolean): void {
+    this.#serves = serves;
+    this.#steps.store.setServed(serves);
+    this.#leaderTasks?.runner.reconcile();
+    this.#leaderTasks?.courier.reconcile();
+  }
+
+  whenRouting(route: RouteCommand): void {
+    this.#route = route;
+  }
+
+  give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece {
+    return exportShards(this.#steps.store, this.#lastIndex, { shards, from, bytesMax });
+  }
+
+  take(chunk: Uint8Array, index: number): void {
+    const { store, watchers } = this.#steps;
+    const { release } = store;
+    const arrived = importShards(store, chunk, index);
+    if (release !== 0 && release !== store.release) watchers.recent.reset(store.version);
+    watchers.recent.addArrival({ ...arrived, version: store.version });
+  }
+
+  drop(shards: Shards): void {
+    dropShards(this.#steps.store, shards);
+  }
+
+  // ---- watches
 
   watch(query: InstanceQuery, respond: (changes: InstanceChanges) => void) {
     if (query.watch !== true) throw new Error('only a query with watch: true can be watched');
@@ -214,19 +304,27 @@ export class Instances implements InstancesStateMachine, Watchable {
 
   /** Applies a system command, and returns the fields of its result other than `index`. */
   #applySystemCommand(
-    command: SystemCommand,
-    { index, term, at: logTimeMs }: AppliedEntry,
+    command: Exclude<SystemCommand, { readonly duty: 'send' }>,
+    entry: AppliedEntry,
   ): Partial<InstanceView> | undefined {
+    const { index, term, at: logTimeMs } = entry;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     switch (command.duty) {
-      case 'claim': {
-        const claimedActivities = claimActivities(this.#steps.store, command.numbers, {
-          term,
-          token: index,
-        });
-        for (const pending of claimedActivities) this.#startClaimed(pending);
+      case 'claim':
+        for (const pending of claimActivities(this.#steps.store, command.numbers, entry)) {
+          this.#leaderTasks?.runner.start(pending);
+        }
         return undefined;
-      }
+      case 'report':
+        return void this.#steps.report(command);
+      case 'relay':
+        return void this.#steps.relay(command.address, command.delivery, index);
+      case 'deliver':
+        return void this.#steps.messages.accept(command.messages);
+      case 'delivered':
+        return void this.#steps.messages.confirm(command.watermarks);
+      case 'flush':
+        return void this.#steps.messages.flush();
       case 'settle':
         this.#steps.settle(command, logTimeMs);
         return undefined;
@@ -239,15 +337,15 @@ export class Instances implements InstancesStateMachine, Watchable {
         this.#upgrade(decodeRelease(command.release), command.since);
         return undefined;
       default:
-        return this.#applyOperatorCommand(command, index, logTimeMs);
+        return this.#applyOperatorCommand(command, index);
     }
   }
 
-  #applyOperatorCommand(command: OperatorCommand, index: number, logTimeMs: number) {
+  #applyOperatorCommand(command: OperatorCommand, index: number) {
     const { duty: action, ...query } = command;
     const { store } = this.#steps;
     if (store.rules === 1) {
-      throw new Error(`${action}: a server of the cluster runs an earlier release of raftchart`);
+      throw new Error(`${action}: ${earlierReleaseReason}`);
     }
     const address = this.#addressOf(query);
     const instance = store.get(address);
@@ -256,24 +354,7 @@ export class Instances implements InstancesStateMachine, Watchable {
       return { version: store.version };
     }
     if (instance === undefined) throw new Error(`there is no instance ${address}`);
-    return this.#steps.retry(instance, index, logTimeMs);
-  }
-
-  /**
-   * Starts a claimed activity if this server is the leader, because only the leader runs
-   * activities.
-   */
-  #startClaimed({ instance, activity }: PendingActivity): void {
-    if (this.#leaderTasks === undefined) return;
-    const { number, source, input, claim } = activity;
-    const { machine } = parseAddress(instance.address);
-    this.#leaderTasks.runner.start({
-      number,
-      token: claim!.token,
-      input: unpack(input, 'input'),
-      work: this.#steps.release().machines.get(machine)?.activityFunction(source),
-      title: `activity ${activity.id} of ${instance.address}`,
-    });
+    return this.#steps.retry(instance, index);
   }
 
   #upgrade({ release: version, rules }: ReleaseAndRules, since: number | undefined): void {

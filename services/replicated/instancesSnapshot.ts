@@ -6,10 +6,13 @@
  * - a header: `{"format":"raftchart instances","formatVersion":1,"version":…,"lastNumber":…,
  *   "release":…,"size":…}`, where `release` also encodes the rules (`semanticsVersions.ts`)
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
+ * - from feature level 4 on, one line per receipt, waiting message and message watermark, as an
+ *   object with that one field
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
 import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
 import type { Releases } from './machineVersions.js';
+import { isNumberedMessage, isWatermark } from './messages/outbox.js';
 import type { Packed } from './packing/pack.js';
 import { decodeRelease, encodeRelease } from './semanticsVersions.js';
 import {
@@ -26,6 +29,7 @@ import {
   InstanceStore,
   type StoreCounters,
 } from './state/instanceStore.js';
+import type { Receipt } from './state/receipts.js';
 
 const format = 'raftchart instances';
 const formatVersion = 1;
@@ -35,6 +39,9 @@ const chunkLength = 64 * 1024;
  * can be as large as commands.
  */
 const lineBytesMax = 512 * 1024 * 1024;
+
+/** Idle instances share this array. */
+const none: readonly never[] = [];
 
 const encoder = new TextEncoder();
 
@@ -58,12 +65,48 @@ function* snapshotChunks(view: FrozenInstanceStore): Generator<Uint8Array> {
 }
 
 function* snapshotLines(store: FrozenInstanceStore): Generator<string> {
-  const { table, version, lastNumber, ...releaseAndRules } = store;
+  const { table, version, lastNumber } = store;
   const { size } = table;
-  const release = encodeRelease(releaseAndRules);
-  yield `${JSON.stringify({ format, formatVersion, version, lastNumber, release, size })}\n`;
-  for (const instance of table.instances()) yield `${linePrefix(instance)}\t${instance.text}\n`;
+  const release = encodeRelease(store);
+  const header = { format, formatVersion, version, lastNumber, release, size };
+  const counters = optionalCounters.flatMap((name) => (store[name] ? [[name, store[name]]] : []));
+  yield `${JSON.stringify({ ...header, ...Object.fromEntries(counters) })}\n`;
+  for (const instance of table.instances()) yield `${instanceLine(instance)}\n`;
+  for (const receipt of store.receipts) yield `${JSON.stringify({ receipt })}\n`;
+  for (const message of store.messages) yield `${JSON.stringify({ message })}\n`;
+  for (const watermark of store.watermarks) yield `${JSON.stringify({ watermark })}\n`;
   yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
+}
+
+/** The counters that the header omits while they are 0. */
+const optionalCounters = ['upgradedFrom', 'tokenOffset', 'lastMessage'] as const;
+
+export function instanceLine(instance: Instance): string {
+  return `${linePrefix(instance)}\t${instance.text}`;
+}
+
+export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
+  const tab = line.indexOf('\t');
+  return { ...parseInstanceHeader(line.slice(0, tab)), text: line.slice(tab + 1) };
+}
+
+/** Stores the receipt, message or watermark of a parsed line. Returns false if it has none. */
+export function restoreRecord(store: InstanceStore, record: object): boolean {
+  const { receipt, message, watermark } = record as Readonly<Record<string, unknown>>;
+  if (isReceipt(receipt)) store.receipts.add(receipt);
+  else if (isNumberedMessage(message)) store.outbox.restore(message);
+  else if (isWatermark(watermark)) store.outbox.restoreWatermark(watermark);
+  else return false;
+  return true;
+}
+
+function isReceipt(value: unknown): value is Receipt {
+  const { address, id, at, outcomes } = Object(value) as Partial<Receipt>;
+  return (
+    [address, id].every((text) => typeof text === 'string') &&
+    isCount(at) &&
+    Array.isArray(outcomes)
+  );
 }
 
 /** Returns the part of an instance's line before the tab: its header and any failure reason. */
@@ -131,16 +174,18 @@ export class InstancesSnapshotReader implements IncrementalRestore {
   #readLine(line: string): void {
     if (this.#isComplete) throw new UnreadableSnapshot('data follows its end');
     if (this.#header === undefined) return this.#readHeader(line);
-    const tab = line.indexOf('\t');
-    if (tab < 0) return this.#readTrailer(line);
-    const header = parseInstanceHeader(line.slice(0, tab));
-    const { machine: name } = parseAddress(header.address);
+    if (!line.includes('\t')) {
+      const record = parseObject(line);
+      if (!restoreRecord(this.#store, record)) this.#readTrailer(record);
+      return;
+    }
+    const fields = parseInstanceLine(line);
+    const { machine: name } = parseAddress(fields.address);
     if (!this.#releases.newest.machines.has(name)) {
       const remedy = 'which this server does not replicate; add the machine';
       throw new UnreadableSnapshot(`it has instances of ${name}, ${remedy}`);
     }
-    const text = line.slice(tab + 1);
-    this.#store.put(createInstance({ ...header, text }));
+    this.#store.put(createInstance(fields));
   }
 
   #readHeader(line: string): void {
@@ -151,15 +196,15 @@ export class InstancesSnapshotReader implements IncrementalRestore {
       throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
     const { version, lastNumber, release, size } = header;
-    if (![version, lastNumber, release, size].every(isCount)) {
+    const optional = optionalCounters.map((name) => header[name] ?? 0);
+    if (![version, lastNumber, release, size, ...optional].every(isCount)) {
       throw new UnreadableSnapshot('its header has an invalid count');
     }
     this.#header = header;
-    this.#store = new InstanceStore({ version, lastNumber, ...decodeRelease(release) });
+    this.#store = new InstanceStore({ ...header, ...decodeRelease(release) });
   }
 
-  #readTrailer(line: string): void {
-    const { digest } = parseObject(line) as { readonly digest?: unknown };
+  #readTrailer({ digest }: { readonly digest?: unknown }): void {
     const { size } = this.#header!;
     const instances = this.#store.instanceCount;
     if (instances !== size) {
@@ -180,7 +225,7 @@ function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
   const [address, version, metadata = {}, reason] = Array.isArray(header)
     ? (header as unknown[])
     : [];
-  const { release = 1, timers = [], activities = [], failure } = metadata as Partial<Instance>;
+  const { release = 1, timers = none, activities = none, failure } = metadata as Partial<Instance>;
   const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
   const hasFailed = failure !== undefined;
   if (

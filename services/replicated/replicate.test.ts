@@ -90,10 +90,11 @@ describe('a machine that needs input', () => {
     types: { context: {} as { items: number }, input: {} as { items: string[]; key: string } },
   }).createMachine({ id: 'cart', context: ({ input }) => ({ items: input.items.length }) });
 
-  it('is rejected up front unless the input option is given', () => {
-    expect(() => replicate({ cart })).toThrow(
-      'machine cart, cart, at startup: it needs input.items, but the default input is { ' +
-        'key }; give replicate() the option input: { cart: (key) => ... }',
+  it('rejects a first event that comes without input, and names the remedy', () => {
+    const entry = { index: 1, term: 1, at: 0, random: () => 0 };
+    const command = { machine: 'cart', key: 'k', event: { type: 'any' } } as const;
+    expect(() => replicate({ cart })().apply(command, entry)).toThrow(
+      'call start({ input }) first',
     );
     expect(() =>
       replicate({ cart }, { input: { cart: (key) => ({ key, items: [] }) } }),

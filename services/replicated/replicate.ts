@@ -13,6 +13,8 @@
  * - `changes/`: change feeds. Local actors subscribe directly; remote actors long-poll.
  * - `activities/`: side effects. The leader claims an activity through the log, runs it, and
  *   proposes its outcome. The claim's log index is the fencing token.
+ * - `messages/`: messages between instances, through an outbox. `listing/`: lists and counts.
+ * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
  * - `machineVersions.ts`, `upgrade.ts`: versions of the user's machines, with lazy migration.
  * `semanticsVersions.ts`: versions of this package's own step semantics.
  * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
@@ -25,6 +27,7 @@
  * - The state is a deterministic function of the log. `now()` and `random()` derive from the entry.
  * - A timer fires at most once, by log time, and before any later event for its instance.
  * - An activity may run more than once, but only the outcome under its latest claim is applied.
+ * - A message is applied once, and in order with the others between the same two instances.
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
  * - The log determines the version of the machines. A server that lacks it stops.
  *
@@ -33,21 +36,28 @@
  * `sandbox/limits.ts` has the other bounds.
  */
 
-import type { AnyStateMachine, EventFromLogic, InputFrom } from 'xstate';
-import type { MakeStateMachine, Surroundings } from '../../actors/applying/stateMachine.js';
+import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
+import type { Surroundings } from '../../actors/applying/stateMachine.js';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
+import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/entry.js';
+import type { Shardable } from '../shardable/shardable.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { HostedMachine } from './hostedMachine.js';
 import { Instances } from './instances.js';
+import { countInstances, type InstanceCounts, listInstances } from './listing/listInstances.js';
+import { type InstanceFilter, listLimitMax, validateFilter } from './listing/scanInstances.js';
 import { type MachineRelease, type Migrate, Releases } from './machineVersions.js';
 import { NotPackable } from './packing/pack.js';
 import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { limits } from './sandbox/limits.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import { versionsMax } from './semanticsVersions.js';
+import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
+import { parseAddress } from './state/instance.js';
 import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
+import { shardCount } from './state/shards.js';
 import { upgrade as upgradeLog } from './upgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
 import { now } from './validation/stepContext.js';
@@ -70,7 +80,9 @@ export interface ActorQuery<Ms extends MachinesByName> {
 }
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
-  /** For each machine, computes the input of a new instance from its key. Default: `{ key }`. */
+  /**
+   * For each machine, computes the input of an instance that begins without one. Default: `{ key }`.
+   */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
   /** How long a final instance is retained, in ms of log time. Default: one hour. */
   readonly finalKeptMs?: number;
@@ -95,16 +107,56 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * from its leader stops with RAFT_DIVERGED. Default: 10,000.
    */
   readonly compareEveryMs?: number;
+  /** Called on the leader when a plain function action throws or rejects. Default: ignore it. */
+  readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
+}
+
+export interface ListOptions<Name extends string = string> extends InstanceFilter, ReadOptions {
+  readonly machine?: Name | undefined;
+  /** The size of the page, from 1 to 1,000. Default: 100. */
+  readonly limit?: number | undefined;
+  /** The `cursor` of the previous page. */
+  readonly cursor?: string | undefined;
+}
+
+export type ListedInstance<Ms extends MachinesByName, Name extends keyof Ms = keyof Ms> = {
+  [K in Name]: {
+    readonly machine: K;
+    readonly key: string;
+    readonly snapshot: SnapshotFrom<Ms[K]>;
+  };
+}[Name];
+
+export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms = keyof Ms> {
+  readonly instances: readonly ListedInstance<Ms, Name>[];
+  /** Continues the listing. Undefined on the last page. */
+  readonly cursor: string | undefined;
 }
 
 /** A state machine factory. All servers of a cluster must use the same machines and options. */
-export interface Replicated<Ms extends MachinesByName>
-  extends MakeStateMachine<
-    ActorCommand<Ms>,
-    InstanceResult,
-    ActorQuery<Ms>,
-    InstanceView | undefined
-  > {
+export interface Replicated<Ms extends MachinesByName> {
+  (
+    id?: ServerId,
+    surroundings?: Surroundings,
+  ): Shardable<ActorCommand<Ms>, InstanceResult, ActorQuery<Ms>, InstanceView | undefined>;
+  /** The `version` option. */
+  readonly version: number;
+  /** The number of shards over which `sharded` spreads the instances: 256. */
+  readonly shardCount: number;
+  /** Returns the shard of an instance. */
+  shardOf(machine: keyof Ms & string, key: string): number;
+  /** Returns the shards of a command or query, for `ShardedClient`. */
+  shardsOf(request: ActorCommand<Ms> | ActorQuery<Ms>): readonly number[];
+  /** Returns a page of the instances that match, ordered by machine and key. */
+  list<K extends keyof Ms & string = keyof Ms & string>(
+    connection: ActorConnection,
+    options?: ListOptions<K>,
+  ): Promise<InstancePage<Ms, K>>;
+  /** Counts the instances that match. Without `prefix`, the cost does not grow with their number. */
+  count(
+    connection: ActorConnection,
+    options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
+  ): Promise<InstanceCounts>;
   /**
    * Returns actor logic for the instance with this key, to pass to `createActor`. The connection
    * may be a server, a cluster or a client. Throws for an unknown machine or an invalid key.
@@ -145,8 +197,10 @@ export function replicate<Ms extends MachinesByName>(
   const newest = createRelease(machines, options);
   const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
   const instancesOptions = { releases, finalKeptMs, compareEveryMs, ...testOptions(options) };
-  const create = (_: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
-    new Instances({ ...instancesOptions, isSimulated });
+  const onActionError = (error: unknown, address: string) =>
+    options.onActionError?.(error, parseAddress(address));
+  const create = (_?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
+    new Instances({ ...instancesOptions, onActionError, isSimulated });
   const actor: Replicated<Ms>['actor'] = (connection, name, key) => {
     const { machine: hosted } = resolveAddress({ machine: name, key }, newest.machines);
     const machine = machines[name]!;
@@ -155,7 +209,26 @@ export function replicate<Ms extends MachinesByName>(
   const upgrade: Replicated<Ms>['upgrade'] = async (connection, callOptions) => {
     await upgradeLog(connection, newest.version, callOptions);
   };
-  const replicated = Object.assign(create as unknown as Replicated<Ms>, { actor, upgrade });
+  const list = async (connection: ActorConnection, listOptions: ListOptions = {}) => {
+    const { limit = 100, cursor: after, ...rest } = listOptions;
+    assertIntegerInRange('limit', limit, 1, listLimitMax);
+    if (after !== undefined && typeof after !== 'string') {
+      throw new RangeError('cursor must come from the previous page');
+    }
+    const [filter, readOptions] = validateFilter(rest, newest.machines);
+    const page = await listInstances(connection, { ...filter, limit, after }, readOptions);
+    const instances = page.states.map((state) => {
+      const { machine, key } = parseAddress(state.address);
+      const snapshot = actor(connection, machine, key).resolve(state.snapshot, state);
+      return { machine, key, snapshot };
+    });
+    return { instances, cursor: page.next };
+  };
+  const count: Replicated<Ms>['count'] = async (connection, countOptions = {}) =>
+    countInstances(connection, ...validateFilter(countOptions, newest.machines));
+  const sharding = { shardCount, shardOf, shardsOf: shardsOfRequest };
+  const members = { actor, upgrade, list, count, version: newest.version, ...sharding };
+  const replicated = Object.assign(create, members) as unknown as Replicated<Ms>;
   releasesByFactory.set(replicated, releases);
   return replicated;
 }
@@ -178,15 +251,10 @@ function createRelease<Ms extends MachinesByName>(
   const findings = entries.flatMap(([name, machine]) => {
     const staticFindings = validateMachine(name, machine);
     if (staticFindings.length > 0) return staticFindings;
-    const hostWithInput = (input: (key: string) => unknown) =>
-      new HostedMachine({ name, machine, input, traps });
-    const hostedMachine = hostWithInput(inputs[name] ?? ((key) => ({ key })));
+    const input = inputs[name] ?? ((key: string) => ({ key }));
+    const hostedMachine = new HostedMachine({ name, machine, input, traps });
     hosted.set(name, hostedMachine);
-    return dryRun(
-      hostedMachine,
-      machine.id,
-      inputs[name] === undefined ? hostWithInput : undefined,
-    );
+    return dryRun(hostedMachine, machine.id);
   });
   if (findings.length > 0) throw new NotReplicable(findings);
   return { version, machines: hosted, migrate, traps };
@@ -226,58 +294,16 @@ function testOptions(options: object) {
   return { doWork: Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined };
 }
 
-/**
- * Creates a throwaway instance, to find errors that would make the first event of every instance
- * fail. If the user gave no `input` option, `withInput` is used to detect which input fields the
- * machine reads.
- */
-function dryRun(hosted: HostedMachine, rootId: string, withInput?: HostWithInput): Finding[] {
+/** Creates a throwaway instance, to find errors that would make every instance fail to begin. */
+function dryRun(hosted: HostedMachine, rootId: string): Finding[] {
   try {
     hosted.begin('a key', { at: now(), seed: 0 });
   } catch (error) {
-    const finding = diagnoseStartupError(error, hosted.name, withInput);
-    if (finding) return [{ machine: hosted.name, state: `${rootId}, at startup`, ...finding }];
-  }
-  return [];
-}
-
-function diagnoseStartupError(
-  error: unknown,
-  name: string,
-  hostWithInput: HostWithInput | undefined,
-) {
-  if (error instanceof NotPackable || error instanceof NotDeterministic) {
+    // Any other error may be caused by the made-up key, or by input that `start` will supply.
+    if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');
-    return { reason, remedy };
+    return [{ machine: hosted.name, state: `${rootId}, at startup`, reason, remedy }];
   }
-  // Any other error may be caused by the made-up key. Report it only if the machine reads input
-  // fields that the default input lacks.
-  const missingFields = hostWithInput === undefined ? [] : missingInputFields(hostWithInput);
-  if (missingFields.length === 0) return undefined;
-  const paths = missingFields.map((field) => `input.${field}`);
-  const reason = `it needs ${paths.join(' and ')}, but the default input is { key }`;
-  return { reason, remedy: `give replicate() the option input: { ${name}: (key) => ... }` };
-}
-
-/** Creates a `HostedMachine` for the same statechart, with a different input function. */
-type HostWithInput = (input: (key: string) => unknown) => HostedMachine;
-
-/** Returns the fields other than `key` that the machine reads from its input. */
-function missingInputFields(hostWithInput: HostWithInput): readonly string[] {
-  const fields = new Set<string>();
-  const input = (key: string) =>
-    new Proxy({ key } as Readonly<Record<string, unknown>>, {
-      get(target, name) {
-        if (typeof name === 'string' && !(name in target)) fields.add(name);
-        return target[name as string];
-      },
-    });
-  try {
-    hostWithInput(input).begin('a key', { at: now(), seed: 0 });
-  } catch {
-    // Ignore the error: the machine is already known to throw at startup, and only the fields that
-    // it read matter here.
-  }
-  return [...fields];
+  return [];
 }

@@ -1,9 +1,9 @@
 /**
  * The client side of a replicated instance: XState actor logic that acts as its proxy.
  *
- * The actor's snapshots are the latest known states of the instance. `send` proposes an event after
- * the actor's previous event has completed, and returns nothing: a rejection is emitted as `{ type:
- * '@rejected', event, error }`.
+ * The actor's snapshots are the latest known states of the instance. `send` queues an event
+ * (`sendQueue.ts`) and returns nothing: a rejection is emitted as `{ type: '@rejected', event,
+ * error }`. An actor ends only after all its events have been applied or rejected.
  *
  * Changes and emitted events arrive in log order and at most once, whether the connection is a
  * server, an in-process cluster or a remote client. A client that loses its server resumes from the
@@ -17,12 +17,14 @@
  */
 import type {
   ActorLogic,
+  AnyActor,
   AnyActorScope,
   AnyMachineSnapshot,
   AnyStateMachine,
   EmittedFrom,
   EventFromLogic,
   EventObject,
+  InputFrom,
   Snapshot,
   SnapshotFrom,
 } from 'xstate';
@@ -43,25 +45,60 @@ import type { HostedMachine } from './hostedMachine.js';
 import { type MachineRelease, migrateState } from './machineVersions.js';
 import { type Packed, pack } from './packing/pack.js';
 import { type PackedState, resolveSnapshot, unpackError } from './packing/packedState.js';
+import { type EventBatch, rejectionOf, SendQueue } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
-import type { InstanceResult, ReleaseTag } from './state/instanceCommand.js';
+import {
+  type EventOutcome,
+  earlierReleaseReason,
+  finalMessage,
+  type InstanceResult,
+  isUnsupported,
+  type ReleaseTag,
+  type SendCommand,
+  type SendResult,
+} from './state/instanceCommand.js';
+import { withStepContext } from './validation/stepContext.js';
+
+export interface ExecuteOptions extends CallOptions {
+  /**
+   * An idempotency key of 1 to 256 characters. A call with an id that this instance has seen is not
+   * applied again, and has the outcome of the first call. Ids are remembered for 24 hours.
+   */
+  readonly id?: string | undefined;
+}
+
+export interface ExecuteResult<M extends AnyStateMachine> {
+  /** The log index of the event. */
+  readonly index: number;
+  readonly snapshot: SnapshotFrom<M>;
+  /** Whether a transition took the event. Undefined while the cluster is below feature level 4. */
+  readonly handled: boolean | undefined;
+}
+
+export interface StartResult<M extends AnyStateMachine> {
+  readonly index: number;
+  readonly snapshot: SnapshotFrom<M>;
+  /** False if the instance existed already. The input was then ignored. */
+  readonly created: boolean;
+}
 
 export interface ReplicatedLogic<M extends AnyStateMachine>
   extends ActorLogic<
     SnapshotFrom<M>,
     EventFromLogic<M>,
-    undefined,
+    InputFrom<M> | undefined,
     any,
     EmittedFrom<M> | RejectedEvent | CompactedEvent
   > {
+  /** Begins the instance with this input, unless it exists. */
+  start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M>>;
+  /** Called by XState when an actor starts. */
+  start(snapshot: SnapshotFrom<M>, scope: any): void;
   /**
    * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:
    * RAFT_APPLY_THREW if the machine throws or the instance is final.
    */
-  execute(
-    event: EventFromLogic<M>,
-    options?: CallOptions,
-  ): Promise<{ readonly index: number; readonly snapshot: SnapshotFrom<M> }>;
+  execute(event: EventFromLogic<M>, options?: ExecuteOptions): Promise<ExecuteResult<M>>;
   /**
    * Resumes a failed instance: redelivers the event on which its machine threw, or reruns the
    * failed activity. Rejects with RAFT_APPLY_THREW, and has no effect, if the instance fails again
@@ -81,11 +118,17 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
    * snapshot: await logic.read() })`.
    */
   read(options?: ReadOptions): Promise<SnapshotFrom<M>>;
+  /** Like `read`, but resolves with undefined if the instance does not exist. */
+  find(options?: ReadOptions): Promise<SnapshotFrom<M> | undefined>;
+  /** Converts a state from a raw command, query or watch to a snapshot, migrating it if needed. */
+  resolve(state: PackedState, tag?: ReleaseTag): SnapshotFrom<M>;
+  /** Whether the instance has begun and has not been removed. */
+  exists(options?: ReadOptions): Promise<boolean>;
 }
 
 export interface ReplicatedLogicOptions {
   readonly connection: ActorConnection;
-  readonly hosted: HostedMachine;
+  readonly hosted: Pick<HostedMachine, 'name' | 'begin'>;
   /** The user's original machine. */
   readonly machine: AnyStateMachine;
   readonly key: string;
@@ -107,6 +150,7 @@ type InternalEvent =
       readonly error: Error;
     }
   | { readonly type: 'xstate.replicated.lost'; readonly error: Error }
+  | { readonly type: 'xstate.replicated.ended'; readonly snapshot: AnyMachineSnapshot }
   | { readonly type: 'xstate.stop' };
 
 /** Creates the actor logic for one instance. Any number of actors may share it. */
@@ -118,6 +162,13 @@ export function replicatedLogic<M extends AnyStateMachine>(
 
 type ActorSelf = AnyActorScope['self'];
 
+/**
+ * How long a command waits for feature level 4, and how often it is retried meanwhile, in ms. A new
+ * cluster reaches that level when its last server has connected.
+ */
+const featureLevelWaitMs = 5_000;
+const featureLevelRetryMs = 250;
+
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
@@ -126,7 +177,9 @@ class InstanceProxy {
    * logic, and React restarts an actor when its component remounts.
    */
   readonly #subscriptions = new WeakMap<ActorSelf, Unsubscribe>();
-  readonly #sendQueue = new SendQueue();
+  readonly #sendQueues = new WeakMap<ActorSelf, SendQueue>();
+  /** How far the log's time was ahead of this process's clock at the latest result, in ms. */
+  #clockOffsetMs = 0;
   /** The version that the last `retry` or `forget` produced. Older updates are ignored. */
   #versionMin = 0;
 
@@ -142,16 +195,15 @@ class InstanceProxy {
       implementations: machine.implementations,
       transition: (snapshot: AnyMachineSnapshot, event: EventObject, scope: AnyActorScope) =>
         this.#transition(snapshot, event as InternalEvent | EventObject, scope),
-      getInitialSnapshot: () => this.#initialSnapshot(),
-      start: (_: unknown, scope: AnyActorScope) => this.#start(scope.self),
+      getInitialSnapshot: (_: unknown, input: unknown) => this.#initialSnapshot(input),
+      // XState calls `start` with a snapshot and a scope. Users call it with options.
+      start: (options?: object, scope?: AnyActorScope) =>
+        scope?.self === undefined ? this.#begin(options) : this.#startActor(scope.self),
       getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => toPersistedSnapshot(snapshot),
       // A snapshot from `read` is already resolved; a persisted one must be unpacked.
       restoreSnapshot: (state: object) =>
         withoutError('machine' in state ? state : this.#resolve(fromPersistedSnapshot(state))),
-      execute: async (event: EventObject, callOptions?: CallOptions) => {
-        const result = await this.#execute(pack(event, 'event'), callOptions);
-        return { index: result.index, snapshot: this.#resolveServerState(result.snapshot, result) };
-      },
+      execute: (event: EventObject, options?: ExecuteOptions) => this.#execute(event, options),
       retry: async (callOptions?: CallOptions) => {
         const result = await this.#executeOperatorCommand('retry', callOptions);
         return { index: result.index, snapshot: this.#resolveServerState(result.snapshot, result) };
@@ -159,16 +211,50 @@ class InstanceProxy {
       forget: async (callOptions?: CallOptions) => {
         await this.#executeOperatorCommand('forget', callOptions);
       },
-      read: async (callOptions?: ReadOptions) => {
-        const view = await this.#options.connection.query(
-          this.#instanceQuery() as never,
-          callOptions,
-        );
-        return view === undefined
-          ? this.#resolve(this.#initialState())
-          : this.#resolveServerState(view.snapshot, view);
-      },
+      read: async (options?: ReadOptions) =>
+        (await this.#find(options)) ?? this.#snapshotBeforeStart(undefined),
+      resolve: (state: PackedState, tag: ReleaseTag = {}) => this.#resolveServerState(state, tag),
+      find: (options?: ReadOptions) => this.#find(options),
+      exists: async (options?: ReadOptions) => (await this.#query(options)) !== undefined,
     };
+  }
+
+  #query(options?: ReadOptions) {
+    return this.#options.connection.query(this.#instanceQuery() as never, options);
+  }
+
+  async #find(options?: ReadOptions): Promise<AnyMachineSnapshot | undefined> {
+    const view = await this.#query(options);
+    return view && this.#resolveServerState(view.snapshot, view);
+  }
+
+  async #begin({ input, ...options }: { readonly input?: unknown } & ExecuteOptions = {}) {
+    const start = input === undefined ? {} : { input: pack(input, 'input') };
+    const result = await this.#executeWhenSupported({ events: [], start }, options);
+    const { index, created = false } = result;
+    return { index, snapshot: this.#snapshotAfter(result), created };
+  }
+
+  async #execute(event: EventObject, options?: ExecuteOptions) {
+    const packed = pack(event, 'event');
+    if (options?.id === undefined) {
+      const result = await this.#executeEvent(packed, options);
+      return {
+        index: result.index,
+        snapshot: this.#snapshotAfter(result),
+        handled: result.handled,
+      };
+    }
+    const result = await this.#executeWhenSupported({ events: [packed] }, options);
+    // There is no outcome if the id was first used for `start`.
+    const [outcome = { handled: false }] = result.outcomes;
+    if ('error' in outcome) throw rejectionOf(outcome);
+    return { index: result.index, snapshot: this.#snapshotAfter(result), ...outcome };
+  }
+
+  #snapshotAfter(result: InstanceResult | SendResult): AnyMachineSnapshot {
+    if (result.snapshot === undefined) return this.#snapshotBeforeStart(undefined);
+    return this.#resolveServerState(result.snapshot, result);
   }
 
   #transition(
@@ -183,10 +269,13 @@ class InstanceProxy {
       case 'xstate.replicated.refused':
         emitLater(scope, { ...internalEvent, type: '@rejected' });
         return snapshot;
-      case 'xstate.replicated.lost':
-        this.#unsubscribe(scope.self);
-        suppressUnhandledError(scope.self);
-        return { ...snapshot, status: 'error', error: internalEvent.error } as never;
+      case 'xstate.replicated.lost': {
+        const failed = { ...snapshot, status: 'error', error: internalEvent.error };
+        return this.#end(snapshot, failed as never, scope);
+      }
+      case 'xstate.replicated.ended':
+        if (internalEvent.snapshot.status === 'error') suppressUnhandledError(scope.self);
+        return internalEvent.snapshot;
       case 'xstate.stop':
         this.#unsubscribe(scope.self);
         return { ...snapshot, status: 'stopped' } as never;
@@ -207,9 +296,26 @@ class InstanceProxy {
     if (rejected !== undefined) emitLater(scope, { ...rejected, type: '@rejected' });
     const after =
       state === undefined ? this.#removedSnapshot(before) : this.#resolveServerState(state, update);
-    if (after.status !== 'active') this.#unsubscribe(scope.self);
-    if (after.status === 'error') suppressUnhandledError(scope.self);
-    return after;
+    return after.status === 'active' ? after : this.#end(before, after, scope);
+  }
+
+  /**
+   * Ends the actor with the snapshot `last` once its events have their outcomes. It cannot end
+   * sooner, because XState removes the listeners for `@rejected` from an actor that has ended.
+   */
+  #end(before: AnyMachineSnapshot, last: AnyMachineSnapshot, { self }: AnyActorScope) {
+    this.#unsubscribe(self);
+    const queue = this.#sendQueues.get(self);
+    if (queue === undefined || queue.isIdle) {
+      if (last.status === 'error') suppressUnhandledError(self);
+      return last;
+    }
+    const { hosted, key } = this.#options;
+    const { error = rejectionOf({ error: finalMessage(addressOf(hosted.name, key)) }) } = last;
+    queue.close(error as Error, () =>
+      sendIfActive(self, { type: 'xstate.replicated.ended', snapshot: last }),
+    );
+    return before;
   }
 
   /**
@@ -224,27 +330,69 @@ class InstanceProxy {
   }
 
   #send(event: EventObject, self: ActorSelf): void {
-    const onRejected = (error: unknown) => {
-      // Do not report the rejection if the actor has stopped or ended, because it has no listeners
-      // left.
-      if (!this.#subscriptions.has(self)) return;
-      self.send({ type: 'xstate.replicated.refused', event, error } as never);
-    };
     try {
-      // Copy the event, because the caller may mutate it while it is queued.
-      const packed = JSON.parse(JSON.stringify(pack(event, 'event'))) as Packed;
-      // Ignore the successful result here: the new state arrives through the subscription, in order
-      // with all other changes.
-      this.#sendQueue.send(self, () => this.#execute(packed).catch(onRejected));
+      this.#sendQueueOf(self).send(event);
     } catch (error) {
-      this.#clock.defer(() => onRejected(error));
+      reportRejection(self, event, error);
     }
   }
 
-  async #execute(event: Packed, callOptions?: CallOptions): Promise<InstanceResult> {
-    const { connection, hosted, key, release } = this.#options;
-    const command = { machine: hosted.name, key, event, release: release.version };
-    return connection.execute(command as never, callOptions);
+  #sendQueueOf(self: ActorSelf): SendQueue {
+    let queue = this.#sendQueues.get(self);
+    if (queue !== undefined) return queue;
+    // The queue ignores the resulting states. They arrive through the subscription, in order with
+    // all other changes.
+    queue = new SendQueue({
+      execute: (batch) => this.#executeQueued(batch),
+      onRejected: (event, error) => reportRejection(self, event, error),
+    });
+    this.#sendQueues.set(self, queue);
+    return queue;
+  }
+
+  async #executeQueued(batch: EventBatch): Promise<readonly EventOutcome[]> {
+    if (batch.start !== undefined) return (await this.#executeWhenSupported(batch, {})).outcomes;
+    if (batch.events.length > 1) return (await this.#executeBatch(batch)).outcomes;
+    await this.#executeEvent(batch.events[0]!);
+    return [];
+  }
+
+  #executeEvent(event: Packed, options?: CallOptions): Promise<InstanceResult> {
+    const { hosted, key, release } = this.#options;
+    return this.#submit({ machine: hosted.name, key, event, release: release.version }, options);
+  }
+
+  #executeBatch(batch: EventBatch, { id, ...options }: ExecuteOptions = {}): Promise<SendResult> {
+    const command: SendCommand = {
+      duty: 'send',
+      ...this.#instanceQuery(),
+      ...batch,
+      ...(id === undefined ? {} : { id }),
+      release: this.#options.release.version,
+    };
+    return this.#submit(command, options);
+  }
+
+  async #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
+    const deadlineMs = this.#clock.monotonicMs() + (options.timeoutMs ?? featureLevelWaitMs);
+    for (;;) {
+      try {
+        return await this.#executeBatch(batch, options);
+      } catch (cause) {
+        if (!isUnsupported(cause)) throw cause;
+        if (this.#clock.monotonicMs() >= deadlineMs) {
+          const message = `input and ids need feature level 4: ${earlierReleaseReason}, or is down`;
+          throw new RaftError('RAFT_VERSION', 'notDone', message, { cause });
+        }
+      }
+      await new Promise<void>((resolve) => void this.#clock.schedule(featureLevelRetryMs, resolve));
+    }
+  }
+
+  async #submit<R extends InstanceResult | SendResult>(command: object, options?: CallOptions) {
+    const result = (await this.#options.connection.execute(command as never, options)) as R;
+    if (result.at !== undefined) this.#clockOffsetMs = result.at - this.#clock.wallMs();
+    return result;
   }
 
   async #executeOperatorCommand(
@@ -260,7 +408,7 @@ class InstanceProxy {
     return result;
   }
 
-  #start(self: ActorSelf): void {
+  #startActor(self: ActorSelf): void {
     this.#unsubscribe(self);
     const { connection } = this.#options;
     const subscriber: Subscriber = {
@@ -276,6 +424,13 @@ class InstanceProxy {
       self,
       subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber),
     );
+    const { input } = (self as AnyActor).options;
+    if (input === undefined) return;
+    try {
+      this.#sendQueueOf(self).start(JSON.parse(JSON.stringify(pack(input, 'input'))) as Packed);
+    } catch (error) {
+      subscriber.onStopped(error as RaftError);
+    }
   }
 
   #unsubscribe(self: ActorSelf): void {
@@ -289,31 +444,46 @@ class InstanceProxy {
   }
 
   /** Returns the locally known state, or else the machine's initial state. */
-  #initialSnapshot(): AnyMachineSnapshot {
+  #initialSnapshot(input: unknown): AnyMachineSnapshot {
     const local = localStateOf(this.#options.connection, this.#instanceQuery());
     return local?.state === undefined
-      ? this.#resolve(this.#initialState())
+      ? this.#snapshotBeforeStart(input)
       : withoutError(this.#resolveServerState(local.state, local));
   }
 
-  #initialState(): PackedState {
+  /**
+   * Returns the initial state. A machine that cannot compute it without input shows its initial
+   * state value and an empty context.
+   */
+  #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
-    return hosted.begin(key, { at: this.#clock.wallMs(), seed: 0 }).state;
+    const given = input === undefined ? undefined : { value: input };
+    try {
+      return this.#resolve(hosted.begin(key, this.#stepContext(), given).state);
+    } catch (error) {
+      if (input !== undefined) throw error;
+      return this.#resolve({ status: 'active', value: {}, context: {} });
+    }
+  }
+
+  #stepContext() {
+    return { at: this.#clock.wallMs() + this.#clockOffsetMs, seed: 0 };
   }
 
   /** Resolves a state from a server, migrating it if the log is at an older version. */
   #resolveServerState(state: PackedState, { release: from = 1 }: ReleaseTag): AnyMachineSnapshot {
     const { hosted, key, release } = this.#options;
     const versionedState = { address: addressOf(hosted.name, key), state, from };
-    return this.#resolve(
-      migrateState(release, versionedState, { at: this.#clock.wallMs(), seed: 0 }),
-    );
+    return this.#resolve(migrateState(release, versionedState, this.#stepContext()));
   }
 
   #resolve(state: PackedState): AnyMachineSnapshot {
     const { machine, hosted, key, release } = this.#options;
     try {
       const snapshot = resolveSnapshot(machine, state);
+      const { can } = snapshot;
+      snapshot.can = (event) =>
+        withStepContext(this.#stepContext(), () => can.call(snapshot, event));
       if (state.status !== 'error') return snapshot;
       return { ...snapshot, error: unpackError(snapshot.error) } as never;
     } catch (cause) {
@@ -347,22 +517,13 @@ export interface RejectedEvent {
   readonly error: Error;
 }
 
-/** Sends each actor's events one at a time, since a leader change could reorder them. */
-class SendQueue {
-  readonly #lastSend = new WeakMap<object, Promise<void>>();
+/** Sends an internal event, unless the actor has stopped or ended and so has no listeners. */
+function sendIfActive(self: ActorSelf, event: InternalEvent): void {
+  if (self.getSnapshot().status === 'active') self.send(event as never);
+}
 
-  /**
-   * Calls `send` once the previous send of `actor` has settled, or immediately if there is none.
-   * `send` must report its own outcome: a rejection is swallowed.
-   */
-  send(actor: object, send: () => Promise<unknown>): void {
-    const previous = this.#lastSend.get(actor);
-    const onSettled = () => {
-      if (this.#lastSend.get(actor) === sent) this.#lastSend.delete(actor);
-    };
-    const sent = (previous === undefined ? send() : previous.then(send)).then(onSettled, onSettled);
-    this.#lastSend.set(actor, sent);
-  }
+function reportRejection(self: ActorSelf, event: EventObject, error: unknown): void {
+  sendIfActive(self, { type: 'xstate.replicated.refused', event, error: error as Error });
 }
 
 /**

@@ -1,12 +1,13 @@
 /** Activities: side effects that only the leader runs. The log carries their outcomes as events. */
 import { fromPromise, type PromiseActorLogic } from 'xstate';
+import { now, random } from '../validation/stepContext.js';
 
 /** The argument of an activity's function. */
 export interface ActivityCall<I = unknown> {
   readonly input: I;
   /**
-   * Aborts when the invoking state is exited or this server loses leadership. The outcome of this
-   * call is then ignored, and a new leader may start the same work.
+   * Aborts when the invoking state is exited, the attempt times out, the instance moves to another
+   * group, or this server loses leadership. The outcome of this call is then ignored.
    */
   readonly signal: AbortSignal;
   /**
@@ -15,28 +16,112 @@ export interface ActivityCall<I = unknown> {
    * seen. Outside a cluster the token is 0.
    */
   readonly token: number;
+  /**
+   * An idempotency key of at most 64 characters. It is the same for all attempts of one invocation,
+   * and differs between invocations.
+   */
+  readonly id: string;
+  /** The number of this attempt, from 1. Attempts that were interrupted count too. */
+  readonly attempt: number;
 }
 
 export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => PromiseLike<O>;
 
-const functionsByLogic = new WeakMap<object, ActivityWork>();
+export interface RetryOptions {
+  /** How many attempts may fail before `onError` gets the last error. May be `Infinity`. */
+  readonly attempts: number;
+  /** The delay after the first failure, in ms. Default: 1,000. */
+  readonly delayMs?: number;
+  /** The factor by which the delay grows with each failure. Default: 2. */
+  readonly factor?: number;
+  /** The longest delay, in ms. Default: one minute, or `delayMs` if that is longer. */
+  readonly delayMsMax?: number;
+  /** Returns whether an error is worth another attempt. By default every error is. */
+  readonly when?: (error: any) => boolean;
+}
+
+export interface ActivityOptions {
+  /** Retries failed attempts with exponential backoff. By default the first failure is final. */
+  readonly retry?: RetryOptions;
+  /** Fails an attempt after this many ms, with the code `ACTIVITY_TIMEOUT`. Default: no limit. */
+  readonly timeoutMs?: number;
+  /**
+   * How many calls a leader runs at a time; the others wait in order. The limit is shared by all
+   * machines that invoke this activity. Default: 256 for each machine.
+   */
+  readonly concurrency?: number;
+}
+
+export interface ActivityDefinition extends ActivityOptions {
+  readonly work: ActivityWork;
+}
+
+/** The longest delay that the platform's timers support, in ms. */
+const timerMsMax = 2 ** 31 - 1;
+
+const definitionsByLogic = new WeakMap<object, ActivityDefinition>();
 
 /**
  * Creates actor logic for `invoke`. In a replicated machine the leader runs `work` at least once:
- * if the leader crashes or steps down, the next one runs it again with a higher token. Only the
- * outcome of the latest run is applied. `onDone` receives the resolved value, which must be
- * serializable like a context; `onError` receives `{ name, message }` and the error's `code` if it
- * is a string.
+ * if the leader crashes or steps down, the next one runs it again with the same `id` and a higher
+ * token. Only the outcome of the latest run is applied. `onDone` receives the resolved value, which
+ * must be serializable like a context. `onError` receives the thrown value as data; an `Error`
+ * becomes `{ name, message, cause }` with its own fields.
  *
- * Outside a cluster it behaves like XState's `fromPromise`.
+ * Outside a cluster it behaves like XState's `fromPromise`, and `options` have no effect.
  */
-export function activity<O, I = unknown>(work: ActivityWork<O, I>): PromiseActorLogic<O, I> {
-  const logic = fromPromise<O, I>(({ input, signal }) => work({ input, signal, token: 0 }));
-  functionsByLogic.set(logic, work as ActivityWork);
+export function activity<O, I = unknown>(
+  work: ActivityWork<O, I>,
+  options: ActivityOptions = {},
+): PromiseActorLogic<O, I> {
+  validateOptions(options);
+  let prefix: string | undefined;
+  const logic = fromPromise<O, I>(({ input, signal, self }) => {
+    prefix ??= `${now().toString(36)}-${random().toString(36).slice(2)}`;
+    return work({ input, signal, token: 0, id: `${prefix}-${self.sessionId}`, attempt: 1 });
+  });
+  definitionsByLogic.set(logic, { ...options, work: work as ActivityWork });
   return logic;
+}
+
+function validateOptions({ retry, timeoutMs, concurrency }: ActivityOptions): void {
+  const { POSITIVE_INFINITY: infinity } = Number;
+  assertInRange('timeoutMs', timeoutMs ?? 1, 1, timerMsMax);
+  assertInRange('concurrency', concurrency ?? 1, 1, infinity);
+  if (retry === undefined) return;
+  assertInRange('retry.attempts', retry.attempts, 1, infinity);
+  assertInRange('retry.delayMs', retry.delayMs ?? 0, 0, timerMsMax);
+  assertInRange('retry.delayMsMax', retry.delayMsMax ?? 0, 0, timerMsMax);
+  assertInRange('retry.factor', retry.factor ?? 1, 1, 1_000);
+}
+
+function assertInRange(name: string, value: unknown, min: number, max: number): void {
+  if (typeof value === 'number' && value >= min && value <= max) return;
+  throw new RangeError(`${name}: ${String(value)} is not a number from ${min} to ${max}`);
+}
+
+/** Returns the delay before the next attempt in ms, or undefined if the error is final. */
+export function retryDelayMs(
+  retry: RetryOptions | undefined,
+  failures: number,
+  error: unknown,
+): number | undefined {
+  if (retry === undefined || failures >= retry.attempts) return undefined;
+  try {
+    if (retry.when !== undefined && !retry.when(error)) return undefined;
+  } catch {
+    return undefined;
+  }
+  const { delayMs = 1_000, factor = 2, delayMsMax = Math.max(delayMs, 60_000) } = retry;
+  const growth = Math.min(factor ** (failures - 1), timerMsMax);
+  return Math.ceil(Math.min(delayMs * growth, delayMsMax));
+}
+
+export function activityDefinitionOf(logic: unknown): ActivityDefinition | undefined {
+  return typeof logic === 'object' && logic !== null ? definitionsByLogic.get(logic) : undefined;
 }
 
 /** Returns the function of an activity, or undefined for any other logic. */
 export function activityFunctionOf(logic: unknown): ActivityWork | undefined {
-  return typeof logic === 'object' && logic !== null ? functionsByLogic.get(logic) : undefined;
+  return activityDefinitionOf(logic)?.work;
 }

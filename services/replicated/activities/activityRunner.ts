@@ -1,228 +1,182 @@
 /**
- * Runs activities on the leader. The runner proposes a claim for each pending activity, and starts
- * the activity once the claim is applied. It then proposes the activity's outcome, and retries
- * until the outcome is applied or leadership is lost.
+ * Schedules activities on the leader. The runner proposes a claim for each pending activity, and
+ * starts a run (`activityRun.ts`) once the claim is applied.
+ *
+ * Each activity of each machine has a lane: a queue with its own concurrency limit. Activities that
+ * hang therefore delay only their own lane.
  */
-import type { EventObject } from 'xstate';
-import type { Office } from '../../../actors/applying/leaderContext.js';
-import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { type Packed, pack, unpack } from '../packing/pack.js';
-import { packError } from '../packing/packedState.js';
+import type { AnyActorLogic, EventObject } from 'xstate';
+import type { Cancel } from '../../../actors/time/clock.js';
 import { limits } from '../sandbox/limits.js';
-import type { Activity, Instance } from '../state/instance.js';
-import type { ActivityIndex, InstanceStore } from '../state/instanceStore.js';
-import type { ActivityCall, ActivityWork } from './activity.js';
-import type { SettleCommand, SystemCommand } from './systemCommand.js';
+import { parseAddress } from '../state/instance.js';
+import { activityDefinitionOf } from './activity.js';
+import { ActivityRun, proposalRetryMs, type RunOptions } from './activityRun.js';
+import { findPendingActivity, type PendingActivity } from './claims.js';
 
-/**
- * An activity that this server may run, because its command to claim the activity has been applied.
- */
-export interface ClaimedActivity {
+export type { ActivityExecutor, ActivityOutcome } from './activityRun.js';
+
+export interface RunnerOptions extends RunOptions {
+  /** Returns an activity's logic, or undefined if the log's version of the machine lacks it. */
+  readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
+  readonly getLogTimeMs: () => number;
+}
+
+interface Lane {
+  readonly concurrency: number;
+  /** The tasks that may be claimed, oldest first. */
+  readonly waiting: Set<Task>;
+  /** The tasks that are being claimed or are running. */
+  readonly active: Set<Task>;
+}
+
+/** The leader's record of a pending activity. */
+interface Task {
   readonly number: number;
-  readonly token: number;
-  readonly input: unknown;
-  /** The activity's function. Undefined if this version of the machine lacks the activity. */
-  readonly work: ActivityWork | undefined;
-  /** A description of the activity and its instance, for use in error messages. */
-  readonly title: string;
+  readonly lane: Lane;
+  run?: ActivityRun;
+  cancelDelay?: Cancel;
+  /** Events for the activity that arrived before it started. */
+  inbox?: EventObject[];
 }
 
-/** Runs an activity and calls `done` once, asynchronously. `clock` is the server's clock. */
-export type ActivityExecutor = (
-  work: ActivityWork,
-  call: ActivityCall,
-  done: (outcome: ActivityOutcome) => void,
-  clock: Clock,
-) => void;
-
-export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
-
-const retryDelayMs = 100;
-
-interface RunningActivity {
-  readonly abort: AbortController;
-  isDone: boolean;
-}
+const claimsPerCommandMax = 256;
+const inboxLengthMax = 1_000;
 
 export class ActivityRunner {
-  readonly #leaderContext: Office<SystemCommand>;
-  readonly #executor: ActivityExecutor;
-  readonly #getIndex: () => ActivityIndex;
-  readonly #runningActivities = new Map<number, RunningActivity>();
-  /** The numbers of the activities whose claims have been proposed but not applied yet. */
-  readonly #claimsInFlight = new Set<number>();
-  #seenRevision = -1;
-  #cancelRetry: Cancel | undefined;
+  readonly #options: RunnerOptions;
+  readonly #lanes = new Map<string | AnyActorLogic, Lane>();
+  readonly #tasks = new Map<number, Task>();
+  #isClaiming = false;
   #isStopped = false;
 
-  constructor(
-    leaderContext: Office<SystemCommand>,
-    getIndex: () => ActivityIndex,
-    executor: ActivityExecutor = promiseExecutor,
-  ) {
-    this.#leaderContext = leaderContext;
-    this.#getIndex = getIndex;
-    this.#executor = executor;
+  constructor(options: RunnerOptions) {
+    this.#options = options;
+    options.getStore().activities.trackChanges();
     this.reconcile();
   }
 
   /**
-   * Aborts the running activities that have been cancelled, and proposes claims for new activities.
-   * Called after each applied log entry.
+   * Aborts the runs of activities that have ended, and proposes claims for new activities. Called
+   * after each applied log entry.
    */
   reconcile(): void {
-    const { revision } = this.#getIndex();
-    if (revision === this.#seenRevision || this.#isStopped) return;
-    this.#seenRevision = revision;
-    for (const [activityNumber, { abort, isDone }] of this.#runningActivities) {
-      if (this.#getIndex().get(activityNumber) !== undefined) continue;
-      this.#runningActivities.delete(activityNumber);
-      if (!isDone)
-        this.#leaderContext.clock.defer(() => abort.abort(new Error('the activity was cancelled')));
+    const store = this.#options.getStore();
+    const changed = store.activities.takeChanges();
+    if (changed === undefined || this.#isStopped) return;
+    for (const number of changed) {
+      const pending = findPendingActivity(store, number);
+      const task = this.#tasks.get(number);
+      if (task !== undefined) {
+        const isClaimCurrent = task.run === undefined || task.run.token === tokenOf(pending);
+        if (pending !== undefined && isClaimCurrent) continue;
+        this.#remove(task, 'the activity was cancelled or has moved to another group');
+      }
+      if (pending !== undefined) this.#add(pending);
     }
     this.#proposeClaims();
   }
 
   /** Starts an activity whose claim was applied in this term. */
-  start({ number: activityNumber, token, input, work, title }: ClaimedActivity): void {
-    this.#claimsInFlight.delete(activityNumber);
-    if (this.#runningActivities.has(activityNumber) || this.#isStopped) return;
-    const running: RunningActivity = { abort: new AbortController(), isDone: false };
-    this.#runningActivities.set(activityNumber, running);
-    const settle = (outcome: ActivityOutcome) => {
-      if (this.#runningActivities.get(activityNumber) !== running) return;
-      running.isDone = true;
-      this.#proposeOutcome({
-        duty: 'settle',
-        number: activityNumber,
-        token,
-        ...packOutcome(outcome, title),
-      });
-    };
-    this.#leaderContext.clock.defer(() => {
-      if (this.#runningActivities.get(activityNumber) !== running) return;
-      if (work === undefined)
-        return settle({ error: new Error(`${title} is not defined in this version`) });
-      const call = { input, token, signal: running.abort.signal };
-      this.#executor(work, call, settle, this.#leaderContext.clock);
-    });
+  start(pending: PendingActivity): void {
+    const task = this.#tasks.get(pending.activity.number) ?? this.#add(pending);
+    if (task.run !== undefined || this.#isStopped) return;
+    task.cancelDelay?.();
+    task.lane.waiting.delete(task);
+    task.lane.active.add(task);
+    task.run = new ActivityRun(this.#options, pending, this.#logicOf(pending));
+    for (const event of task.inbox?.splice(0) ?? []) task.run.send(event);
+  }
+
+  /** Passes an event to an activity, at most once. Call `reconcile` first. */
+  send(activityNumber: number, event: EventObject): void {
+    const task = this.#tasks.get(activityNumber);
+    if (task === undefined) return;
+    if (task.run !== undefined) return task.run.send(event);
+    task.inbox ??= [];
+    if (task.inbox.length < inboxLengthMax) task.inbox.push(event);
   }
 
   /** Aborts all running activities. Called when this server loses leadership. */
   stop(): void {
     this.#isStopped = true;
-    this.#cancelRetry?.();
-    const reason = new Error('this server lost leadership');
-    for (const { abort, isDone } of this.#runningActivities.values()) {
-      if (!isDone) this.#leaderContext.clock.defer(() => abort.abort(reason));
-    }
-    this.#runningActivities.clear();
+    this.#options.getStore().activities.stopTracking();
+    for (const task of this.#tasks.values()) this.#remove(task, 'this server lost leadership');
   }
 
-  #proposeClaims(): void {
-    const capacity =
-      limits.activitiesAtOnceMax - this.#runningActivities.size - this.#claimsInFlight.size;
-    if (capacity <= 0 || this.#isStopped) return;
-    const activityNumbers: number[] = [];
-    for (const activityNumber of this.#getIndex().numbers()) {
-      if (activityNumbers.length === capacity) break;
-      if (!this.#runningActivities.has(activityNumber) && !this.#claimsInFlight.has(activityNumber))
-        activityNumbers.push(activityNumber);
-    }
-    if (activityNumbers.length === 0) return;
-    for (const activityNumber of activityNumbers) this.#claimsInFlight.add(activityNumber);
-    this.#leaderContext.propose({ duty: 'claim', numbers: activityNumbers }, () => {
-      // The proposal has completed. If one of these activities has not started by now, it was
-      // cancelled or the proposal was lost.
-      for (const activityNumber of activityNumbers) this.#claimsInFlight.delete(activityNumber);
-      this.#scheduleClaim();
-    });
+  #add(pending: PendingActivity): Task {
+    const { number, notBeforeMs = 0 } = pending.activity;
+    const task: Task = { number, lane: this.#laneOf(pending) };
+    this.#tasks.set(number, task);
+    const { leaderContext, getLogTimeMs } = this.#options;
+    const delayMs = notBeforeMs - Math.max(leaderContext.clock.wallMs(), getLogTimeMs());
+    if (notBeforeMs > 0 && delayMs > 0) this.#enqueueAfter(task, Math.min(delayMs, 2 ** 31 - 1));
+    else task.lane.waiting.add(task);
+    return task;
   }
 
-  #scheduleClaim(): void {
-    if (this.#isStopped) return;
-    this.#cancelRetry ??= this.#leaderContext.clock.schedule(retryDelayMs, () => {
-      this.#cancelRetry = undefined;
+  #enqueueAfter(task: Task, delayMs: number): void {
+    task.cancelDelay = this.#options.leaderContext.clock.schedule(delayMs, () => {
+      task.lane.waiting.add(task);
       this.#proposeClaims();
     });
   }
 
-  #proposeOutcome(command: SettleCommand): void {
-    this.#leaderContext.propose(command, (isApplied) => {
-      if (isApplied || this.#isStopped) return;
-      this.#leaderContext.clock.schedule(retryDelayMs, () => {
-        if (this.#runningActivities.has(command.number)) this.#proposeOutcome(command);
-      });
+  #remove(task: Task, reason: string): void {
+    this.#tasks.delete(task.number);
+    task.lane.waiting.delete(task);
+    task.lane.active.delete(task);
+    task.cancelDelay?.();
+    task.run?.stop(reason);
+  }
+
+  #logicOf({ instance, activity }: PendingActivity): AnyActorLogic | undefined {
+    return this.#options.logicOf(parseAddress(instance.address).machine, activity.source);
+  }
+
+  #laneOf(pending: PendingActivity): Lane {
+    const logic = this.#logicOf(pending);
+    const definition = activityDefinitionOf(logic);
+    const { machine } = parseAddress(pending.instance.address);
+    const key =
+      definition?.concurrency === undefined ? `${machine}/${pending.activity.source}` : logic!;
+    // Callbacks and observables run for as long as their state lasts, so they must not queue.
+    const defaultConcurrency =
+      definition === undefined ? Number.POSITIVE_INFINITY : limits.activitiesAtOnceMax;
+    const concurrency = definition?.concurrency ?? defaultConcurrency;
+    const lane = this.#lanes.get(key) ?? { concurrency, waiting: new Set(), active: new Set() };
+    this.#lanes.set(key, lane);
+    return lane;
+  }
+
+  /** Proposes one claim at a time. The tasks that arrive meanwhile share the next command. */
+  #proposeClaims(): void {
+    if (this.#isClaiming || this.#isStopped) return;
+    const tasks: Task[] = [];
+    for (const { waiting, active, concurrency } of this.#lanes.values()) {
+      const activeMax = Math.min(concurrency, active.size + claimsPerCommandMax);
+      for (const task of waiting) {
+        if (active.size + 1 > activeMax) break;
+        waiting.delete(task);
+        active.add(task);
+        tasks.push(task);
+      }
+    }
+    if (tasks.length === 0) return;
+    this.#isClaiming = true;
+    const numbers = tasks.map(({ number }) => number);
+    this.#options.leaderContext.propose({ duty: 'claim', numbers }, () => {
+      this.#isClaiming = false;
+      for (const task of tasks) {
+        if (task.run !== undefined || this.#tasks.get(task.number) !== task) continue;
+        // The proposal was lost, or the activity's shard is being moved.
+        task.lane.active.delete(task);
+        this.#enqueueAfter(task, proposalRetryMs);
+      }
+      this.#proposeClaims();
     });
   }
 }
 
-const promiseExecutor: ActivityExecutor = (work, call, done) => {
-  // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
-  new Promise((resolve) => resolve(work(call))).then(
-    (output) => done({ output }),
-    (error: unknown) => done({ error }),
-  );
-};
-
-function packOutcome(outcome: ActivityOutcome, title: string): { output?: Packed; error?: Packed } {
-  if ('error' in outcome) return { error: packError(outcome.error) };
-  if (outcome.output === undefined) return {};
-  try {
-    const output = pack(outcome.output, `the output of ${title}`);
-    const { length } = JSON.stringify(output);
-    const { stateLengthMax } = limits;
-    if (length <= stateLengthMax) return { output };
-    const problem = `the output of ${title} has ${length} characters`;
-    throw new Error(`${problem}: stateLengthMax is ${stateLengthMax}`);
-  } catch (error) {
-    return { error: packError(error) };
-  }
-}
-
-export interface PendingActivity {
-  readonly instance: Instance;
-  readonly activity: Activity;
-}
-
-export function findPendingActivity(
-  store: InstanceStore,
-  activityNumber: number,
-): PendingActivity | undefined {
-  const address = store.activities.get(activityNumber);
-  if (address === undefined) return undefined;
-  const instance = store.get(address)!;
-  return {
-    instance,
-    activity: instance.activities.find((other) => other.number === activityNumber)!,
-  };
-}
-
-/**
- * Claims activities for `term` and returns them. Skips those that have ended or are already claimed
- * in that term.
- */
-export function claimActivities(
-  store: InstanceStore,
-  activityNumbers: readonly number[],
-  { term, token }: NonNullable<Activity['claim']>,
-): readonly PendingActivity[] {
-  return activityNumbers.flatMap((activityNumber) => {
-    const pending = findPendingActivity(store, activityNumber);
-    if (pending === undefined || pending.activity.claim?.term === term) return [];
-    const activity = { ...pending.activity, claim: { term, token } };
-    const { activities } = pending.instance;
-    const instance = store.change({
-      ...pending.instance,
-      activities: activities.map((other) => (other === pending.activity ? activity : other)),
-      lastNumber: store.lastNumber,
-    });
-    return [{ instance, activity }];
-  });
-}
-
-export function outcomeEvent(id: string, { output, error }: SettleCommand): EventObject {
-  const done = { type: `xstate.done.actor.${id}`, output: unpack(output, 'output'), actorId: id };
-  const failed = { type: `xstate.error.actor.${id}`, error: unpack(error, 'error'), actorId: id };
-  return error === undefined ? done : failed;
+function tokenOf(pending: PendingActivity | undefined): number | undefined {
+  return pending?.activity.claim?.token;
 }

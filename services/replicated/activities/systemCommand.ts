@@ -1,13 +1,31 @@
 /**
- * Defines system commands: log entries that come from the leader or an operator and are not events.
- * The field `duty` says which kind of command an entry is.
+ * Defines system commands: all log entries other than a single event. The field `duty` says which
+ * kind of command an entry is. Earlier releases reject the kinds that they do not know.
  */
+import {
+  isNumberedMessage,
+  isWatermark,
+  type NumberedMessage,
+  type Watermark,
+} from '../messages/outbox.js';
 import type { Packed } from '../packing/pack.js';
+import { commandLimits, type SendCommand } from '../state/instanceCommand.js';
+import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =
   /** Claims these activities for the leader of the entry's term, which then runs them. */
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
   | SettleCommand
+  | ReportCommand
+  | SendCommand
+  /** Carries an event that a plain function action sent to an actor of its instance. */
+  | { readonly duty: 'relay'; readonly address: string; readonly delivery: Delivery }
+  /** Carries messages from the outbox of another group. */
+  | { readonly duty: 'deliver'; readonly messages: readonly NumberedMessage[] }
+  /** Removes messages from the outbox, because another group has applied them. */
+  | { readonly duty: 'delivered'; readonly watermarks: readonly Watermark[] }
+  /** Delivers messages from the outbox to this group's own instances. */
+  | { readonly duty: 'flush' }
   /**
    * Carries the digest of the leader's state after the command at `index`. The other servers
    * compare it with their own digests.
@@ -43,6 +61,23 @@ export interface SettleCommand {
   readonly output?: Packed;
   /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
+  /** Set instead of both if the attempt failed, and another one follows after this many ms. */
+  readonly retryInMs?: number;
+}
+
+/** Carries what a running callback or observable has sent to its parent. */
+export interface ReportCommand {
+  readonly duty: 'report';
+  readonly number: number;
+  readonly token: number;
+  /** How many reports of this run precede these. It makes the command idempotent. */
+  readonly after: number;
+  readonly reports: readonly ActivityReport[];
+}
+
+export interface ActivityReport {
+  readonly kind: 'event' | 'snapshot';
+  readonly value: Packed;
 }
 
 /**
@@ -52,7 +87,10 @@ export interface SettleCommand {
 export function parseSystemCommand(command: unknown): SystemCommand | undefined {
   const { duty } = Object(command) as { readonly duty?: unknown };
   if (duty === undefined) return undefined;
-  const parse = parsers[duty as SystemCommand['duty']];
+  const name = duty as SystemCommand['duty'];
+  const parse = (Object.hasOwn(parsers, name) ? parsers[name] : undefined) as
+    | ((command: never) => SystemCommand | undefined)
+    | undefined;
   const parsed = parse?.(command as never);
   if (parsed === undefined) throw new Error(`invalid system command: ${JSON.stringify(command)}`);
   return parsed;
@@ -66,6 +104,22 @@ const parsers: {
   claim: (command) =>
     Array.isArray(command.numbers) && command.numbers.every(isCount) ? command : undefined,
   settle: (command) => (isCount(command.number) && isCount(command.token) ? command : undefined),
+  report: (command) =>
+    [command.number, command.token, command.after].every(isCount) && Array.isArray(command.reports)
+      ? command
+      : undefined,
+  send: validateSend,
+  relay: (command) =>
+    typeof command.address === 'string' && command.delivery ? command : undefined,
+  deliver: (command) =>
+    Array.isArray(command.messages) && command.messages.every(isNumberedMessage)
+      ? command
+      : undefined,
+  delivered: (command) =>
+    Array.isArray(command.watermarks) && command.watermarks.every(isWatermark)
+      ? command
+      : undefined,
+  flush: (command) => command,
   check: (command) =>
     isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
@@ -74,6 +128,19 @@ const parsers: {
   retry: (command) => command,
   forget: (command) => command,
 };
+
+function validateSend(command: SendCommand): SendCommand {
+  const { events, id, start } = command;
+  const { eventsMax, idLengthMax } = commandLimits;
+  if (!Array.isArray(events) || events.length > eventsMax) {
+    throw new Error(`events must be an array of at most ${eventsMax} events`);
+  }
+  if (id !== undefined && (typeof id !== 'string' || id === '' || id.length > idLengthMax)) {
+    throw new Error(`an id must be a string of 1 to ${idLengthMax} characters`);
+  }
+  if (start === undefined || (typeof start === 'object' && start !== null)) return command;
+  throw new Error('start must be an object');
+}
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;

@@ -6,15 +6,19 @@
  * All watchers share the buffer, and a slow watcher never causes backpressure.
  */
 import type { EventObject } from 'xstate';
+import type { Shards } from '../../shardable/shardRanges.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { InstanceChange } from '../state/instanceCommand.js';
+import { shardOfAddress } from '../state/shards.js';
 
 export interface Change {
   readonly address: string;
   /** The sequence number of this change, from a counter that all instances share. */
   readonly version: number;
+  /** The version of the instance before this change, if it existed. */
+  readonly previous?: number | undefined;
   /** The state as JSON; undefined if the instance was removed. */
   readonly text: string | undefined;
   readonly emitted: readonly EventObject[];
@@ -22,7 +26,7 @@ export interface Change {
   readonly rejected?: { readonly event: EventObject; readonly error: Error } | undefined;
 }
 
-interface StoredChange extends Pick<Change, 'address' | 'version' | 'text'> {
+interface StoredChange extends Pick<Change, 'address' | 'version' | 'previous' | 'text'> {
   /** `emitted` and `rejected` as JSON. Most changes have neither. */
   readonly eventsJson: string | undefined;
   readonly length: number;
@@ -34,7 +38,18 @@ export interface ChangeBatch {
   readonly isTruncated: boolean;
 }
 
+/** Instances that came from another group. Their earlier changes were never in this buffer. */
+export interface Arrival {
+  readonly shards: Shards;
+  /** This group's version after the arrival. */
+  readonly version: number;
+  /** The version of each instance's last change in the source group. */
+  readonly sourceVersions: ReadonlyMap<string, number>;
+}
+
 export class ChangeRing {
+  /** In order of version. An arrival is dropped with the changes that followed it. */
+  #arrivals: Arrival[] = [];
   #changes: StoredChange[] = [];
   #oldestIndex = 0;
   #totalLength = 0;
@@ -48,18 +63,23 @@ export class ChangeRing {
   /** Drops all changes, and starts recording after `version`. */
   reset(version: number): void {
     this.#changes = [];
+    this.#arrivals = [];
     this.#oldestIndex = 0;
     this.#totalLength = 0;
     this.#retainedAfterVersion = version;
   }
 
+  addArrival(arrival: Arrival): void {
+    this.#arrivals.push(arrival);
+  }
+
   /** Appends a change. Versions must increase. */
-  add({ address, version, text, emitted, rejected }: Change): void {
+  add({ address, version, previous, text, emitted, rejected }: Change): void {
     const hasEvents = emitted.length > 0 || rejected !== undefined;
     const eventsJson = hasEvents ? serializeEvents(emitted, rejected) : undefined;
     const length = address.length + (text?.length ?? 0) + (eventsJson?.length ?? 0);
     if (length > limits.changeLengthMax) return this.reset(version);
-    this.#changes.push({ address, version, text, eventsJson, length });
+    this.#changes.push({ address, version, previous, text, eventsJson, length });
     this.#totalLength += length;
     const { changesMax, changesLengthMax } = limits;
     while (this.size.changes > changesMax || this.#totalLength > changesLengthMax)
@@ -67,26 +87,49 @@ export class ChangeRing {
   }
 
   /**
-   * Returns up to about 1 MiB of an instance's changes after `version`, in order. Returns undefined
+   * Returns up to about 1 MiB of an instance's changes after a version, in order. Returns undefined
    * if some of them may have been dropped.
    */
-  after(address: string, version: number): ChangeBatch | undefined {
-    if (version < this.#retainedAfterVersion) return undefined;
+  after(address: string, after: number): ChangeBatch | undefined {
+    const version = this.#resumeVersion(address, after);
+    if (version === undefined) return undefined;
+    let isComplete = version >= this.#retainedAfterVersion;
     const changes: InstanceChange[] = [];
     let length = 0;
     for (let index = this.#indexOfFirstAfter(version); index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
+      // The dropped changes belong to other instances if this one follows what the watcher has.
+      isComplete ||= stored.previous !== undefined && stored.previous <= version;
+      if (!isComplete) return undefined;
       if (length > limits.responseLengthMax) return { changes, isTruncated: true };
       changes.push(parseChange(stored));
       length += stored.length;
     }
-    return { changes, isTruncated: false };
+    return isComplete ? { changes, isTruncated: false } : undefined;
+  }
+
+  /**
+   * Returns the version from which this buffer continues the changes after `after`. Returns
+   * undefined if the instance may have changed in another group since then.
+   */
+  #resumeVersion(address: string, after: number): number | undefined {
+    if (this.#arrivals.length === 0) return after;
+    const shard = shardOfAddress(address);
+    const missed = this.#arrivals.filter(
+      ({ shards, version }) => version > after && shards.first <= shard && shard <= shards.last,
+    );
+    if (missed.length === 0) return after;
+    const arrival = missed.findLast(({ sourceVersions }) => sourceVersions.has(address));
+    const isCurrent = arrival !== undefined && arrival.sourceVersions.get(address)! <= after;
+    return isCurrent ? arrival.version : undefined;
   }
 
   #dropOldest(): void {
     const { version, length } = this.#changes[this.#oldestIndex]!;
     this.#retainedAfterVersion = version;
+    while (this.#arrivals.length > 0 && this.#arrivals[0]!.version < version)
+      this.#arrivals.shift();
     this.#totalLength -= length;
     this.#changes[this.#oldestIndex++] = tombstone;
     if (this.#oldestIndex * 2 < this.#changes.length) return;

@@ -36,6 +36,13 @@ export interface ActorConnection {
   query(query: never, options?: ReadOptions): Promise<InstanceView | undefined>;
   /** Resolves with {@link InstanceChanges} for a query with `watch`. */
   watch(query: never, options?: WatchOptions): Promise<unknown>;
+  /** Returns a connection to each group. Only a connection to sharded machines has this method. */
+  connections?(): readonly unknown[] | Promise<readonly unknown[]>;
+}
+
+/** Returns a connection to each group behind `connection`. */
+export async function groupsOf(connection: ActorConnection): Promise<readonly ActorConnection[]> {
+  return ((await connection.connections?.()) ?? [connection]) as readonly ActorConnection[];
 }
 
 /**

@@ -6,7 +6,7 @@ export const limits = {
   stateLengthMax: 1_024 * 1_024,
   timersPerInstanceMax: 256,
   activitiesPerInstanceMax: 256,
-  /** Maximum number of activities that the leader runs concurrently. The others wait. */
+  /** How many calls of one machine's activity the leader runs at a time, by default. */
   activitiesAtOnceMax: 256,
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
   bigintDigitsMax: 10_000,

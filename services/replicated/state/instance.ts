@@ -34,8 +34,18 @@ export interface Activity {
   readonly actor?: number;
   /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
-  /** The term of the leader that runs the activity, and the fencing token of its claim. */
-  readonly claim?: { readonly term: number; readonly token: number };
+  /**
+   * The term of the leader that runs the activity, the fencing token of its claim, and how many
+   * reports of this run have been applied.
+   */
+  readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
+  /** The idempotency key, and the number of claims so far. Both are set by the first claim. */
+  readonly uid?: string;
+  readonly attempt?: number;
+  /** The number of failed attempts that were retried. */
+  readonly failures?: number;
+  /** The log time before which the next attempt does not start, in ms. */
+  readonly notBeforeMs?: number;
 }
 
 /** The data that `retry` needs to resume a failed instance. */
@@ -98,13 +108,16 @@ export function formatDigest({ low, high }: StateDigest): string {
 export function createInstance(fields: Omit<Instance, 'digest'>): Instance {
   const { address, version, text, timers, activities, failure, reason, release } = fields;
   const digest = digestOf(serializeHeader(fields), text);
-  const failureFields = failure === undefined ? {} : { failure, reason };
-  return { address, version, text, timers, activities, ...failureFields, release, digest };
+  const instance = { address, version, text, timers, activities, release, digest };
+  return failure === undefined ? instance : { ...instance, failure, reason };
 }
 
 /** Serializes the address, version and metadata of an instance as JSON. */
 export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): string {
   const { address, version, timers, activities, failure, release } = instance;
+  if (release === 1 && timers.length + activities.length === 0 && failure === undefined) {
+    return `[${JSON.stringify(address)},${version}]`;
+  }
   const metadata = {
     ...(release === 1 ? {} : { release }),
     ...(timers.length === 0 ? {} : { timers }),
@@ -127,7 +140,7 @@ export function parseAddress(address: string): { readonly machine: string; reado
   return { machine: address.slice(0, slash), key: address.slice(slash + 1) };
 }
 
-function digestOf(header: string, text: string): StateDigest {
+export function digestOf(header: string, text: string): StateDigest {
   let low = 0x811c9dc5;
   let high = 0x41c6ce57;
   for (const part of [header, text]) {

@@ -15,6 +15,64 @@ export interface InstanceCommand {
   readonly release?: number;
 }
 
+/**
+ * Sends several events, begins an instance with input, or carries an idempotency key. It needs
+ * feature level 4; below that it fails without effect (see {@link isUnsupported}).
+ */
+export interface SendCommand {
+  readonly duty: 'send';
+  readonly machine: string;
+  readonly key: string;
+  /** The packed events. They are applied in order, and each is accepted or rejected on its own. */
+  readonly events: readonly Packed[];
+  /** Begins the instance before the events, unless it exists. */
+  readonly start?: { readonly input?: Packed };
+  /** An idempotency key. A later command with the same id for this instance is not applied. */
+  readonly id?: string;
+  readonly release?: number;
+}
+
+export const commandLimits = {
+  /** Maximum number of events in one command. */
+  eventsMax: 256,
+  /** Maximum length of a command's id, in characters. */
+  idLengthMax: 256,
+} as const;
+
+/** Whether a transition took the event, or why the event was rejected. */
+export type EventOutcome = { readonly handled: boolean } | { readonly error: string };
+
+/** The result of a {@link SendCommand}. */
+export interface SendResult extends ReleaseTag {
+  /** The log index of the command; for a duplicate, of its first copy. */
+  readonly index: number;
+  /** The log time, in ms. */
+  readonly at: number;
+  readonly version: number;
+  /** The present state. Absent if the instance does not exist. */
+  readonly snapshot?: PackedState;
+  readonly outcomes: readonly EventOutcome[];
+  /** Set if the command began the instance. */
+  readonly created?: true;
+  /** Set if a command with this id was applied before. */
+  readonly duplicate?: true;
+}
+
+/** The reason for rejecting a command that some server of the cluster could not apply. */
+export const earlierReleaseReason = 'a server of the cluster runs an earlier release of raftchart';
+
+/** Whether a command failed, without effect, because the cluster's feature level is too low. */
+export function isUnsupported(error: unknown): boolean {
+  const { message } = Object(error) as Partial<Error>;
+  if (typeof message !== 'string') return false;
+  // The second text comes from a leader of release 0.2.0.
+  return message.includes(earlierReleaseReason) || message.includes('invalid system command: ');
+}
+
+export function finalMessage(address: string): string {
+  return `${address} is final: it accepts no more events`;
+}
+
 /** Says which version of the machines produced the states in a response. */
 export interface ReleaseTag {
   /** The version of the machines; absent means 1. */
@@ -25,6 +83,10 @@ export interface ReleaseTag {
 export interface InstanceResult extends InstanceView {
   /** The log index of the event. */
   readonly index: number;
+  /** The log time of the event, in ms. Absent below feature level 4. */
+  readonly at?: number;
+  /** Whether a transition took the event. Absent below feature level 4. */
+  readonly handled?: boolean;
 }
 
 /** Reads the state of an instance, or its changes. */
@@ -95,7 +157,7 @@ export function resolveAddress<Machine>(
 }
 
 /** Unpacks the event of a command. Throws if it is malformed or its type is reserved by XState. */
-export function unpackEvent({ event: packed }: Partial<InstanceCommand>): EventObject {
+export function unpackEvent({ event: packed }: { readonly event?: unknown }): EventObject {
   const event = unpack(packed, 'event') as Partial<EventObject> | null | undefined;
   if (typeof event?.type !== 'string') throw new Error('an event must be an object with a type');
   const { type } = event;

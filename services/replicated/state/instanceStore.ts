@@ -1,9 +1,12 @@
 /**
- * Stores the replicated state: the instances, the indexes of their timers and activities, and the
- * counters that all instances share.
+ * Stores the replicated state: the instances with their indexes, the receipts of commands, the
+ * messages between instances, and the counters that all instances share. Everything but the
+ * counters belongs to one shard (`shards.ts`).
  */
 
 import { pushAll } from '../../../machines/arrays.js';
+import { InstanceIndex } from '../listing/instanceIndex.js';
+import { type NumberedMessage, Outbox, type Watermark } from '../messages/outbox.js';
 import {
   addDigests,
   createInstance,
@@ -13,9 +16,8 @@ import {
   subtractDigests,
   type Timer,
 } from './instance.js';
-
-/** The number of pages in the instance table. With a million instances, each holds about 250. */
-const pageCount = 4_096;
+import { type Receipt, Receipts } from './receipts.js';
+import { pageCount, pageIndexOf, pagesPerShard, shardCount, shardOfAddress } from './shards.js';
 
 interface Page {
   /**
@@ -53,13 +55,15 @@ export class InstanceTable {
     return this.#pages[pageIndexOf(address)]?.instances.get(address);
   }
 
-  put(instance: Instance): void {
+  /** Stores an instance, and returns the one that it replaces. */
+  put(instance: Instance): Instance | undefined {
     const page = this.#writablePage(pageIndexOf(instance.address));
     const before = page.get(instance.address);
     page.set(instance.address, instance);
     if (before === undefined) this.#size++;
     else this.#digest = subtractDigests(this.#digest, before.digest);
     this.#digest = addDigests(this.#digest, instance.digest);
+    return before;
   }
 
   remove({ address, digest }: Instance): void {
@@ -71,6 +75,10 @@ export class InstanceTable {
   /** Iterates over the instances without copying them. The table must not change meanwhile. */
   instances(): Iterable<Instance> {
     return instancesOf(this.#pages);
+  }
+
+  instancesOfShard(shard: number): Iterable<Instance> {
+    return instancesOf(this.#pages.slice(shard * pagesPerShard, (shard + 1) * pagesPerShard));
   }
 
   /**
@@ -112,14 +120,6 @@ export class InstanceTable {
 
 function* instancesOf(pages: readonly (Page | undefined)[]): Generator<Instance> {
   for (const page of pages) if (page !== undefined) yield* page.instances.values();
-}
-
-function pageIndexOf(address: string): number {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < address.length; index++) {
-    hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
-  }
-  return ((hash ^ (hash >>> 15)) >>> 0) % pageCount;
 }
 
 export interface QueuedTimer {
@@ -209,12 +209,27 @@ function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean
   return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.number < b.number);
 }
 
-export interface FrozenInstanceStore {
-  readonly table: FrozenTable;
+/** The store's state apart from its shards. */
+export interface StoreCounters {
+  /** The number of the last change. */
   readonly version: number;
+  /** The last timer or activity number. */
   readonly lastNumber: number;
+  /** The version of the machines; 0 before the first command. */
   readonly release: number;
+  /** The version of the step semantics. */
   readonly rules: number;
+  readonly upgradedFrom?: number | undefined;
+  readonly tokenOffset?: number | undefined;
+  /** The number of the last message in the outbox. */
+  readonly lastMessage?: number | undefined;
+}
+
+export interface FrozenInstanceStore extends StoreCounters {
+  readonly table: FrozenTable;
+  readonly receipts: Iterable<Receipt>;
+  readonly messages: readonly NumberedMessage[];
+  readonly watermarks: readonly Watermark[];
 }
 
 export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
@@ -222,19 +237,21 @@ export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
   readonly lastNumber: number;
 }
 
-/**
- * The store's state apart from its instances: the last change number, the last timer or activity
- * number, the version of the machines (0 before the first command), and the version of the step
- * semantics.
- */
-export type StoreCounters = Omit<FrozenInstanceStore, 'table'>;
-
 const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, rules: 1 };
 
 export class InstanceStore {
   readonly #table = new InstanceTable();
   readonly #timerQueue = new TimerQueue();
   readonly activities = new ActivityIndex();
+  readonly index = new InstanceIndex();
+  readonly receipts = new Receipts();
+  readonly outbox = new Outbox();
+  /** The shards that this group does not own, or is moving away. They must not change. */
+  readonly #unservedShards = new Set<number>();
+  /** While instances are adapted to an upgrade: the previous version of the machines. Else 0. */
+  upgradedFrom: number;
+  /** Added to a claim's log index to get its token, so that tokens keep rising after a move. */
+  tokenOffset: number;
   /** The version of the machines that the log uses; 0 before the log's first command. */
   release: number;
   /** The version of the step semantics; see `semanticsVersions.ts`. */
@@ -244,11 +261,49 @@ export class InstanceStore {
   #version: number;
   #lastNumber: number;
 
-  constructor({ version, lastNumber, release, rules }: StoreCounters = initialCounters) {
+  constructor(counters: StoreCounters = initialCounters) {
+    const { version, lastNumber, release, rules } = counters;
+    this.upgradedFrom = counters.upgradedFrom ?? 0;
+    this.tokenOffset = counters.tokenOffset ?? 0;
+    this.outbox.lastNumber = counters.lastMessage ?? 0;
     this.#version = version;
     this.#lastNumber = lastNumber;
     this.release = release;
     this.rules = rules;
+  }
+
+  /** Whether the log may use the commands and fields of feature level 4. */
+  get hasLevel4(): boolean {
+    return this.rules >= 4;
+  }
+
+  readonly serves = (shard: number): boolean => !this.#unservedShards.has(shard);
+
+  get servesAnyShard(): boolean {
+    return this.#unservedShards.size < shardCount;
+  }
+
+  isServed(address: string): boolean {
+    return this.#unservedShards.size === 0 || this.serves(shardOfAddress(address));
+  }
+
+  /** Sets the shards that this group serves. The timers of all other shards are suspended. */
+  setServed(serves: (shard: number) => boolean): void {
+    for (let shard = 0; shard < shardCount; shard++) {
+      const isServed = serves(shard);
+      if (isServed === this.serves(shard)) continue;
+      if (isServed) this.#unservedShards.delete(shard);
+      else this.#unservedShards.add(shard);
+      for (const instance of this.#table.instancesOfShard(shard)) {
+        if (isServed) this.#timerQueue.change(undefined, instance);
+        else this.#timerQueue.change(instance, undefined);
+      }
+    }
+  }
+
+  raiseCounters({ version, lastNumber }: Pick<StoreCounters, 'version' | 'lastNumber'>): void {
+    this.#version = Math.max(this.#version, version);
+    this.#lastNumber = Math.max(this.#lastNumber, lastNumber);
   }
 
   get instanceCount(): number {
@@ -276,8 +331,13 @@ export class InstanceStore {
     return this.#table.get(address);
   }
 
-  get table(): Pick<InstanceTable, 'instances' | 'pagesFrom'> {
+  get table(): Pick<InstanceTable, 'instances' | 'instancesOfShard' | 'pagesFrom'> {
     return this.#table;
+  }
+
+  hasDueTimer(logTimeMs: number): boolean {
+    const { earliest } = this.#timerQueue;
+    return earliest !== undefined && earliest.timer.dueMs <= logTimeMs;
   }
 
   earliestTimer(): { readonly instance: Instance; readonly timer: Timer } | undefined {
@@ -286,23 +346,21 @@ export class InstanceStore {
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
 
-  change({ lastNumber, ...fields }: NextInstance): Instance {
-    this.#lastNumber = lastNumber;
-    const instance = createInstance({ ...fields, version: ++this.#version });
+  change(next: NextInstance): Instance {
+    const { address, text, timers, activities, failure, reason, release } = next;
+    const version = ++this.#version;
+    this.#lastNumber = next.lastNumber;
+    const fields = { address, version, text, timers, activities, failure, reason, release };
+    const instance = createInstance(fields);
     this.put(instance);
     return instance;
   }
 
-  forget(instance: Instance, timer: Timer): Instance {
-    const timers = instance.timers.filter((other) => other !== timer);
-    return this.change({ ...instance, timers, lastNumber: this.#lastNumber });
-  }
-
   put(instance: Instance): void {
-    const before = this.#table.get(instance.address);
-    this.#timerQueue.change(before, instance);
+    const before = this.#table.put(instance);
+    if (this.isServed(instance.address)) this.#timerQueue.change(before, instance);
     this.activities.change(before, instance);
-    this.#table.put(instance);
+    this.index.change(before, instance);
     if (instance.failure === undefined) this.failed.delete(instance.address);
     else this.failed.add(instance.address);
   }
@@ -311,11 +369,12 @@ export class InstanceStore {
     this.#version++;
     this.#timerQueue.change(instance, undefined);
     this.activities.change(instance, undefined);
+    this.index.change(instance, undefined);
     this.#table.remove(instance);
     this.failed.delete(instance.address);
   }
 
-  /** Returns an immutable view in constant time. */
+  /** Returns an immutable view. Only the outbox is copied. */
   freeze(): FrozenInstanceStore {
     return {
       table: this.#table.freeze(),
@@ -323,6 +382,12 @@ export class InstanceStore {
       lastNumber: this.#lastNumber,
       release: this.release,
       rules: this.rules,
+      upgradedFrom: this.upgradedFrom,
+      tokenOffset: this.tokenOffset,
+      lastMessage: this.outbox.lastNumber,
+      receipts: this.receipts.freeze(),
+      messages: this.outbox.messages(),
+      watermarks: this.outbox.watermarks(),
     };
   }
 }
@@ -330,11 +395,21 @@ export class InstanceStore {
 /** Maps the number of each pending activity to the address of its instance. */
 export class ActivityIndex {
   readonly #addresses = new Map<number, string>();
-  #revision = 0;
+  /** The activities that began, changed or ended since `takeChanges`. Kept on the leader only. */
+  #changed: number[] | undefined;
 
-  /** A counter that increases whenever this index changes. */
-  get revision(): number {
-    return this.#revision;
+  /** Starts to record changes. All pending activities count as changed. */
+  trackChanges(): void {
+    this.#changed = [...this.#addresses.keys()];
+  }
+
+  stopTracking(): void {
+    this.#changed = undefined;
+  }
+
+  /** Returns the numbers of the changed activities, or undefined if there are none. */
+  takeChanges(): readonly number[] | undefined {
+    return this.#changed?.length ? this.#changed.splice(0) : undefined;
   }
 
   get size(): number {
@@ -346,10 +421,6 @@ export class ActivityIndex {
     return this.#addresses.get(number);
   }
 
-  numbers(): Iterable<number> {
-    return this.#addresses.keys();
-  }
-
   change(before: Instance | undefined, after: Instance | undefined): void {
     const oldActivities = before?.activities ?? [];
     const newActivities = after?.activities ?? [];
@@ -358,10 +429,15 @@ export class ActivityIndex {
       (oldActivities.length === 0 && newActivities.length === 0)
     )
       return;
-    this.#revision++;
-    const newNumbers = new Set(newActivities.map(({ number }) => number));
-    for (const { number } of oldActivities)
-      if (!newNumbers.has(number)) this.#addresses.delete(number);
-    for (const number of newNumbers) this.#addresses.set(number, after!.address);
+    for (const activity of oldActivities) {
+      if (newActivities.includes(activity)) continue;
+      this.#addresses.delete(activity.number);
+      this.#changed?.push(activity.number);
+    }
+    for (const activity of newActivities) {
+      if (oldActivities.includes(activity)) continue;
+      this.#addresses.set(activity.number, after!.address);
+      this.#changed?.push(activity.number);
+    }
   }
 }

@@ -1,0 +1,227 @@
+/**
+ * One run of an activity on the leader, under one claim. It executes the work, and proposes the
+ * work's reports in order and then its outcome. Each command is repeated until it has taken effect.
+ */
+import type { AnyActorLogic, EventObject } from 'xstate';
+import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { unpack } from '../packing/pack.js';
+import { packError } from '../packing/packedState.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import {
+  type ActivityCall,
+  type ActivityDefinition,
+  type ActivityWork,
+  activityDefinitionOf,
+  retryDelayMs,
+} from './activity.js';
+import { packBounded, packThrown } from './activityOutcome.js';
+import { findPendingActivity, idOf, type PendingActivity } from './claims.js';
+import { runLogic } from './runLogic.js';
+import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
+
+/** Runs an activity and calls `done` once, asynchronously. `clock` is the server's clock. */
+export type ActivityExecutor = (
+  work: ActivityWork,
+  call: ActivityCall,
+  done: (outcome: ActivityOutcome) => void,
+  clock: Clock,
+) => void;
+
+export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
+
+export interface RunOptions {
+  readonly leaderContext: Office<SystemCommand>;
+  readonly getStore: () => InstanceStore;
+  readonly executor: ActivityExecutor | undefined;
+}
+
+export const proposalRetryMs = 100;
+
+/** An activity fails if this many of its reports wait for the log. */
+const waitingReportsMax = 10_000;
+const reportsPerCommandMax = 64;
+const reportsLengthMax = 1024 * 1024;
+
+export class ActivityRun {
+  readonly token: number;
+  readonly #options: RunOptions;
+  readonly #pending: PendingActivity;
+  readonly #logic: AnyActorLogic | undefined;
+  readonly #definition: ActivityDefinition | undefined;
+  /** Set while an attempt executes. */
+  #abort: AbortController | undefined;
+  #cancelTimer: Cancel | undefined;
+  /** Failed attempts that the log does not know, because it is below feature level 4. */
+  #localFailures = 0;
+  #sendToLogic: ((event: EventObject) => void) | undefined;
+  readonly #reports: ActivityReport[] = [];
+  #appliedReports = 0;
+  #outcome: SettleCommand | undefined;
+  #isProposing = false;
+  #isStopped = false;
+
+  /** `logic` is undefined if this version of the machine lacks the activity. */
+  constructor(options: RunOptions, pending: PendingActivity, logic: AnyActorLogic | undefined) {
+    this.#options = options;
+    this.#pending = pending;
+    this.#logic = logic;
+    this.#definition = activityDefinitionOf(logic);
+    this.token = pending.activity.claim!.token;
+    options.leaderContext.clock.defer(() => this.#attempt());
+  }
+
+  /** Passes an event to the `receive` listener of callback logic. */
+  send(event: EventObject): void {
+    this.#options.leaderContext.clock.defer(() => this.#abort && this.#sendToLogic?.(event));
+  }
+
+  stop(reason: string): void {
+    const abort = this.#abort;
+    this.#isStopped = true;
+    this.#abort = undefined;
+    this.#cancelTimer?.();
+    if (abort) this.#options.leaderContext.clock.defer(() => abort.abort(new Error(reason)));
+  }
+
+  get #title(): string {
+    return `activity ${this.#pending.activity.id} of ${this.#pending.instance.address}`;
+  }
+
+  #attempt(): void {
+    if (this.#isStopped) return;
+    const { executor = promiseExecutor, leaderContext } = this.#options;
+    const { activity, instance } = this.#pending;
+    const abort = new AbortController();
+    this.#abort = abort;
+    const done = (outcome: ActivityOutcome) => this.#abort === abort && this.#finish(outcome);
+    if (this.#logic === undefined) {
+      return void done({ error: new Error(`${this.#title} is not defined in this version`) });
+    }
+    const call: ActivityCall = {
+      // Pass a copy, because the stored input is replicated state.
+      input: activity.input === undefined ? undefined : unpack(copyOf(activity.input), 'input'),
+      token: this.token,
+      signal: abort.signal,
+      id: idOf(activity, instance),
+      attempt: (activity.attempt ?? 1) + this.#localFailures,
+    };
+    if (this.#definition === undefined) {
+      this.#sendToLogic = runLogic(this.#logic, call, {
+        onReport: (kind, value) => this.#abort === abort && this.#report(kind, value),
+        onDone: (output) => done({ output }),
+        onError: (error) => done({ error }),
+      });
+      return;
+    }
+    const { work, timeoutMs } = this.#definition;
+    if (timeoutMs !== undefined) {
+      this.#cancelTimer = leaderContext.clock.schedule(timeoutMs, () => {
+        const error = new Error(`${this.#title} timed out after ${timeoutMs} ms`);
+        this.#interrupt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
+      });
+    }
+    executor(work, call, done, leaderContext.clock);
+  }
+
+  /** Fails the attempt while its work still executes. */
+  #interrupt(error: unknown): void {
+    const abort = this.#abort;
+    this.#finish({ error });
+    abort?.abort(error);
+  }
+
+  #report(kind: ActivityReport['kind'], value: unknown): void {
+    try {
+      if (this.#reports.length >= waitingReportsMax) {
+        throw new Error(
+          `${this.#title} has sent ${waitingReportsMax} events that wait for the log`,
+        );
+      }
+      this.#reports.push({ kind, value: packBounded(value, `an event from ${this.#title}`) });
+    } catch (error) {
+      return this.#interrupt(error);
+    }
+    this.#proposeNext();
+  }
+
+  #finish(outcome: ActivityOutcome): void {
+    this.#abort = undefined;
+    this.#cancelTimer?.();
+    const { number, failures = 0 } = this.#pending.activity;
+    const { hasLevel4 } = this.#options.getStore();
+    const delayMs =
+      'error' in outcome
+        ? retryDelayMs(this.#definition?.retry, failures + this.#localFailures + 1, outcome.error)
+        : undefined;
+    if (delayMs !== undefined && !hasLevel4) {
+      this.#localFailures++;
+      this.#cancelTimer = this.#options.leaderContext.clock.schedule(delayMs, () =>
+        this.#attempt(),
+      );
+      return;
+    }
+    const fields = delayMs === undefined ? this.#packOutcome(outcome) : { retryInMs: delayMs };
+    this.#outcome = { duty: 'settle', number, token: this.token, ...fields };
+    this.#proposeNext();
+  }
+
+  #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error'> {
+    if ('error' in outcome) {
+      const { hasLevel4 } = this.#options.getStore();
+      return { error: hasLevel4 ? packThrown(outcome.error) : packError(outcome.error) };
+    }
+    if (outcome.output === undefined) return {};
+    try {
+      return { output: packBounded(outcome.output, `the output of ${this.#title}`) };
+    } catch (error) {
+      return { error: packError(error) };
+    }
+  }
+
+  #proposeNext(): void {
+    const command = this.#isProposing || this.#isStopped ? undefined : this.#nextCommand();
+    if (command === undefined) return;
+    const { leaderContext, getStore } = this.#options;
+    this.#isProposing = true;
+    leaderContext.propose(command, () => {
+      if (this.#isStopped) return;
+      // The store tells what has taken effect. A command has none while its shard is being moved.
+      const pending = findPendingActivity(getStore(), this.#pending.activity.number);
+      const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReports;
+      const resume = () => {
+        this.#isProposing = false;
+        this.#proposeNext();
+      };
+      if (count <= 0) return void leaderContext.clock.schedule(proposalRetryMs, resume);
+      this.#reports.splice(0, count);
+      this.#appliedReports += count;
+      leaderContext.clock.defer(resume);
+    });
+  }
+
+  #nextCommand(): SystemCommand | undefined {
+    if (this.#reports.length === 0) return this.#outcome;
+    const reports: ActivityReport[] = [];
+    let length = 0;
+    for (const report of this.#reports.slice(0, reportsPerCommandMax)) {
+      reports.push(report);
+      length += JSON.stringify(report).length;
+      if (length >= reportsLengthMax) break;
+    }
+    const { number } = this.#pending.activity;
+    return { duty: 'report', number, token: this.token, after: this.#appliedReports, reports };
+  }
+}
+
+function copyOf(packed: unknown): unknown {
+  return JSON.parse(JSON.stringify(packed));
+}
+
+const promiseExecutor: ActivityExecutor = (work, call, done) => {
+  // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
+  new Promise((resolve) => resolve(work(call))).then(
+    (output) => done({ output }),
+    (error: unknown) => done({ error }),
+  );
+};

@@ -1,0 +1,88 @@
+/** The replicated side of activities: claims, attempts and idempotency keys. */
+import { type Activity, digestOf, formatDigest, type Instance } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+
+export interface PendingActivity {
+  readonly instance: Instance;
+  readonly activity: Activity;
+}
+
+export function findPendingActivity(
+  store: InstanceStore,
+  activityNumber: number,
+): PendingActivity | undefined {
+  const address = store.activities.get(activityNumber);
+  if (address === undefined) return undefined;
+  const instance = store.get(address)!;
+  return {
+    instance,
+    activity: instance.activities.find((other) => other.number === activityNumber)!,
+  };
+}
+
+/** Finds an activity that runs under this token, in a shard that is not being moved. */
+export function findClaimedActivity(
+  store: InstanceStore,
+  { number, token }: { readonly number: number; readonly token: number },
+): PendingActivity | undefined {
+  const pending = findPendingActivity(store, number);
+  if (pending === undefined || pending.activity.claim?.token !== token) return undefined;
+  return store.isServed(pending.instance.address) ? pending : undefined;
+}
+
+/**
+ * Claims activities for the entry's term and returns them. Skips those that have ended, are being
+ * moved, or are already claimed in that term.
+ */
+export function claimActivities(
+  store: InstanceStore,
+  activityNumbers: readonly number[],
+  { term, index, at }: { readonly term: number; readonly index: number; readonly at: number },
+): readonly PendingActivity[] {
+  return activityNumbers.flatMap((activityNumber) => {
+    const pending = findPendingActivity(store, activityNumber);
+    if (pending === undefined || pending.activity.claim?.term === term) return [];
+    if (!store.isServed(pending.instance.address)) return [];
+    const claim = { term, token: index + store.tokenOffset };
+    if (!store.hasLevel4) return [replaceActivity(store, pending, { ...pending.activity, claim })];
+    const { notBeforeMs: _, ...activity } = withAttempts(pending.activity, pending.instance);
+    const { uid = `${idOf(activity, pending.instance)}-${at.toString(36)}`, attempt = 0 } =
+      activity;
+    return [replaceActivity(store, pending, { ...activity, claim, uid, attempt: attempt + 1 })];
+  });
+}
+
+export function replaceActivity(
+  store: InstanceStore,
+  pending: PendingActivity,
+  activity: Activity,
+): PendingActivity {
+  const { activities } = pending.instance;
+  const instance = store.change({
+    ...pending.instance,
+    activities: activities.map((other) => (other === pending.activity ? activity : other)),
+    lastNumber: store.lastNumber,
+  });
+  return { instance, activity };
+}
+
+/**
+ * Returns an activity's idempotency key. The numbers that an address sees only rise, also across
+ * moves, so address and number identify an invocation. From feature level 4 on, the first claim
+ * stores the key with the log time appended, so that two clusters do not share keys either.
+ */
+export function idOf({ uid, number }: Activity, { address }: Pick<Instance, 'address'>): string {
+  return uid ?? `${formatDigest(digestOf(address, ''))}-${number.toString(36)}`;
+}
+
+/** Records the key and the first attempt of an activity that was claimed below feature level 4. */
+export function withAttempts(activity: Activity, instance: Pick<Instance, 'address'>): Activity {
+  if (activity.claim === undefined || activity.uid !== undefined) return activity;
+  return { ...activity, uid: idOf(activity, instance), attempt: 1 };
+}
+
+/** Releases the claim of an activity whose attempt failed, so that it is claimed again later. */
+export function scheduleRetry(store: InstanceStore, pending: PendingActivity, notBeforeMs: number) {
+  const { claim: _, failures = 0, ...activity } = withAttempts(pending.activity, pending.instance);
+  replaceActivity(store, pending, { ...activity, failures: failures + 1, notBeforeMs });
+}

@@ -1,0 +1,72 @@
+/**
+ * Runs XState's `fromPromise`, `fromCallback` and `fromObservable` logic as an activity. The logic
+ * is invoked by a small local parent, which passes on everything that the real parent would get.
+ */
+import {
+  type AnyActorLogic,
+  type AnyEventObject,
+  type AnyStateMachine,
+  createActor,
+  createMachine,
+  type EventObject,
+} from 'xstate';
+import type { ActivityCall } from './activity.js';
+
+/** Receives what running logic sends to its parent. */
+export interface LogicListener {
+  /** `event`: sent with `sendBack`. `snapshot`: the next value of an observable. */
+  onReport(kind: 'event' | 'snapshot', value: unknown): void;
+  onDone(output: unknown): void;
+  onError(error: unknown): void;
+}
+
+interface ParentContext {
+  readonly input: unknown;
+  readonly listener: LogicListener;
+}
+
+interface ParentArgs {
+  readonly context: ParentContext;
+  readonly event: AnyEventObject;
+}
+
+const parentsByLogic = new WeakMap<AnyActorLogic, AnyStateMachine>();
+
+/** Starts the logic, and stops it when the signal aborts. Returns a function that sends to it. */
+export function runLogic(
+  logic: AnyActorLogic,
+  { input, signal }: ActivityCall,
+  listener: LogicListener,
+): (event: EventObject) => void {
+  if (!parentsByLogic.has(logic)) parentsByLogic.set(logic, createParent(logic));
+  const parent = createActor(parentsByLogic.get(logic)!, { input: { input, listener } });
+  parent.subscribe({ error: (error) => listener.onError(error) });
+  signal.addEventListener('abort', () => parent.stop());
+  parent.start();
+  return (event) => parent.getSnapshot().children.work?.send(event);
+}
+
+function createParent(logic: AnyActorLogic): AnyStateMachine {
+  return createMachine({
+    types: {} as { context: ParentContext; input: ParentContext },
+    context: ({ input }) => input,
+    invoke: {
+      id: 'work',
+      src: logic,
+      input: ({ context }) => context.input,
+      onDone: {
+        actions: ({ context, event }: ParentArgs) => context.listener.onDone(event.output),
+      },
+      onError: {
+        actions: ({ context, event }: ParentArgs) => context.listener.onError(event.error),
+      },
+      onSnapshot: {
+        actions: ({ context, event }: ParentArgs) => {
+          const { context: value } = event.snapshot as { readonly context?: unknown };
+          if (value !== undefined) context.listener.onReport('snapshot', value);
+        },
+      },
+    },
+    on: { '*': { actions: ({ context, event }) => context.listener.onReport('event', event) } },
+  });
+}

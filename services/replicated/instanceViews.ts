@@ -1,0 +1,134 @@
+/** Reads the instances of one server, for queries and watchers. */
+import { Watchers } from './changes/changeFeed.js';
+import type { InstanceUpdate } from './changes/watchable.js';
+import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
+import { type PackedState, parseState } from './packing/packedState.js';
+import { limits } from './sandbox/limits.js';
+import type { Instance } from './state/instance.js';
+import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
+import { InstanceStore } from './state/instanceStore.js';
+import {
+  countIncompatible,
+  type UpgradeCheckResult,
+  type UpgradeQuery,
+  upgradeProblem,
+} from './upgrade.js';
+import type { StepContext } from './validation/stepContext.js';
+
+/**
+ * Read access to the instances. Each state is returned in the format of the active machine version.
+ */
+export class InstanceViews {
+  readonly watchers = new Watchers();
+  readonly #releases: Releases;
+  readonly #isSimulated: boolean;
+  #store = new InstanceStore();
+  /** The latest log time, in ms. */
+  logTimeMs = 0;
+
+  constructor(releases: Releases, isSimulated: boolean) {
+    this.#releases = releases;
+    this.#isSimulated = isSimulated;
+  }
+
+  get store(): InstanceStore {
+    return this.#store;
+  }
+
+  install(store: InstanceStore): void {
+    this.#store = store;
+    this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
+  }
+
+  /**
+   * Returns the version of the machines that the log uses, or `fallbackVersion` if it has none yet.
+   * Throws if this server lacks that version.
+   */
+  release(fallbackVersion = this.#releases.newest.version): MachineRelease {
+    return this.#releases.get(this.#store.release || fallbackVersion);
+  }
+
+  /** The tag for responses, which says which version of the machines the log uses. */
+  get releaseTag(): ReleaseTag {
+    const { release } = this.#store;
+    return release > 1 ? { release } : {};
+  }
+
+  viewOf(instance: Instance): InstanceView {
+    return {
+      version: instance.version,
+      snapshot: this.#migratedState(instance),
+      ...this.releaseTag,
+    };
+  }
+
+  /** Whether states that this version of the machines produced are migrated before use. */
+  needsMigration(version: number): boolean {
+    return version < this.#store.release && this.release().migrate !== undefined;
+  }
+
+  updateOf(address: string): InstanceUpdate {
+    const instance = this.#store.get(address);
+    const state = instance === undefined ? undefined : this.stateOf(instance);
+    const version = instance?.version ?? this.#store.version;
+    return { version, state, emitted: [], ...this.releaseTag };
+  }
+
+  /**
+   * Counts the instances whose state the new version cannot resolve. Each call scans one batch of
+   * the instance table, starting at `page`.
+   */
+  checkUpgrade({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
+    const { version, release, table } = this.#store;
+    if (upgrade <= release) return { unfit: {}, version };
+    if (!this.#releases.has(upgrade)) {
+      const reason = `the leader has version ${this.#releases.newest.version} of the machines`;
+      throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
+    }
+    const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
+    const unfit = this.#countIncompatible(instances, upgrade);
+    return { unfit, version, ...(next === undefined ? {} : { next }) };
+  }
+
+  /**
+   * Throws if an instance that has changed after change number `since` is incompatible with version
+   * `upgrade` of the machines.
+   */
+  assertUpgradable(upgrade: number, since: number): void {
+    const { rules, table } = this.#store;
+    // Skip the check while the log uses version 1 of the step semantics. Servers of this package's
+    // first release do not make this check, and all servers must reach the same result.
+    if (rules === 1) return;
+    const changedInstances = function* () {
+      for (const instance of table.instances()) if (instance.version > since) yield instance;
+    };
+    const problem = upgradeProblem(upgrade, this.#countIncompatible(changedInstances(), upgrade));
+    if (problem !== undefined) throw new Error(problem);
+  }
+
+  #countIncompatible(instances: Iterable<Instance>, upgrade: number) {
+    const release = this.#releases.get(upgrade);
+    return countIncompatible(instances, release, this.stepContext(this.logTimeMs, 0));
+  }
+
+  protected stepContext(logTimeMs: number, seed: number): StepContext {
+    return { at: logTimeMs, seed, isSimulated: this.#isSimulated };
+  }
+
+  #migratedState(instance: Instance): PackedState {
+    const state = migratedStateOf(this.release(), instance, this.stepContext(this.logTimeMs, 0));
+    return instance.reason === undefined ? state : { ...state, error: instance.reason };
+  }
+
+  /**
+   * Returns the state to send to watchers. If the migration fails, returns an error state instead
+   * of throwing, because a watcher must not interrupt `apply`.
+   */
+  stateOf(instance: Instance): PackedState {
+    try {
+      return this.#migratedState(instance);
+    } catch (error) {
+      return { ...parseState(instance.text), status: 'error', error: (error as Error).message };
+    }
+  }
+}

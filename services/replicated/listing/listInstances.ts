@@ -1,0 +1,138 @@
+/**
+ * The client side of listing and counting. It asks every group, and merges the answers so that
+ * each shard counts exactly once, also while shards move.
+ */
+import type { StateValue } from 'xstate';
+import { RaftError } from '../../../actors/raftError.js';
+import type { ReadOptions } from '../../../actors/server.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
+import type { PackedState } from '../packing/packedState.js';
+import type { ReleaseTag } from '../state/instanceCommand.js';
+import { shardCount } from '../state/shards.js';
+import type { InstanceFilter, ScanQuery, ScanResult, StateCount } from './scanInstances.js';
+
+export interface ListedState extends ReleaseTag {
+  readonly address: string;
+  readonly snapshot: PackedState;
+}
+
+export interface InstanceCounts {
+  readonly total: number;
+  /**
+   * The number of instances in each state, by dotted path. An instance in `{ paying: 'card' }`
+   * counts for both `paying` and `paying.card`.
+   */
+  readonly byState: Readonly<Record<string, number>>;
+  /** `done`: in a final state. `error`: failed. */
+  readonly byStatus: { readonly active: number; readonly done: number; readonly error: number };
+  readonly byMachine: Readonly<Record<string, number>>;
+}
+
+const retryDelayMs = 10;
+const timeoutMsDefault = 5_000;
+
+/** Returns up to `limit` instances after an address, and the address at which to continue. */
+export async function listInstances(
+  connection: ActorConnection,
+  query: InstanceFilter & { readonly limit: number; readonly after: string | undefined },
+  options?: ReadOptions,
+): Promise<{ readonly states: readonly ListedState[]; readonly next: string | undefined }> {
+  const states: ListedState[] = [];
+  let next = query.after;
+  do {
+    const limit = query.limit - states.length;
+    const round = { ...query, scan: 'list', limit, after: next } as const;
+    const results = await scanAllShards(connection, round, options);
+    next = earliestNext(results);
+    const found = results
+      .flatMap(({ instances, release = 1 }) => instances.map((state) => ({ ...state, release })))
+      .filter(({ address }) => next === undefined || address <= next)
+      .sort((a, b) => (a.address < b.address ? -1 : 1));
+    if (found.length > limit) next = found[limit - 1]!.address;
+    for (const state of found.slice(0, limit)) states.push(state);
+  } while (next !== undefined && states.length < query.limit);
+  return { states, next };
+}
+
+function earliestNext(results: readonly ScanResult[]): string | undefined {
+  return results.flatMap(({ next }) => next ?? []).sort()[0];
+}
+
+export async function countInstances(
+  connection: ActorConnection,
+  filter: InstanceFilter,
+  options?: ReadOptions,
+): Promise<InstanceCounts> {
+  const counts: StateCount[] = [];
+  const scan = async (query: ScanQuery): Promise<void> => {
+    const results = await scanAllShards(connection, query, options);
+    for (const result of results) for (const count of result.counts) counts.push(count);
+    const unfinished = results.filter(({ next }) => next !== undefined);
+    await Promise.all(
+      unfinished.map(({ shards, next }) => scan({ ...query, shards, after: next })),
+    );
+  };
+  await scan({ ...filter, scan: 'count' });
+  return summarize(counts);
+}
+
+function summarize(counts: readonly StateCount[]): InstanceCounts {
+  const sumBy = (namesOf: (count: StateCount) => readonly string[]) => {
+    const sums = new Map<string, number>();
+    for (const count of counts) {
+      for (const name of namesOf(count)) sums.set(name, (sums.get(name) ?? 0) + count.count);
+    }
+    return Object.fromEntries([...sums].sort(([a], [b]) => (a < b ? -1 : 1)));
+  };
+  return {
+    total: counts.reduce((sum, { count }) => sum + count, 0),
+    byState: sumBy(({ value }) => pathsOf(value)),
+    byStatus: { active: 0, done: 0, error: 0, ...sumBy(({ status }) => [status]) },
+    byMachine: sumBy(({ machine }) => [machine]),
+  };
+}
+
+function pathsOf(value: StateValue): string[] {
+  if (typeof value === 'string') return [value];
+  return Object.entries(value).flatMap(([name, child = {}]) => [
+    name,
+    ...pathsOf(child).map((path) => `${name}.${path}`),
+  ]);
+}
+
+/**
+ * Returns results that cover each shard of the query exactly once. A shard that is being moved may
+ * be in no answer or in two, so the groups are asked again for the shards that are left.
+ */
+async function scanAllShards(
+  connection: ActorConnection,
+  query: ScanQuery,
+  options: ReadOptions = {},
+): Promise<readonly ScanResult[]> {
+  const clock = connection.clock ?? systemClock();
+  const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? timeoutMsDefault);
+  const missing = new Set(query.shards ?? Array.from({ length: shardCount }, (_, shard) => shard));
+  const accepted: ScanResult[] = [];
+  for (let { shards } = query; ; shards = [...missing]) {
+    const groups = await groupsOf(connection);
+    const answers = await Promise.allSettled(
+      groups.map((group) => group.query({ ...query, shards } as never, options)),
+    );
+    for (const answer of answers) {
+      if (answer.status === 'rejected') continue;
+      const result = answer.value as unknown as ScanResult;
+      if (result.shards.length === 0 || !result.shards.every((one) => missing.has(one))) continue;
+      for (const shard of result.shards) missing.delete(shard);
+      accepted.push(result);
+    }
+    // A group that did not answer does not matter if the others serve all shards.
+    if (missing.size === 0) return accepted;
+    for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+    if (clock.monotonicMs() >= deadlineMs) {
+      const reason = `no group of this connection serves shard ${[...missing][0]}`;
+      throw new RaftError('RAFT_TIMEOUT', 'notDone', reason);
+    }
+    await new Promise<void>((resolve) => void clock.schedule(retryDelayMs, resolve));
+  }
+}

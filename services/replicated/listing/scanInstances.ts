@@ -1,0 +1,193 @@
+/**
+ * Serves the queries that list and count one group's instances. A query does a bounded amount of
+ * work and says where to continue, so that no server blocks.
+ */
+import { matchesState, type StateValue } from 'xstate';
+import type { PackedState } from '../packing/packedState.js';
+import { type Instance, parseAddress } from '../state/instance.js';
+import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import { shardCount, shardOfAddress } from '../state/shards.js';
+import { labelOf } from './instanceIndex.js';
+
+export interface InstanceFilter {
+  /** The name of a machine. Default: all machines. */
+  readonly machine?: string | undefined;
+  /** A prefix of the key. */
+  readonly prefix?: string | undefined;
+  /** A state as for `snapshot.matches`, such as `'paying'` or `{ paying: 'card' }`. */
+  readonly state?: StateValue | undefined;
+  /** `done`: in a final state. `error`: failed. */
+  readonly status?: 'active' | 'done' | 'error' | undefined;
+}
+
+export interface ScanQuery extends InstanceFilter {
+  readonly scan: 'list' | 'count';
+  /** The shards to scan. Default: all that the group serves. */
+  readonly shards?: readonly number[] | undefined;
+  /** The address after which the scan starts. */
+  readonly after?: string | undefined;
+  /** For `list`: the maximum number of instances. */
+  readonly limit?: number | undefined;
+}
+
+export interface StateCount {
+  readonly machine: string;
+  readonly status: PackedState['status'];
+  readonly value: StateValue;
+  readonly count: number;
+}
+
+export interface ScanResult extends ReleaseTag {
+  /** The shards that were scanned: those of the query that the group serves. */
+  readonly shards: readonly number[];
+  readonly instances: readonly { readonly address: string; readonly snapshot: PackedState }[];
+  readonly counts: readonly StateCount[];
+  /** The last address that was examined. Absent if the scan is complete. */
+  readonly next?: string;
+}
+
+export interface ScanSource {
+  readonly store: InstanceStore;
+  readonly releaseTag: ReleaseTag;
+  /** Whether states that this version of the machines produced are migrated before use. */
+  needsMigration(release: number): boolean;
+  /** Returns the migrated state. Does not throw. */
+  stateOf(instance: Instance): PackedState;
+}
+
+export const listLimitMax = 1_000;
+
+/** The work of one query. Examining an instance costs 1, and migrating it `migrationCost`. */
+const workMax = 10_000;
+const migrationCost = 10;
+const responseLengthMax = 1024 * 1024;
+
+type Summary = Pick<StateCount, 'status' | 'value'>;
+
+const allShards: readonly number[] = Array.from({ length: shardCount }, (_, shard) => shard);
+
+/** Separates a filter from the other options. Throws if the filter is invalid. */
+export function validateFilter<T extends InstanceFilter>(
+  { machine, prefix, state, status, ...rest }: T,
+  machines: ReadonlyMap<string, unknown>,
+): [InstanceFilter, Omit<T, keyof InstanceFilter>] {
+  if (machine !== undefined) resolveAddress({ machine, key: 'any' }, machines);
+  if (prefix !== undefined && typeof prefix !== 'string') {
+    throw new RangeError('prefix must be a string');
+  }
+  if (state === null || !['undefined', 'string', 'object'].includes(typeof state)) {
+    throw new RangeError('state must be a string or an object, as for snapshot.matches');
+  }
+  if (![undefined, 'active', 'done', 'error'].includes(status)) {
+    throw new RangeError(`status: ${status} is not active, done or error`);
+  }
+  return [{ machine, prefix, state, status }, rest];
+}
+
+export function scanInstances(source: ScanSource, query: ScanQuery): ScanResult {
+  const { store, releaseTag } = source;
+  const { machine, prefix = '', after } = query;
+  const shards = (query.shards ?? allShards).filter(store.serves);
+  const scan = new Scan(source, query, new Set(shards));
+  const buckets = [...store.index.buckets()].filter(
+    (bucket) => machine === undefined || bucket.machine === machine,
+  );
+  const areBucketsCurrent = !buckets.some(({ release }) => source.needsMigration(release));
+  const matching = buckets.filter(({ label }) => scan.match(label) !== undefined);
+  const result = { shards, instances: scan.instances, counts: [], ...releaseTag };
+  if (shards.length === 0 || (areBucketsCurrent && matching.length === 0)) return result;
+  const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined;
+  if (isFromIndex && areBucketsCurrent && scan.subtractOtherShards()) {
+    for (const bucket of matching) scan.count(bucket.machine, bucket.label, bucket.count);
+    return { ...result, counts: scan.counts() };
+  }
+  const next = scan.run();
+  return { ...result, counts: scan.counts(), ...(next === undefined ? {} : { next }) };
+}
+
+class Scan {
+  readonly instances: { readonly address: string; readonly snapshot: PackedState }[] = [];
+  readonly #source: ScanSource;
+  readonly #query: ScanQuery;
+  readonly #shards: ReadonlySet<number>;
+  readonly #matchByLabel = new Map<string, Summary | undefined>();
+  readonly #counts = new Map<string, StateCount>();
+
+  constructor(source: ScanSource, query: ScanQuery, shards: ReadonlySet<number>) {
+    this.#source = source;
+    this.#query = query;
+    this.#shards = shards;
+  }
+
+  /** Returns the status and value in a label, or undefined if the filter excludes them. */
+  match(label: string): Summary | undefined {
+    if (!this.#matchByLabel.has(label)) {
+      const summary = JSON.parse(`${label}}`) as Summary;
+      const { state, status = summary.status } = this.#query;
+      const isMatch =
+        status === summary.status && (state === undefined || matchesState(state, summary.value));
+      this.#matchByLabel.set(label, isMatch ? summary : undefined);
+    }
+    return this.#matchByLabel.get(label);
+  }
+
+  count(machine: string, label: string, difference: number): void {
+    const summary = this.match(label);
+    if (summary === undefined || (this.#query.machine ?? machine) !== machine) return;
+    const key = `${machine}/${label}`;
+    const count = (this.#counts.get(key)?.count ?? 0) + difference;
+    this.#counts.set(key, { machine, ...summary, count });
+  }
+
+  counts(): StateCount[] {
+    return [...this.#counts.values()].filter(({ count }) => count > 0);
+  }
+
+  /**
+   * Subtracts the instances that this group holds in shards outside the scan, such as those that
+   * are being moved. Returns false, with no effect, if there are too many.
+   */
+  subtractOtherShards(): boolean {
+    const { table } = this.#source.store;
+    const others: Instance[] = [];
+    for (const shard of allShards) {
+      if (this.#shards.has(shard)) continue;
+      for (const instance of table.instancesOfShard(shard)) {
+        if (others.push(instance) > workMax) return false;
+      }
+    }
+    for (const { address, text } of others) {
+      this.count(parseAddress(address).machine, labelOf(text), -1);
+    }
+    return true;
+  }
+
+  /** Examines instances in address order. Returns the last address if it stops early. */
+  run(): string | undefined {
+    const source = this.#source;
+    const { machine, prefix = '', after = '', limit = listLimitMax, scan } = this.#query;
+    const range = machine === undefined ? '' : `${machine}/${prefix}`;
+    let [work, length, last] = [0, 0, after];
+    for (const address of source.store.index.addresses.from(after > range ? after : range)) {
+      if (!address.startsWith(range)) break;
+      if (address === after) continue;
+      const isFull = this.instances.length >= Math.min(limit, listLimitMax);
+      if (isFull || length >= responseLengthMax || work++ >= workMax) return last;
+      last = address;
+      const slash = address.indexOf('/');
+      if (!address.startsWith(prefix, slash + 1)) continue;
+      if (!this.#shards.has(shardOfAddress(address))) continue;
+      const instance = source.store.get(address)!;
+      const isMigrated = source.needsMigration(instance.release);
+      if (isMigrated) work += migrationCost;
+      const label = labelOf(isMigrated ? JSON.stringify(source.stateOf(instance)) : instance.text);
+      if (scan === 'count') this.count(address.slice(0, slash), label, 1);
+      else if (this.match(label) !== undefined) {
+        this.instances.push({ address, snapshot: source.stateOf(instance) });
+        length += instance.text.length;
+      }
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,105 @@
+/** Runs on the leader, and gets the messages in the outbox delivered. See `outbox.ts`. */
+import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { SystemCommand } from '../activities/systemCommand.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import { type NumberedMessage, type Watermark, watermarksOf } from './outbox.js';
+
+/** Executes a command at least once, in the group that owns its shard. */
+export type RouteCommand = (command: SystemCommand) => Promise<unknown>;
+
+const retryDelayMs = 100;
+
+export class Courier {
+  readonly #leaderContext: Office<SystemCommand>;
+  readonly #getStore: () => InstanceStore;
+  readonly #route: RouteCommand | undefined;
+  /** The shards of other groups for which a batch is in flight, or waits for its confirmation. */
+  readonly #busyShards = new Set<number>();
+  #unconfirmed: Watermark[] = [];
+  #isConfirming = false;
+  #isFlushing = false;
+  #isScheduled = false;
+  #isStopped = false;
+
+  constructor(
+    leaderContext: Office<SystemCommand>,
+    getStore: () => InstanceStore,
+    route: RouteCommand | undefined,
+  ) {
+    this.#leaderContext = leaderContext;
+    this.#getStore = getStore;
+    this.#route = route;
+    this.reconcile();
+  }
+
+  /** Sends the waiting messages soon. Called after each applied log entry. */
+  reconcile(): void {
+    if (this.#isScheduled || this.#getStore().outbox.length === 0) return;
+    this.#isScheduled = true;
+    this.#leaderContext.clock.defer(() => {
+      this.#isScheduled = false;
+      if (!this.#isStopped) this.#sendWaiting();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #sendWaiting(): void {
+    const { outbox, serves } = this.#getStore();
+    for (const to of outbox.destinations()) {
+      if (serves(to) ? this.#isFlushing : this.#busyShards.has(to)) continue;
+      const messages = outbox.batchFor(to, serves);
+      if (messages.length === 0) continue;
+      if (serves(to)) this.#flush();
+      else this.#sendToGroup(to, messages);
+    }
+  }
+
+  #flush(): void {
+    this.#isFlushing = true;
+    this.#leaderContext.propose({ duty: 'flush' }, (isApplied) =>
+      this.#continueAfter(isApplied, () => {
+        this.#isFlushing = false;
+      }),
+    );
+  }
+
+  #sendToGroup(to: number, messages: readonly NumberedMessage[]): void {
+    this.#busyShards.add(to);
+    this.#route?.({ duty: 'deliver', messages }).then(
+      () => {
+        for (const watermark of watermarksOf(messages)) this.#unconfirmed.push(watermark);
+        this.#confirm();
+      },
+      () => this.#continueAfter(false, () => this.#busyShards.delete(to)),
+    );
+  }
+
+  /** Removes delivered messages from the outbox. If the command is lost, they are sent again. */
+  #confirm(): void {
+    if (this.#isConfirming || this.#isStopped || this.#unconfirmed.length === 0) return;
+    const watermarks = this.#unconfirmed;
+    this.#unconfirmed = [];
+    this.#isConfirming = true;
+    this.#leaderContext.propose({ duty: 'delivered', watermarks }, (isApplied) =>
+      this.#continueAfter(isApplied, () => {
+        this.#isConfirming = false;
+        for (const [, to] of watermarks) this.#busyShards.delete(to);
+        this.#confirm();
+      }),
+    );
+  }
+
+  /** Calls `release` and looks for more work: at once after a success, else after a delay. */
+  #continueAfter(hasSucceeded: boolean, release: () => void): void {
+    if (this.#isStopped) return;
+    const resume = () => {
+      release();
+      this.reconcile();
+    };
+    if (hasSucceeded) this.#leaderContext.clock.defer(resume);
+    else this.#leaderContext.clock.schedule(retryDelayMs, resume);
+  }
+}

@@ -1,0 +1,124 @@
+/** Delivers messages to the instances of this group, as part of applying a log entry. */
+import type { EventObject } from 'xstate';
+import type { MachineRelease } from '../machineVersions.js';
+import { type Packed, pack } from '../packing/pack.js';
+import { addressOf, parseAddress } from '../state/instance.js';
+import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import { shardOfAddress } from '../state/shards.js';
+import {
+  createMessage,
+  type Message,
+  messageLimits,
+  type NumberedMessage,
+  type Watermark,
+  watermarksOf,
+} from './outbox.js';
+import { type MessageEvent, messageType, type UndeliveredEvent } from './sendToInstance.js';
+
+export interface MessageReceivers {
+  readonly store: InstanceStore;
+  readonly logTimeMs: number;
+  /** Applies a message's event. Returns why the receiver rejected it, or undefined. */
+  receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined;
+  /** Tells the watchers of an instance that an event was rejected. */
+  reportRejection(address: string, event: Packed, error: Error): void;
+}
+
+export function isMessageEvent(event: EventObject): event is MessageEvent {
+  return event.type === messageType;
+}
+
+export class MessageDelivery {
+  readonly #receivers: MessageReceivers;
+  /** The messages that steps of the current entry have sent. */
+  #sent: Message[] = [];
+  #deliveredCount = 0;
+
+  constructor(receivers: MessageReceivers) {
+    this.#receivers = receivers;
+  }
+
+  /** Queues a step's messages. Throws, with no effect, if one is invalid or the outbox is full. */
+  send(from: string, events: readonly MessageEvent[], release: MachineRelease): void {
+    const { eventLengthMax, outboxLengthMax } = messageLimits;
+    if (this.#receivers.store.outbox.length >= outboxLengthMax) {
+      throw new Error('too many messages wait for delivery to other instances; try again later');
+    }
+    const messages = events.map((sent) => {
+      const { machine, key } = resolveAddress(sent, release.machines);
+      const event = pack(sent.event, 'the event of a message');
+      unpackEvent({ event });
+      const message = createMessage(from, addressOf(machine.name, key), event);
+      const { length } = message.event;
+      if (length <= eventLengthMax) return message;
+      throw new Error(`a message has ${length} characters; the limit is ${eventLengthMax}`);
+    });
+    for (const message of messages) this.#sent.push(message);
+  }
+
+  /**
+   * Delivers the messages that the current entry has sent, or puts them into the outbox. A message
+   * that is delivered here needs no number, because no other entry can carry a copy of it.
+   */
+  finishEntry(): void {
+    if (this.#sent.length > 0) {
+      const { store, logTimeMs } = this.#receivers;
+      // Deliveries append to the array while it is iterated.
+      for (const message of this.#sent) {
+        const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
+        const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
+        if (isDirect && this.#hasBudget) this.#deliver(message);
+        else store.outbox.add(message, logTimeMs);
+      }
+      this.#sent = [];
+    }
+    this.#deliveredCount = 0;
+  }
+
+  /** Delivers waiting messages whose sender and receiver are both in this group. */
+  flush(): void {
+    const { outbox, serves } = this.#receivers.store;
+    for (const to of outbox.destinations()) {
+      if (!this.#hasBudget) return;
+      if (!serves(to)) continue;
+      const messages = outbox.batchFor(to, serves);
+      this.accept(messages);
+      this.confirm(watermarksOf(messages));
+    }
+  }
+
+  /** Delivers numbered messages, except those that were delivered before. */
+  accept(messages: readonly NumberedMessage[]): void {
+    const { outbox } = this.#receivers.store;
+    for (const message of messages) if (outbox.admit(message)) this.#deliver(message);
+  }
+
+  /** Removes delivered messages from the outbox, except those of shards that are being moved. */
+  confirm(watermarks: readonly Watermark[]): void {
+    const { outbox, serves } = this.#receivers.store;
+    for (const watermark of watermarks) if (serves(watermark[0])) outbox.confirm(watermark);
+  }
+
+  get #hasBudget(): boolean {
+    return this.#deliveredCount < messageLimits.deliveredPerEntryMax;
+  }
+
+  #deliver({ from, to, event: json, isBounce }: Message): void {
+    const receivers = this.#receivers;
+    this.#deliveredCount++;
+    const parse = () => JSON.parse(json) as Packed;
+    if (isBounce === true) {
+      // A bounce does not begin an instance, and is not bounced itself.
+      if (receivers.store.get(to) === undefined) return;
+      const { event, reason } = parse() as { readonly event: Packed; readonly reason: string };
+      receivers.reportRejection(to, event, new Error(`${from} rejected a message: ${reason}`));
+      receivers.receive(to, parse());
+      return;
+    }
+    const reason = receivers.receive(to, parse());
+    if (reason === undefined) return;
+    const bounce = { type: '@undelivered', ...parseAddress(to), reason };
+    this.#sent.push({ ...createMessage(to, from, { ...bounce, event: parse() }), isBounce: true });
+  }
+}

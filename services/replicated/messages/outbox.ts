@@ -1,0 +1,182 @@
+/**
+ * Messages between instances: a transactional outbox with deduplication at the receiver.
+ *
+ * A message is stored by the same log entry as the step that sent it. If the receiver is in the
+ * same group, that entry usually delivers it as well. Otherwise it waits in the outbox, and the
+ * leader (`courier.ts`) sends it to the receiver's group until that group has confirmed it.
+ *
+ * The messages from one shard to another form a channel. Their numbers rise, and every delivery
+ * starts with the channel's oldest unconfirmed message. The receiving shard remembers the highest
+ * number that it has applied from each channel, and skips messages up to that number. Waiting
+ * messages move with the sender's shard, and the remembered numbers with the receiver's.
+ *
+ * Invariant: the receiver applies each channel's messages once and in order.
+ */
+import type { Packed } from '../packing/pack.js';
+import { shardCount, shardOfAddress } from '../state/shards.js';
+
+export interface Message {
+  /** The addresses of the sender and the receiver. */
+  readonly from: string;
+  readonly to: string;
+  /** The packed event, as JSON. */
+  readonly event: string;
+  /** Set if the message tells its receiver about an undelivered message. */
+  readonly isBounce?: true;
+}
+
+export interface NumberedMessage extends Message {
+  readonly number: number;
+}
+
+/** The highest message number that shard `to` has applied from shard `from`. */
+export type Watermark = readonly [from: number, to: number, number: number];
+
+export const messageLimits = {
+  /** Maximum length of a message's event as JSON, in characters. */
+  eventLengthMax: 256 * 1024,
+  /** A step that sends a message is rejected while the outbox is this large, in characters. */
+  outboxLengthMax: 64 * 1024 * 1024,
+  /** Maximum number of messages that one log entry delivers. */
+  deliveredPerEntryMax: 512,
+  /** Limits of one command that carries messages to another group. */
+  batchCountMax: 256,
+  batchLengthMax: 256 * 1024,
+} as const;
+
+export function lengthOf({ from, to, event }: Message): number {
+  return 100 + from.length + to.length + event.length;
+}
+
+export function createMessage(from: string, to: string, event: Packed): Message {
+  return { from, to, event: JSON.stringify(event) };
+}
+
+export class Outbox {
+  /** The waiting messages, by the receiver's shard and then by the sender's shard. */
+  readonly #channels = new Map<number, Map<number, NumberedMessage[]>>();
+  readonly #watermarks = new Map<number, number>();
+  #length = 0;
+  /** The highest number that this group has assigned, or has inherited with a shard. */
+  lastNumber = 0;
+
+  /** The total length of the waiting messages, in characters. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** The shards for which messages wait. */
+  destinations(): number[] {
+    return [...this.#channels.keys()];
+  }
+
+  hasWaiting(from: number, to: number): boolean {
+    return this.#channels.get(to)?.has(from) === true;
+  }
+
+  /**
+   * Numbers a message and stores it. Numbers follow log time, so that they still rise after the
+   * shards of a lost group have restarted empty.
+   */
+  add(message: Message, logTimeMs: number): void {
+    this.lastNumber = Math.max(this.lastNumber + 1, logTimeMs * 1_000);
+    this.restore({ ...message, number: this.lastNumber });
+  }
+
+  restore(message: NumberedMessage): void {
+    const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
+    const bySender = this.#channels.get(to) ?? new Map<number, NumberedMessage[]>();
+    this.#channels.set(to, bySender);
+    const channel = bySender.get(from);
+    if (channel === undefined) bySender.set(from, [message]);
+    else channel.push(message);
+    this.#length += lengthOf(message);
+  }
+
+  /** Returns the oldest messages for shard `to`, from the shards that `isServed` accepts. */
+  batchFor(to: number, isServed: (shard: number) => boolean): NumberedMessage[] {
+    const { batchCountMax, batchLengthMax } = messageLimits;
+    const batch: NumberedMessage[] = [];
+    let length = 0;
+    for (const [from, channel] of this.#channels.get(to) ?? []) {
+      if (!isServed(from)) continue;
+      for (const message of channel) {
+        batch.push(message);
+        length += lengthOf(message);
+        if (batch.length === batchCountMax || length >= batchLengthMax) return batch;
+      }
+    }
+    return batch;
+  }
+
+  /** Removes a channel's messages up to a number. */
+  confirm([from, to, number]: Watermark): void {
+    const bySender = this.#channels.get(to);
+    const channel = bySender?.get(from);
+    if (bySender === undefined || channel === undefined) return;
+    let count = 0;
+    while (count < channel.length && channel[count]!.number <= number) count++;
+    for (const message of channel.splice(0, count)) this.#length -= lengthOf(message);
+    // Move the channel and its destination to the back, so that a busy one cannot starve others.
+    bySender.delete(from);
+    if (channel.length > 0) bySender.set(from, channel);
+    this.#channels.delete(to);
+    if (bySender.size > 0) this.#channels.set(to, bySender);
+  }
+
+  /** Records that the receiver applies a message. Returns false if it has applied it before. */
+  admit({ from, to, number }: NumberedMessage): boolean {
+    const channel = shardOfAddress(to) * shardCount + shardOfAddress(from);
+    if (number <= (this.#watermarks.get(channel) ?? 0)) return false;
+    this.#watermarks.set(channel, number);
+    return true;
+  }
+
+  restoreWatermark([from, to, number]: Watermark): void {
+    this.#watermarks.set(to * shardCount + from, number);
+  }
+
+  /** Returns a copy of the waiting messages that were sent by the given shards. */
+  messages(isIncluded: (shard: number) => boolean = () => true): NumberedMessage[] {
+    return [...this.#channels.values()].flatMap((bySender) =>
+      [...bySender].flatMap(([from, channel]) => (isIncluded(from) ? channel : [])),
+    );
+  }
+
+  /** Returns a copy of the watermarks of the given receiving shards. */
+  watermarks(isIncluded: (shard: number) => boolean = () => true): Watermark[] {
+    const watermarks: Watermark[] = [];
+    for (const [channel, number] of this.#watermarks) {
+      const to = Math.floor(channel / shardCount);
+      if (isIncluded(to)) watermarks.push([channel % shardCount, to, number]);
+    }
+    return watermarks;
+  }
+
+  /** Removes the messages and watermarks that belong to the given shards. */
+  drop(isDropped: (shard: number) => boolean): void {
+    for (const watermark of watermarksOf(this.messages(isDropped))) this.confirm(watermark);
+    for (const [from, to] of this.watermarks(isDropped)) {
+      this.#watermarks.delete(to * shardCount + from);
+    }
+  }
+}
+
+/** Returns the number of the last message of each channel in `messages`. */
+export function watermarksOf(messages: readonly NumberedMessage[]): Watermark[] {
+  const byChannel = new Map<number, Watermark>();
+  for (const message of messages) {
+    const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
+    byChannel.set(to * shardCount + from, [from, to, message.number]);
+  }
+  return [...byChannel.values()];
+}
+
+export function isNumberedMessage(value: unknown): value is NumberedMessage {
+  const { from, to, event, number } = Object(value) as Partial<NumberedMessage>;
+  return [from, to, event].every((text) => typeof text === 'string') && Number.isFinite(number);
+}
+
+export function isWatermark(value: unknown): value is Watermark {
+  return Array.isArray(value) && value.length === 3 && value.every(Number.isFinite);
+}

@@ -1,0 +1,65 @@
+/** The action with which an instance sends a message to another instance. */
+import {
+  type ActionArgs,
+  type ActionFunction,
+  type AnyEventObject,
+  type EventObject,
+  emit,
+  type MachineContext,
+  type ParameterizedObject,
+} from 'xstate';
+
+/** The type of the emitted event that carries a message. */
+export const messageType = 'xstate.replicated.message';
+
+export interface MessageEvent {
+  readonly type: typeof messageType;
+  readonly machine: string;
+  readonly key: string;
+  readonly event: EventObject;
+}
+
+/** The event that a sender receives if the receiver rejected its message. */
+export interface UndeliveredEvent {
+  readonly type: '@undelivered';
+  /** The receiver. */
+  readonly machine: string;
+  readonly key: string;
+  readonly event: EventObject;
+  /** `final` and `failed` describe the receiver. `threw`: its machine threw on the event. */
+  readonly reason: 'final' | 'failed' | 'threw';
+}
+
+type Computed<T, Args, Params> = T | ((args: Args, params: Params) => T);
+
+/**
+ * Creates an action that sends `event` to the instance of `machine` with this key, and begins that
+ * instance if needed. The message is delivered exactly once, and in order with the other messages
+ * between the same two instances. If the receiver rejects it, the sender receives an {@link
+ * UndeliveredEvent}. Each argument may be a function of `{ context, event }`.
+ *
+ * Outside a cluster, the action emits `{ type: 'xstate.replicated.message', machine, key, event }`.
+ *
+ * @example
+ * entry: sendToInstance('stock', ({ context }) => context.article, { type: 'reserve' })
+ */
+export function sendToInstance<
+  C extends MachineContext,
+  Trigger extends EventObject,
+  P extends ParameterizedObject['params'] | undefined,
+  E extends EventObject,
+>(
+  machine: Computed<string, ActionArgs<C, Trigger, E>, P>,
+  key: Computed<string, ActionArgs<C, Trigger, E>, P>,
+  event: Computed<AnyEventObject, ActionArgs<C, Trigger, E>, P>,
+): ActionFunction<C, Trigger, E, P, never, never, never, never, never> {
+  return emit((args: unknown, params: unknown) => {
+    const resolve = (value: unknown) => (typeof value === 'function' ? value(args, params) : value);
+    return {
+      type: messageType,
+      machine: resolve(machine),
+      key: resolve(key),
+      event: resolve(event),
+    };
+  }) as never;
+}

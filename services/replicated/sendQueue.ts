@@ -1,0 +1,116 @@
+/**
+ * Sends the events of one actor in order. One command is in flight at a time, because a leader
+ * change could reorder concurrent commands. The events that arrive meanwhile form the next command.
+ */
+import type { EventObject } from 'xstate';
+import { RaftError } from '../../actors/raftError.js';
+import { type Packed, pack } from './packing/pack.js';
+import {
+  commandLimits,
+  type EventOutcome,
+  isUnsupported,
+  type SendCommand,
+} from './state/instanceCommand.js';
+
+export type EventBatch = Pick<SendCommand, 'events' | 'start'>;
+
+export interface SendQueueOptions {
+  /** Executes a batch, and resolves with the outcome of each event. */
+  readonly execute: (batch: EventBatch) => Promise<readonly EventOutcome[]>;
+  readonly onRejected: (event: EventObject, error: unknown) => void;
+}
+
+interface QueuedEvent {
+  readonly event: EventObject;
+  /** The packed event as JSON. It is a copy, because the caller may mutate the event. */
+  readonly json: string;
+}
+
+/** A batch is closed once its events have this many characters. */
+const batchLengthMax = 256 * 1024;
+
+export class SendQueue {
+  readonly #options: SendQueueOptions;
+  #waiting: QueuedEvent[] = [];
+  /** Accompanies every batch until one succeeds, so that no event begins the instance without it. */
+  #start: { readonly input: Packed } | undefined;
+  #isSending = false;
+  #onIdle: (() => void) | undefined;
+  #closeReason: Error | undefined;
+
+  constructor(options: SendQueueOptions) {
+    this.#options = options;
+  }
+
+  get isIdle(): boolean {
+    return !this.#isSending;
+  }
+
+  /** Begins the instance with this input, unless it exists. */
+  start(input: Packed): void {
+    this.#start = { input };
+    if (!this.#isSending) void this.#drain();
+  }
+
+  /** Queues an event. Throws if it is not data, or if the queue is closed. */
+  send(event: EventObject): void {
+    if (this.#closeReason !== undefined) throw this.#closeReason;
+    this.#waiting.push({ event, json: JSON.stringify(pack(event, 'event')) });
+    if (!this.#isSending) void this.#drain();
+  }
+
+  /**
+   * Rejects the waiting events and all later ones, and calls `onIdle` once the events in flight have
+   * their outcomes. The queue must not be idle.
+   */
+  close(reason: Error, onIdle: () => void): void {
+    this.#closeReason = reason;
+    this.#onIdle = onIdle;
+  }
+
+  async #drain(): Promise<void> {
+    this.#isSending = true;
+    do await this.#sendBatch(this.#takeBatch());
+    while (this.#waiting.length > 0 && this.#closeReason === undefined);
+    this.#isSending = false;
+    for (const { event } of this.#waiting.splice(0)) {
+      this.#options.onRejected(event, this.#closeReason);
+    }
+    this.#onIdle?.();
+  }
+
+  #takeBatch(): readonly QueuedEvent[] {
+    const countMax = Math.min(this.#waiting.length, commandLimits.eventsMax);
+    let count = 0;
+    for (let length = 0; count < countMax; count++) {
+      length += this.#waiting[count]!.json.length;
+      if (length > batchLengthMax && count > 0) break;
+    }
+    return this.#waiting.splice(0, count);
+  }
+
+  async #sendBatch(batch: readonly QueuedEvent[]): Promise<void> {
+    const { execute, onRejected } = this.#options;
+    const start = this.#start;
+    const events = batch.map(({ json }) => JSON.parse(json) as Packed);
+    try {
+      const outcomes = await execute(start === undefined ? { events } : { events, start });
+      this.#start = undefined;
+      for (const [position, outcome] of outcomes.entries()) {
+        if ('error' in outcome) onRejected(batch[position]!.event, rejectionOf(outcome));
+      }
+    } catch (error) {
+      // A cluster below feature level 4 accepts single events only.
+      if (isUnsupported(error) && start === undefined && batch.length > 1) {
+        for (const queued of batch) await this.#sendBatch([queued]);
+        return;
+      }
+      if (batch.length === 0) onRejected({ type: 'xstate.init' }, error);
+      for (const { event } of batch) onRejected(event, error);
+    }
+  }
+}
+
+export function rejectionOf({ error }: { readonly error: string }): RaftError {
+  return new RaftError('RAFT_APPLY_THREW', 'done', error);
+}

@@ -1,0 +1,166 @@
+/**
+ * Exports, imports and drops the data of shards: their instances, receipts, waiting messages and
+ * message watermarks. A chunk holds lines in the format of snapshots, after a header with the
+ * source group's counters.
+ *
+ * Each group has its own counters, and the destination raises them to the source's. So an
+ * instance's versions, activity numbers and fencing tokens keep rising when it moves.
+ */
+import { jsonCodec } from '../../../actors/applying/stateMachine.js';
+import type { ShardPiece } from '../../shardable/shardable.js';
+import type { Shards } from '../../shardable/shardRanges.js';
+import { withAttempts } from '../activities/claims.js';
+import type { Arrival } from '../changes/changeRing.js';
+import { instanceLine, parseInstanceLine, restoreRecord } from '../instancesSnapshot.js';
+import type { Activity, Instance, Timer } from '../state/instance.js';
+import type { InstanceStore } from '../state/instanceStore.js';
+import { shardOfAddress } from '../state/shards.js';
+
+interface ChunkHeader {
+  readonly shards: Shards;
+  readonly version: number;
+  readonly lastNumber: number;
+  readonly lastMessage: number;
+  /** No fencing token of the source is higher. */
+  readonly token: number;
+  readonly release: number;
+  readonly rules: number;
+  readonly upgradedFrom: number;
+}
+
+/** The section of the export, and the number of its lines that earlier chunks hold. */
+type Cursor = readonly [section: number, offset: number];
+
+/** Returns the lines of a section as functions, so that skipped lines are not serialized. */
+type Section = () => Iterable<() => string>;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+/** `lastIndex` is the index of the last applied entry. The shards must not change meanwhile. */
+export function exportShards(
+  store: InstanceStore,
+  lastIndex: number,
+  request: { readonly shards: Shards; readonly from: Uint8Array | undefined; bytesMax: number },
+): ShardPiece {
+  const { shards, from, bytesMax } = request;
+  const { version, lastNumber, release, rules, upgradedFrom, tokenOffset, outbox } = store;
+  const counters = {
+    shards: { first: shards.first, last: shards.last },
+    version,
+    lastNumber,
+    release,
+    rules,
+    upgradedFrom,
+  };
+  const header = { ...counters, lastMessage: outbox.lastNumber, token: lastIndex + tokenOffset };
+  const lines = [JSON.stringify(header satisfies ChunkHeader)];
+  const chunk = () => encoder.encode(lines.join('\n'));
+  const [firstSection, skipped] = from === undefined ? [0, 0] : (jsonCodec.decode(from) as Cursor);
+  let length = 0;
+  for (const [section, linesOf] of sectionsOf(store, shards).entries()) {
+    if (section < firstSection) continue;
+    let offset = -1;
+    for (const line of linesOf()) {
+      if (++offset < skipped && section === firstSection) continue;
+      if (length >= bytesMax) return { piece: chunk(), next: jsonCodec.encode([section, offset]) };
+      lines.push(line());
+      length += lines.at(-1)!.length;
+    }
+  }
+  return { piece: chunk() };
+}
+
+function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
+  const isIncluded = (shard: number) => first <= shard && shard <= last;
+  const records = (name: string, values: readonly unknown[]) =>
+    values.map((value) => () => JSON.stringify({ [name]: value }));
+  const sections: Section[] = [];
+  for (let shard = first; shard <= last; shard++) {
+    sections.push(function* () {
+      for (const instance of store.table.instancesOfShard(shard))
+        yield () => instanceLine(instance);
+    });
+    // Sort by number, because the order of the channels changes while other shards send.
+    sections.push(() => {
+      const messages = store.outbox.messages((from) => from === shard);
+      return records(
+        'message',
+        messages.sort((a, b) => a.number - b.number),
+      );
+    });
+  }
+  sections.push(() => records('watermark', store.outbox.watermarks(isIncluded)));
+  // Newest first, because the oldest receipts may expire between two chunks.
+  sections.push(() => {
+    const receipts = [...store.receipts.freeze()].reverse();
+    return records(
+      'receipt',
+      receipts.filter(({ address }) => isIncluded(shardOfAddress(address))),
+    );
+  });
+  return sections;
+}
+
+/** Installs a chunk in the entry at `index`. */
+export function importShards(
+  store: InstanceStore,
+  chunk: Uint8Array,
+  index: number,
+): Omit<Arrival, 'version'> {
+  const [headerLine, ...lines] = decoder.decode(chunk).split('\n');
+  const header = JSON.parse(headerLine!) as ChunkHeader;
+  adoptCounters(store, header, index);
+  const sourceVersions = new Map<string, number>();
+  for (const line of lines) {
+    if (line.startsWith('{')) {
+      restoreRecord(store, JSON.parse(line) as object);
+      continue;
+    }
+    const instance = parseInstanceLine(line);
+    sourceVersions.set(instance.address, instance.version);
+    store.change(renumbered(instance, store.lastNumber));
+  }
+  return { shards: header.shards, sourceVersions };
+}
+
+function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number): void {
+  // Exceed every version that a watcher may have from either group.
+  store.raiseCounters({ ...source, version: Math.max(store.version, source.version) + 1 });
+  store.outbox.lastNumber = Math.max(store.outbox.lastNumber, source.lastMessage);
+  store.tokenOffset = Math.max(store.tokenOffset, source.token - index);
+  store.rules = Math.max(store.rules, source.rules);
+  // The groups differ in their version of the machines only while `upgrade` visits them in turn.
+  // The newer version wins, and the instances of the older one are adapted as in any upgrade.
+  const release = Math.max(store.release, source.release);
+  const ownRelease = store.instanceCount > 0 ? store.release : 0;
+  const older = [store.upgradedFrom, source.upgradedFrom, ownRelease, source.release].filter(
+    (version) => version > 0 && version < release,
+  );
+  store.release = release;
+  store.upgradedFrom = older.length === 0 ? 0 : older.reduce((a, b) => Math.min(a, b));
+}
+
+/** Gives timers and activities numbers after `previousNumber`, and releases all claims. */
+function renumbered(instance: Omit<Instance, 'digest'>, previousNumber: number) {
+  let lastNumber = previousNumber;
+  const renumber = (pending: Pick<Instance, 'timers' | 'activities'>) => ({
+    timers: pending.timers.map((timer): Timer => ({ ...timer, number: ++lastNumber })),
+    activities: pending.activities.map((activity): Activity => {
+      const { claim: _, ...unclaimed } = withAttempts(activity, instance);
+      return { ...unclaimed, number: ++lastNumber };
+    }),
+  });
+  const failure = instance.failure && { ...instance.failure, ...renumber(instance.failure) };
+  const { timers, activities } = renumber(instance);
+  return { ...instance, timers, activities, failure, lastNumber };
+}
+
+export function dropShards(store: InstanceStore, { first, last }: Shards): void {
+  const isDropped = (shard: number) => first <= shard && shard <= last;
+  for (let shard = first; shard <= last; shard++) {
+    for (const instance of [...store.table.instancesOfShard(shard)]) store.remove(instance);
+  }
+  store.outbox.drop(isDropped);
+  store.receipts.removeWhere((address) => isDropped(shardOfAddress(address)));
+}

@@ -1,0 +1,24 @@
+/** Tells sharding which shards a command or query of replicated machines accesses. */
+import type { SystemCommand } from '../activities/systemCommand.js';
+import { addressOf } from '../state/instance.js';
+import type { InstanceQuery } from '../state/instanceCommand.js';
+import { shardOfAddress } from '../state/shards.js';
+
+/** Returns the shard of an instance, from 0 to 255. */
+export function shardOf(machine: string, key: string): number {
+  return shardOfAddress(addressOf(machine, key));
+}
+
+/**
+ * Returns no shard for a request that concerns the group as a whole, such as a claim or a scan.
+ * Those skip the shards that the group does not serve.
+ */
+export function shardsOfRequest(request: unknown): readonly number[] {
+  const command = Object(request) as SystemCommand;
+  if (command.duty === 'deliver' && Array.isArray(command.messages)) {
+    return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
+  }
+  const isGroupWide = !['send', 'retry', 'forget', undefined].includes(command.duty);
+  const { machine, key } = command as Partial<InstanceQuery>;
+  return isGroupWide || key === undefined ? [] : [shardOf(String(machine), String(key))];
+}

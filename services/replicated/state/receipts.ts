@@ -1,0 +1,108 @@
+/**
+ * Deduplicates commands by their idempotency keys. A receipt records the outcome of one command.
+ * Receipts are replicated state. They outlive their instance and move with its shard.
+ */
+import type { EventOutcome } from './instanceCommand.js';
+
+export interface Receipt {
+  readonly address: string;
+  readonly id: string;
+  /** The log time of the command, in ms. */
+  readonly at: number;
+  readonly index: number;
+  readonly outcomes: readonly EventOutcome[];
+  readonly created?: true;
+}
+
+export const receiptLimits = {
+  /** Every receipt is kept for this long, in ms of log time. */
+  keptMsMin: 10 * 60 * 1_000,
+  /** Receipts are kept for this long while their total size is below `usualBytesMax`. */
+  keptMsMax: 24 * 60 * 60 * 1_000,
+  usualBytesMax: 32 * 1024 * 1024,
+  /** Commands with new ids are rejected while the receipts are this large. */
+  bytesMax: 256 * 1024 * 1024,
+  errorLengthMax: 300,
+} as const;
+
+const receiptOverheadBytes = 200;
+
+export class Receipts {
+  /** In order of arrival. The array is only appended to or replaced, so views can share it. */
+  #queue: Receipt[] = [];
+  #head = 0;
+  #bytes = 0;
+  readonly #byKey = new Map<string, Receipt>();
+
+  get(address: string, id: string): Receipt | undefined {
+    return this.#byKey.get(keyOf(address, id));
+  }
+
+  /** Drops expired receipts. Throws if there is no capacity for another one. */
+  reserve(logTimeMs: number): void {
+    const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = receiptLimits;
+    // Bound the work of one entry. Each command adds one receipt, so the queue still shrinks.
+    for (let dropped = 0; dropped < 64 && this.#head < this.#queue.length; dropped++) {
+      const oldest = this.#queue[this.#head]!;
+      if (logTimeMs - oldest.at < (this.#bytes > usualBytesMax ? keptMsMin : keptMsMax)) break;
+      this.#unindex(oldest);
+      this.#head++;
+    }
+    if (this.#head * 2 > this.#queue.length) this.#replaceQueue(this.#queue.slice(this.#head));
+    if (this.#bytes < bytesMax) return;
+    throw new Error('too many commands had an id in the last ten minutes; try again later');
+  }
+
+  add(receipt: Receipt): void {
+    this.#queue.push(receipt);
+    this.#byKey.set(keyOf(receipt.address, receipt.id), receipt);
+    this.#bytes += bytesOf(receipt);
+  }
+
+  removeWhere(isRemoved: (address: string) => boolean): void {
+    const kept: Receipt[] = [];
+    for (const receipt of this.freeze()) {
+      if (isRemoved(receipt.address)) this.#unindex(receipt);
+      else kept.push(receipt);
+    }
+    this.#replaceQueue(kept);
+  }
+
+  /** Returns an immutable view in constant time. */
+  freeze(): Iterable<Receipt> {
+    const [queue, head, end] = [this.#queue, this.#head, this.#queue.length];
+    return {
+      *[Symbol.iterator]() {
+        for (let position = head; position < end; position++) yield queue[position]!;
+      },
+    };
+  }
+
+  #replaceQueue(queue: Receipt[]): void {
+    this.#queue = queue;
+    this.#head = 0;
+  }
+
+  #unindex(receipt: Receipt): void {
+    this.#byKey.delete(keyOf(receipt.address, receipt.id));
+    this.#bytes -= bytesOf(receipt);
+  }
+}
+
+/** Shortens the error messages of outcomes for a receipt. */
+export function shortened(outcomes: readonly EventOutcome[]): readonly EventOutcome[] {
+  return outcomes.map((outcome) =>
+    'error' in outcome ? { error: outcome.error.slice(0, receiptLimits.errorLengthMax) } : outcome,
+  );
+}
+
+function keyOf(address: string, id: string): string {
+  return `${id.length} ${id}${address}`;
+}
+
+/** Estimates a receipt's memory. It ignores the text of errors, which differs between engines. */
+function bytesOf({ address, id, outcomes }: Receipt): number {
+  let bytes = receiptOverheadBytes + 2 * (address.length + id.length);
+  for (const outcome of outcomes) bytes += 'error' in outcome ? receiptLimits.errorLengthMax : 16;
+  return bytes;
+}

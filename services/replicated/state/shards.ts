@@ -1,0 +1,24 @@
+/**
+ * Maps addresses to pages of the instance table, and pages to shards. Both mappings are stored in
+ * snapshots and messages between groups, so they must never change.
+ */
+
+/** The number of pages in the instance table. With a million instances, each holds about 250. */
+export const pageCount = 4_096;
+
+/** The number of shards. Messages need a counter for each pair of shards, which keeps this low. */
+export const shardCount = 256;
+
+export const pagesPerShard = pageCount / shardCount;
+
+export function pageIndexOf(address: string): number {
+  let hash = 0x811c9dc5;
+  for (let index = 0; index < address.length; index++) {
+    hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
+  }
+  return ((hash ^ (hash >>> 15)) >>> 0) % pageCount;
+}
+
+export function shardOfAddress(address: string): number {
+  return Math.floor(pageIndexOf(address) / pagesPerShard);
+}
