@@ -202,7 +202,11 @@ export class InstanceSteps extends InstanceViews {
         claim,
       });
       const source = { number: instance.version };
-      this.#applyInternalEvent(instance, activityDelivery(activity, kind, value), source);
+      const delivery =
+        kind === 'delivery'
+          ? (value as unknown as Delivery)
+          : activityDelivery(activity, kind, value);
+      this.#applyInternalEvent(instance, delivery, source);
     }
   }
 

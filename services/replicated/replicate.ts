@@ -87,10 +87,13 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   /** How long a final instance is retained, in ms of log time. Default: one hour. */
   readonly finalKeptMs?: number;
   /**
-   * Enables determinism checks. During a step, `Date`, `performance.now`, `Math.random` and
-   * `crypto` throw (use `now` and `random` instead), and the first step of each kind runs twice to
-   * compare the results. Default: on in the simulator, and elsewhere unless NODE_ENV is
-   * *production*.
+   * Allows side effects in the machines. The leader runs `fromPromise`, `fromCallback` and
+   * `fromObservable` as activities, at least once, and plain function actions at most once.
+   */
+  readonly effects?: 'leader';
+  /**
+   * Runs the first step of each kind twice and compares the results, to detect nondeterminism.
+   * Default: on in the simulator, and elsewhere unless NODE_ENV is *production*.
    */
   readonly traps?: boolean;
   /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
@@ -237,7 +240,10 @@ function createRelease<Ms extends MachinesByName>(
   machines: Ms,
   options: ReplicateOptions<Ms>,
 ): MachineRelease {
-  const { version = 1, traps, migrate } = options;
+  const { version = 1, traps, migrate, effects } = options;
+  if (effects !== undefined && effects !== 'leader') {
+    throw new RangeError(`effects: ${String(effects)} is not 'leader'`);
+  }
   assertIntegerInRange('version', version, 1, versionsMax - 1);
   const entries = Object.entries(machines);
   const badlyNamedEntry = entries.find(([name]) => name === '' || name.includes('/'));
@@ -249,10 +255,10 @@ function createRelease<Ms extends MachinesByName>(
     options.input ?? {};
   const hosted = new Map<string, HostedMachine>();
   const findings = entries.flatMap(([name, machine]) => {
-    const staticFindings = validateMachine(name, machine);
+    const staticFindings = validateMachine(name, machine, effects);
     if (staticFindings.length > 0) return staticFindings;
     const input = inputs[name] ?? ((key: string) => ({ key }));
-    const hostedMachine = new HostedMachine({ name, machine, input, traps });
+    const hostedMachine = new HostedMachine({ name, machine, input, traps, effects });
     hosted.set(name, hostedMachine);
     return dryRun(hostedMachine, machine.id);
   });

@@ -41,10 +41,17 @@ import {
   subscribeToInstance,
 } from './changes/followChanges.js';
 import type { InstanceUpdate, Unsubscribe } from './changes/watchable.js';
+import { withClusterTime } from './clusterTime.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type MachineRelease, migrateState } from './machineVersions.js';
 import { type Packed, pack } from './packing/pack.js';
-import { type PackedState, resolveSnapshot, unpackError } from './packing/packedState.js';
+import {
+  type PackedState,
+  packedChildrenOf,
+  resolveSnapshot,
+  unpackError,
+  withChildViews,
+} from './packing/packedState.js';
 import { type EventBatch, rejectionOf, SendQueue } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
 import {
@@ -57,7 +64,6 @@ import {
   type SendCommand,
   type SendResult,
 } from './state/instanceCommand.js';
-import { withStepContext } from './validation/stepContext.js';
 
 export interface ExecuteOptions extends CallOptions {
   /**
@@ -466,8 +472,12 @@ class InstanceProxy {
     }
   }
 
+  #clusterNowMs(): number {
+    return this.#clock.wallMs() + this.#clockOffsetMs;
+  }
+
   #stepContext() {
-    return { at: this.#clock.wallMs() + this.#clockOffsetMs, seed: 0 };
+    return { at: this.#clusterNowMs(), seed: 0 };
   }
 
   /** Resolves a state from a server, migrating it if the log is at an older version. */
@@ -480,10 +490,7 @@ class InstanceProxy {
   #resolve(state: PackedState): AnyMachineSnapshot {
     const { machine, hosted, key, release } = this.#options;
     try {
-      const snapshot = resolveSnapshot(machine, state);
-      const { can } = snapshot;
-      snapshot.can = (event) =>
-        withStepContext(this.#stepContext(), () => can.call(snapshot, event));
+      const snapshot = withClusterTime(resolveSnapshot(machine, state), () => this.#clusterNowMs());
       if (state.status !== 'error') return snapshot;
       return { ...snapshot, error: unpackError(snapshot.error) } as never;
     } catch (cause) {
@@ -568,6 +575,7 @@ function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
     output: output as unknown,
     error: (error instanceof Error ? error.message : error) as Packed,
     children: {},
+    ...packedChildrenOf(snapshot),
     historyValue: Object.fromEntries(
       history.map(([id, states]) => [id, states.map((stateId) => ({ id: stateId }))]),
     ),
@@ -590,6 +598,8 @@ function fromPersistedSnapshot(state: object): PackedState {
 }
 
 function packedValues({ context, output }: Pick<PersistedSnapshot, 'context' | 'output'>) {
-  const packed = { context: pack(context, 'context') };
-  return output === undefined ? packed : { ...packed, output: pack(output, 'output') };
+  const packed = { context: pack(context, 'context', withChildViews) };
+  return output === undefined
+    ? packed
+    : { ...packed, output: pack(output, 'output', withChildViews) };
 }

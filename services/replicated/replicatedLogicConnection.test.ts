@@ -40,13 +40,13 @@ function remoteClient(cluster: AnyCluster): ActorConnection {
 }
 
 describe('an actor', () => {
-  it('sends one event at a time, each as it was when sent, even after a rejection', async () => {
-    const requests: { event: unknown; answer: (error?: Error) => void }[] = [];
-    const execute = ({ event }: { event: unknown }) =>
+  it('batches the events behind one in flight, as they were when sent', async () => {
+    const requests: { events: unknown[]; answer: (error?: Error) => void }[] = [];
+    const execute = ({ event, events = [event] }: { event: unknown; events?: unknown[] }) =>
       new Promise<never>((resolve, reject) => {
         const answer = (error?: Error) =>
-          error === undefined ? resolve(undefined as never) : reject(error);
-        requests.push({ event, answer });
+          error === undefined ? resolve({ outcomes: [] } as never) : reject(error);
+        requests.push({ events, answer });
       });
     const never = () => new Promise<never>(() => {});
     const logic = machines.actor({ execute, query: never, watch: never }, 'order', 'in turn');
@@ -61,10 +61,8 @@ describe('an actor', () => {
     expect(requests).toHaveLength(2);
     requests[0]!.answer(new Error('no leader'));
     await eventually(() => expect(requests.length === 3).toBe(true));
-    requests[2]!.answer();
-    await eventually(() => expect(requests.length === 4).toBe(true));
-    const items = requests.map(({ event: sent }) => (sent as { item?: string }).item);
-    expect(items).toEqual(['apple', undefined, 'apple', 'pear']);
+    const items = requests.map(({ events }) => events.map((sent) => Object(sent).item));
+    expect(items).toEqual([['apple'], [undefined], ['apple', 'pear']]);
     for (const started of [actor, other]) started.stop();
   });
 

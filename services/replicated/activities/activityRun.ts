@@ -5,9 +5,11 @@
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { unpack } from '../packing/pack.js';
+import { withErrors } from '../packing/extensions.js';
+import type { Packed } from '../packing/pack.js';
 import { packError } from '../packing/packedState.js';
 import type { InstanceStore } from '../state/instanceStore.js';
+import { type Delivery, unpackActivityInput } from '../stepResult.js';
 import {
   type ActivityCall,
   type ActivityDefinition,
@@ -84,6 +86,11 @@ export class ActivityRun {
     if (abort) this.#options.leaderContext.clock.defer(() => abort.abort(new Error(reason)));
   }
 
+  /** Whether this is XState's own logic. Only a machine that 0.2.0 refuses can have it. */
+  get #isPlainLogic(): boolean {
+    return this.#logic !== undefined && this.#definition === undefined;
+  }
+
   get #title(): string {
     return `activity ${this.#pending.activity.id} of ${this.#pending.instance.address}`;
   }
@@ -98,9 +105,14 @@ export class ActivityRun {
     if (this.#logic === undefined) {
       return void done({ error: new Error(`${this.#title} is not defined in this version`) });
     }
+    const relay = (delivery: Delivery) =>
+      this.#abort === abort && this.#report('delivery', delivery);
     const call: ActivityCall = {
       // Pass a copy, because the stored input is replicated state.
-      input: activity.input === undefined ? undefined : unpack(copyOf(activity.input), 'input'),
+      input:
+        activity.input === undefined
+          ? undefined
+          : unpackActivityInput(copyOf(activity.input), relay),
       token: this.token,
       signal: abort.signal,
       id: idOf(activity, instance),
@@ -138,7 +150,11 @@ export class ActivityRun {
           `${this.#title} has sent ${waitingReportsMax} events that wait for the log`,
         );
       }
-      this.#reports.push({ kind, value: packBounded(value, `an event from ${this.#title}`) });
+      const path = `an event from ${this.#title}`;
+      // A delivery is packed already.
+      const packed =
+        kind === 'delivery' ? copyOf(value as Packed) : packBounded(value, path, withErrors);
+      this.#reports.push({ kind, value: packed });
     } catch (error) {
       return this.#interrupt(error);
     }
@@ -169,11 +185,22 @@ export class ActivityRun {
   #packOutcome(outcome: ActivityOutcome): Pick<SettleCommand, 'output' | 'error'> {
     if ('error' in outcome) {
       const { hasLevel4 } = this.#options.getStore();
-      return { error: hasLevel4 ? packThrown(outcome.error) : packError(outcome.error) };
+      return {
+        error:
+          hasLevel4 || this.#isPlainLogic
+            ? packThrown(outcome.error, this.#isPlainLogic)
+            : packError(outcome.error),
+      };
     }
     if (outcome.output === undefined) return {};
     try {
-      return { output: packBounded(outcome.output, `the output of ${this.#title}`) };
+      return {
+        output: packBounded(
+          outcome.output,
+          `the output of ${this.#title}`,
+          this.#isPlainLogic ? withErrors : undefined,
+        ),
+      };
     } catch (error) {
       return { error: packError(error) };
     }
@@ -214,8 +241,8 @@ export class ActivityRun {
   }
 }
 
-function copyOf(packed: unknown): unknown {
-  return JSON.parse(JSON.stringify(packed));
+function copyOf(packed: Packed): Packed {
+  return JSON.parse(JSON.stringify(packed)) as Packed;
 }
 
 const promiseExecutor: ActivityExecutor = (work, call, done) => {

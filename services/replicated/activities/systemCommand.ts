@@ -76,7 +76,8 @@ export interface ReportCommand {
 }
 
 export interface ActivityReport {
-  readonly kind: 'event' | 'snapshot';
+  /** `delivery`: an event for an actor whose reference was in the activity's input. */
+  readonly kind: 'event' | 'snapshot' | 'delivery';
   readonly value: Packed;
 }
 
