@@ -67,10 +67,10 @@ function planRequest(name: 'plan' | 'preview'): CommandHandler {
 /** Suspends the connection. Returns a callback that replies and resumes it. */
 function replyLater(session: RedisSession): (error: string | undefined, result?: object) => void {
   const resume = session.suspend();
-  return (error, result = {}) => {
+  return session.guard((error, result = {}) => {
     resume();
     session.reply(error === undefined ? bulkText(toJson(result)) : errorReply(`ERR ${error}`));
-  };
+  });
 }
 
 const notRunningError = errorReply('ERR the server is not running');
