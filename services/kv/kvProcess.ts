@@ -26,7 +26,6 @@
 import { randomStoreId } from '../../actors/bootstrap.js';
 import type { Status } from '../../actors/observing/status.js';
 import type { Clock } from '../../actors/time/clock.js';
-import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
 import { checkRedisAuth } from './checkRedisAuth.js';
@@ -48,6 +47,7 @@ import { defaultRedisLimits } from './redis/limits.js';
 import { RedisServer } from './redis/redisServer.js';
 import type { AdminCallback } from './server/adminCommands.js';
 import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
+import { redisAddressOf } from './server/redisAddress.js';
 
 const defaultDrainMs = 5_000;
 
@@ -297,6 +297,7 @@ export class KvProcess implements KvServer {
       hasSeveralGroups: !isSingleGroup,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
+      hostedGroups: () => this.#activeGroups.map(({ name }) => name),
       redisAddress: redisAddressOf(this.#options),
       neighbours: this.#connections,
       randomId: this.#randomId,
@@ -365,6 +366,7 @@ export class KvProcess implements KvServer {
       isForClusters: this.#options.isForClusters,
       host: redisHost,
       tcpPort: redisPort,
+      announce: this.#options.announce,
       password,
       lingerMs: drainMs,
       limits: { ...this.#platform.redisLimits, clientsMax },
@@ -385,22 +387,6 @@ function newestPlan(groups: readonly KvGroupServer[]): ShardConfiguration {
     if (supersedes(plan, newest)) newest = plan;
   }
   return newest;
-}
-
-/**
- * Returns the Redis address to announce. If the front end listens on a wildcard host, the host of
- * the Raft address is used instead.
- */
-function redisAddressOf({
-  id,
-  servers,
-  redisHost = '127.0.0.1',
-  redisPort,
-}: KvServerOptions): string {
-  const isWildcard = redisHost === '0.0.0.0' || redisHost === '::';
-  const raftAddress = isWildcard ? parseAddress(servers[id] ?? '') : undefined;
-  const { host } = raftAddress ?? { host: redisHost };
-  return `${host.includes(':') ? `[${host}]` : host}:${redisPort}`;
 }
 
 /**

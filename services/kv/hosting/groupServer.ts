@@ -15,6 +15,7 @@ import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/tr
 import { proposal, type ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
+import type { ProbeDestination } from '../../shards/destinations.js';
 import { identityLevel } from '../../shards/groupIdentity.js';
 import { needsLevel4 } from '../../shards/nextConfiguration.js';
 import { PeerMonitor } from '../../shards/peerMonitor.js';
@@ -27,10 +28,12 @@ import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.
 import { AdminCommands } from '../server/adminCommands.js';
 import { withCreationTracking } from '../server/creationTracking.js';
 import { EventNotices } from '../server/eventLogging.js';
+import { withHealthQuery } from '../server/healthQuery.js';
 import { statusLines } from '../server/infoFields.js';
 import { type KvReport, kvReport } from '../server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
 import { MemoryLimit } from '../server/memoryLimit.js';
+import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
 import { isNewerCommand } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
@@ -62,6 +65,7 @@ export interface GroupHost {
    */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
+  readonly hostedGroups: () => readonly string[];
   readonly redisAddress: string;
   readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
   readonly randomId: () => string;
@@ -257,7 +261,10 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
   #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
-    const store = this.memory.wrap(this.#shardedStore);
+    const store = withHealthQuery(this.memory.wrap(this.#shardedStore), {
+      server: () => this.actor,
+      memory: this.memory,
+    });
     const [group, status] = [this.name, () => this.shardStatus()];
     const apply = (command: Uint8Array, entry: AppliedEntry) => {
       const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
@@ -299,6 +306,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       id,
       maxBytes,
       usedBytes: heldBytes,
+      groupBytes: () => this.heldBytes,
+      hostedGroups: host.hostedGroups,
       clock: platform.clock,
       queryLeader: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
@@ -332,8 +341,14 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 function shardedStore(
   store: ReturnType<typeof shardableKvStateMachine>,
   group: string,
-  neighbours: ShardNeighbours<Uint8Array>,
+  neighbours: GroupHost['neighbours'],
 ) {
   const isFirst = groupNumber(group) === 1;
-  return sharded(store, { group, isFirst, neighbours, codec: slotCodec });
+  const probe: ProbeDestination = (destination, done) =>
+    neighbours
+      .connectionTo(destination)
+      .query(encodeHealthQuery(group), (outcome) =>
+        done(outcome.type === 'done' ? decodeHealth(outcome.value) : undefined),
+      );
+  return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
 }

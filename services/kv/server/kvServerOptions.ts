@@ -29,6 +29,11 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly redisHost?: string;
   readonly redisPort: number;
   /**
+   * The Redis address (`host:port`) that cluster clients are given, for NAT and containers.
+   * Default: the address above; for a wildcard host, with the host of the Raft address.
+   */
+  readonly announce?: string | undefined;
+  /**
    * The password that Redis clients must send with AUTH. If neither `tls` nor `clientToken` is set,
    * native clients on other machines also use this password as their token. Default: none.
    */
