@@ -24,6 +24,7 @@ import {
   addressesValue,
   addressText,
   addressValue,
+  announceValue,
   basePortValue,
   drainMsValue,
   electionTimeoutMsValue,
@@ -136,6 +137,11 @@ function addServe(raftchart: Command, actions: Actions): void {
       ),
     )
     .option(
+      '--announce <host[:port]>',
+      'Redis address that cluster clients are given, for NAT and containers; default: --redis',
+      announceValue,
+    )
+    .option(
       '--listen <address>',
       'address to listen on for other servers; default: its address in --servers',
       addressValue,
@@ -208,9 +214,9 @@ function addAdminCommands(raftchart: Command, actions: Actions): void {
     .option('--to <id>', 'the new leader; default: the server with the longest log', serverIdValue)
     .option('--group <name>', 'the group, such as main/2; default: the first', groupValue)
     .action((options: TransferOptions) => actions.transfer(options));
-  adminCommand('snapshot', 'make the servers write a snapshot of their state now').action(
-    (options: ServersOptions) => actions.snapshot(options),
-  );
+  adminCommand('snapshot', 'make the servers write a snapshot of their state now')
+    .option('--group <name>', 'only this group, such as main/2; default: all', groupValue)
+    .action((options: ServersOptions) => actions.snapshot(options));
 }
 
 /** Adds the options of a command that queries all servers. */
