@@ -81,6 +81,22 @@ describe('a handshake, once members have changed,', () => {
     expect(handshake.knownServers.isAllowed('d')).toBe(false);
   });
 
+  it('never dials the originals of servers that were all started at other addresses', () => {
+    const servers = { a: 'a:2', b: 'b:2', c: 'c:2' };
+    const startWith = (options: Partial<TransportOptions>) =>
+      serverWithMembership({}, { listensAtOwnAddress: true, ...options }).handshake.knownServers;
+    const copy = startWith({ servers });
+    expect(copy.addressesOf('a')).toEqual(['a:2']);
+    copy.setMembership(membershipOf({ servers: { a: 'a:1', b: 'b:2', c: 'c:3' }, index: 10 }));
+    expect([copy.addressesOf('a'), copy.addressesOf('c')]).toEqual([['a:2'], ['c:3', 'c:2']]);
+    const outdated = [
+      { servers, listensAtOwnAddress: false },
+      { servers: { ...servers, c: 'c:1' } },
+    ];
+    for (const options of outdated)
+      expect(startWith(options).addressesOf('a')).toEqual(['a:1', 'a:2']);
+  });
+
   it('limits the number of unknown servers', () => {
     const { answer } = serverWithMembership();
     const replies = Array.from({ length: 65 }, (_, i) =>

@@ -42,6 +42,9 @@ export class KnownServers {
   #addresses: ReadonlyMap<ServerId, string>;
   #retired: ReadonlySet<ServerId> = new Set();
   #isJoining: boolean;
+  readonly #listensAtOwnAddress: boolean;
+  /** The addresses in the log at startup, if the whole cluster was started at other ones. */
+  #abandonedAddresses: ReadonlyMap<ServerId, string> | undefined;
 
   constructor(options: TransportOptions) {
     const { serverId, servers, knownStores, founding = '', isNewcomer = false } = options;
@@ -51,6 +54,7 @@ export class KnownServers {
     this.#storeIds = new Map(Object.entries(knownStores));
     this.#membership = { founding, level: 0, index: 0 };
     this.#isJoining = isNewcomer;
+    this.#listensAtOwnAddress = options.listensAtOwnAddress === true;
   }
 
   /** A fingerprint of the cluster's initial members, which is empty while they are unknown. */
@@ -74,9 +78,20 @@ export class KnownServers {
   setMembership(membership: Reach): void {
     this.#membership = { ...membership, founding: membership.founding || this.founding };
     this.#addresses = new Map(Object.entries(membership.servers));
+    this.#abandonedAddresses ??= this.#isStartedElsewhere() ? this.#addresses : new Map();
     for (const [id, storeId] of Object.entries(membership.stores)) this.#storeIds.set(id, storeId);
     this.#retired = new Set(membership.retired);
     this.#isJoining = false;
+  }
+
+  /**
+   * Whether every member was given an address that differs from the log's. The servers have then
+   * all moved, or are copies whose originals may still run at the addresses in the log.
+   */
+  #isStartedElsewhere(): boolean {
+    const hasMoved = ([id, address]: [ServerId, string]) =>
+      (this.#startupAddresses.get(id) ?? address) !== address;
+    return this.#listensAtOwnAddress && [...this.#addresses].every(hasMoved);
   }
 
   isRetired(id: ServerId): boolean {
@@ -85,9 +100,8 @@ export class KnownServers {
 
   /**
    * Returns the addresses to dial for a server: first the address from the newest configuration,
-   * then the address given at startup. If all servers move at once, the startup addresses let them
-   * find each other and record their new addresses. The list is empty for unknown and removed
-   * servers.
+   * then the address given at startup. If all servers move at once, only the startup addresses are
+   * dialed. The list is empty for unknown and removed servers.
    */
   addressesOf(id: ServerId): readonly string[] {
     if (this.#retired.has(id)) return [];
@@ -98,6 +112,8 @@ export class KnownServers {
     const latestAddress =
       prefersAnnouncedAddress && info.address !== '' ? info.address : configuredAddress;
     if (latestAddress === undefined) return [];
+    if (latestAddress === this.#abandonedAddresses?.get(id))
+      return [this.#startupAddresses.get(id)!];
     return [...new Set([latestAddress, this.#startupAddresses.get(id) ?? latestAddress])];
   }
 

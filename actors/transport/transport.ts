@@ -61,6 +61,8 @@ export interface TransportOptions {
    * cluster, and replies to the address that the other server announces in the handshake.
    */
   readonly isNewcomer?: boolean | undefined;
+  /** Whether the server listens at its address in `servers`, which shows that list to be in use. */
+  readonly listensAtOwnAddress?: boolean | undefined;
 }
 
 /**

@@ -82,7 +82,13 @@ class TcpTransport implements Transport {
     if (listenAddress === undefined)
       return failAsync(done, invalidAddressMessage('to listen on', listenText));
     labeledAddresses.unshift(['to listen on', listenAddress]);
-    this.#validateAndListen(options, labeledAddresses, listenAddress, done);
+    const listensAtOwnAddress = listenText === options.servers[options.serverId];
+    this.#validateAndListen(
+      { ...options, listensAtOwnAddress },
+      labeledAddresses,
+      listenAddress,
+      done,
+    );
   }
 
   send(to: ServerId, group: number, message: Message): void {
