@@ -72,9 +72,12 @@ function isReconciling({ problems }: CheckReport): boolean {
   return problems.some(({ type }) => type === 'recovering');
 }
 
-function checkLines({ problems, losses }: CheckReport, { connect }: ServersOptions): string[] {
+function checkLines({ ids, problems, losses }: CheckReport, { connect }: ServersOptions): string[] {
   const connectOption = `--connect ${connect.map(addressText).join(',')}`;
+  const anonymous = Object.keys(ids).filter((name) => ids[name] === null);
+  const idAdvice = 'a group gets one once its servers and those of the planner are upgraded';
   return [
+    ...(anonymous.length === 0 ? [] : [`No identity yet: ${anonymous.join(', ')}; ${idAdvice}.`]),
     ...(losses.length === 0 ? [] : ['At the last reconciliation:']),
     ...losses.map((loss) => `- ${loss}`),
     ...problems.flatMap(({ text, repair }) => [text, `  ${repair} ${connectOption}`]),

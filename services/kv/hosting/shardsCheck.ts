@@ -2,7 +2,7 @@
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import { describeLosses, rangesText } from '../../shards/describeLosses.js';
-import { isRecovering, memberNames } from '../../shards/groupIdentity.js';
+import { isRecovering, memberNames, plannedIdOf } from '../../shards/groupIdentity.js';
 import { askGroups, type GroupPeers } from '../../shards/groupPeers.js';
 import {
   isSuspicious,
@@ -21,6 +21,8 @@ import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from '.
 export interface CheckReport {
   /** The number of the plan that was checked. */
   readonly plan: number;
+  /** The id of each group. Null until the group and the planner run release 0.3.0 or later. */
+  readonly ids: Readonly<Record<string, string | null>>;
   readonly problems: readonly ShardsProblem[];
   /** What the latest reconciliation has lost, in sentences. */
   readonly losses: readonly string[];
@@ -58,7 +60,8 @@ export function checkShards(
   const finish = (problems: readonly ShardsProblem[]) => {
     const { number, anew } = options.plan();
     const losses = anew?.reconciled ? describeLosses(anew.reconciled, 'slots') : [];
-    done({ plan: number, problems, losses });
+    const ids = memberNames(plan).map((name) => [name, plannedIdOf(plan, name) ?? null]);
+    done({ plan: number, ids: Object.fromEntries(ids), problems, losses });
   };
   const displaced = displacedGroup();
   if (displaced !== undefined) {
