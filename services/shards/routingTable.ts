@@ -50,6 +50,9 @@ export class RoutingTable {
   readonly #owners: string[];
   readonly #generations: Uint32Array;
   #generation = 1;
+  /** For each shard, the `version` in which its cached owner last changed. */
+  readonly #changeVersions: Float64Array;
+  #version = 0;
   /** Owners learned from remote groups, by shard. */
   readonly #learnedOwners = new Map<number, string>();
 
@@ -60,6 +63,7 @@ export class RoutingTable {
     this.#hosted = hosted;
     this.#owners = Array.from<string>({ length: shardCount }).fill('');
     this.#generations = new Uint32Array(shardCount);
+    this.#changeVersions = new Float64Array(shardCount);
   }
 
   /** The newest plan (assignment of shards to groups) known to this process. */
@@ -78,6 +82,18 @@ export class RoutingTable {
     const owner = this.#findOwner(shard);
     this.#cacheOwner(shard, owner);
     return owner;
+  }
+
+  /** A number that grows whenever a lookup or a redirect gives a shard another owner. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Whether any of the shards has got another owner since the table had this `version`. */
+  hasChangedSince(version: number, shards: readonly number[]): boolean {
+    if (version === this.#version) return false;
+    for (const shard of shards) if (this.#changeVersions[shard]! > version) return true;
+    return false;
   }
 
   /** Whether a shard is known to be migrating away from a hosted group. */
@@ -184,6 +200,8 @@ export class RoutingTable {
 
   #cacheOwner(shard: number, group: string): void {
     if (!(shard < this.shardCount)) return;
+    const previous = this.#owners[shard];
+    if (previous !== group && previous !== '') this.#changeVersions[shard] = ++this.#version;
     this.#owners[shard] = group;
     this.#generations[shard] = this.#generation;
   }

@@ -57,7 +57,10 @@ export interface ShardRouterOptions<M, O> {
   readonly send: (group: string, request: ShardRequest<M, O>, done: (outcome: O) => void) => void;
   /** Returns the redirect that an outcome holds, if any. */
   readonly redirectOf: (outcome: O) => ShardObjection | undefined;
-  /** Adds to a final outcome which group produced it. Default: the outcome is unchanged. */
+  /**
+   * Adds to a final outcome which group produced it, and whether a concurrent request for the same
+   * shards may have gone to another group.
+   */
   readonly annotate?: (outcome: O, group: string, wasRedirected: boolean) => O;
   /** Returns the outcome of a request that timed out. Default: the last redirect itself. */
   readonly timedOut?: (redirect: ShardObjection) => O;
@@ -65,7 +68,7 @@ export interface ShardRouterOptions<M, O> {
    * Takes over a request whose shards seem to be in several groups. By default, the request goes to
    * the owner of its first shard.
    */
-  readonly runAcrossGroups?: (request: ShardRequest<M, O>) => void;
+  readonly runAcrossGroups?: (request: ShardRequest<M, O>, tableVersion: number) => void;
   /** How commands share a log entry. By default, each command has its own. */
   readonly batching?: Batching<M, O> | undefined;
   /** Called after the commands of an event-loop tick have been sent. */
@@ -74,6 +77,8 @@ export interface ShardRouterOptions<M, O> {
 
 interface RoutedRequest<M, O> {
   readonly request: ShardRequest<M, O>;
+  /** The routing table's version when the request was submitted. */
+  readonly tableVersion: number;
   /** Time of the first redirect, or of the first send to a migration's destination, if any. */
   firstRedirectMs: number | undefined;
   /** How many times the request has been redirected to another group. */
@@ -114,6 +119,7 @@ export class ShardRouter<M, O> {
   route(request: ShardRequest<M, O>): void {
     this.#sendToOwner({
       request,
+      tableVersion: this.#options.routingTable.version,
       firstRedirectMs: undefined,
       hops: 0,
       rejectedMs: 0,
@@ -130,7 +136,7 @@ export class ShardRouter<M, O> {
     for (let index = 1; index < shards.length; index++) {
       if (routingTable.groupOf(shards[index]!) === group) continue;
       if (request.onRedirect !== undefined) return request.onRedirect();
-      if (runAcrossGroups !== undefined) return runAcrossGroups(request);
+      if (runAcrossGroups !== undefined) return runAcrossGroups(request, routed.tableVersion);
     }
     send(group, request, (outcome) => this.#onOutcome(routed, group, outcome));
   }
@@ -165,7 +171,9 @@ export class ShardRouter<M, O> {
     const { request } = routed;
     const redirect = redirectOf(outcome);
     if (redirect === undefined) {
-      const wasRedirected = routed.firstRedirectMs !== undefined;
+      const wasRedirected =
+        routed.firstRedirectMs !== undefined ||
+        routingTable.hasChangedSince(routed.tableVersion, request.shards);
       return request.done(annotate?.(outcome, group, wasRedirected) ?? outcome);
     }
     routed.firstRedirectMs ??= clock.monotonicMs();

@@ -47,10 +47,7 @@ export interface ReadTransactionOptions<Q, A, T> {
 }
 
 export type ReadOutcome<T> =
-  /**
-   * The read succeeded. `isRepeated` means that it was retried, so reads that were issued later may
-   * have completed first.
-   */
+  /** The read succeeded. `isRepeated` means that it took more than one attempt. */
   | { readonly type: 'read'; readonly whole: T; readonly isRepeated: boolean }
   /** Every attempt failed validation. The caller can fall back to a locking transaction. */
   | { readonly type: 'changing' }

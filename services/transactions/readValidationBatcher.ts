@@ -7,14 +7,17 @@ import type { ShardReading } from './shardChanges.js';
 
 interface PendingValidation {
   readonly reading: ShardReading;
-  readonly onValidated: (isUnchanged: boolean | undefined) => void;
+  readonly onValidated: (isUnchanged: boolean | undefined, index?: number) => void;
 }
 
-/** Asks a group to validate several read sets. Reports undefined if the group does not respond. */
+/**
+ * Asks a group to validate several read sets. Reports undefined if the group does not respond, and
+ * otherwise may report the log index at which the group validated them.
+ */
 type SendValidations = (
   group: string,
   readings: readonly ShardReading[],
-  onValidated: (unchanged: readonly boolean[] | undefined) => void,
+  onValidated: (unchanged: readonly boolean[] | undefined, index?: number) => void,
 ) => void;
 
 export class ReadValidationBatcher {
@@ -40,9 +43,9 @@ export class ReadValidationBatcher {
     this.#pendingByGroup = new Map();
     for (const [group, validations] of waiting) {
       const readings = validations.map(({ reading }) => reading);
-      this.#send(group, readings, (unchanged) => {
-        for (const [index, { onValidated }] of validations.entries()) {
-          onValidated(unchanged === undefined ? undefined : unchanged[index] === true);
+      this.#send(group, readings, (unchanged, index) => {
+        for (const [position, { onValidated }] of validations.entries()) {
+          onValidated(unchanged === undefined ? undefined : unchanged[position] === true, index);
         }
       });
     }

@@ -16,7 +16,7 @@ import {
 import { ReadValidationBatcher } from '../../transactions/readValidationBatcher.js';
 import type { ShardReading } from '../../transactions/shardChanges.js';
 import type { Reply } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, ReadState } from '../redis/commandPort.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
@@ -38,14 +38,14 @@ export class CrossGroupReads {
   readonly #options: CrossGroupReadsOptions;
   readonly #validationBatcher: ReadValidationBatcher;
   readonly #timeSlicer: TimeSlicer;
-  #retryCount = 0;
 
   constructor(options: CrossGroupReadsOptions) {
     this.#options = options;
     this.#timeSlicer = new TimeSlicer(options.clock);
     this.#validationBatcher = new ReadValidationBatcher((group, readings, onResponse) => {
       options.access(group).query(codec!.query(readings), (outcome) => {
-        onResponse(outcome.type === 'done' ? (codec!.readAnswer(outcome.value) ?? []) : undefined);
+        if (outcome.type !== 'done') onResponse(undefined);
+        else onResponse(codec!.readAnswer(outcome.value) ?? [], outcome.index);
       });
     }, options.clock);
   }
@@ -56,24 +56,22 @@ export class CrossGroupReads {
     if (split === undefined) return this.#options.transact(command, done);
     this.#timeSlicer.run(() => {
       const read = new CrossGroupRead(command, split, this.#options, this.#validationBatcher);
-      readTransaction(read, (outcome) => this.#finish(command, outcome, done));
+      readTransaction(read, (outcome) => this.#finish(command, outcome, read.states, done));
       return read.bytes;
     });
   }
 
-  #finish(command: Uint8Array, outcome: ReadOutcome<Reply>, done: OnOutcome): void {
+  #finish(
+    command: Uint8Array,
+    outcome: ReadOutcome<Reply>,
+    readStates: readonly ReadState[],
+    done: OnOutcome,
+  ): void {
     if (outcome.type === 'changing') return this.#options.transact(command, done);
     if (outcome.type === 'silent') {
       return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
     }
-    const { whole: value, isRepeated } = outcome;
-    // A read that was retried is flagged as redirected, because reads submitted after it may have
-    // seen an older state.
-    const orderingInfo = isRepeated && {
-      logName: `read ${++this.#retryCount}`,
-      wasRedirected: true,
-    };
-    done({ type: 'done', index: 0, value, ...orderingInfo });
+    done({ type: 'done', index: 0, value: outcome.whole, readStates });
   }
 }
 
@@ -81,6 +79,8 @@ export class CrossGroupReads {
 class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   /** Size of the results so far, in bytes. */
   bytes = 0;
+  /** What the groups have confirmed in the latest attempt. */
+  states: ReadState[] = [];
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;
   readonly #validationBatcher: ReadValidationBatcher;
@@ -107,6 +107,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   }
 
   parts(): readonly ReadPart<Uint8Array>[] | undefined {
+    this.states = [];
     this.#split ??= splitCommand(this.#command, this.#options.groupOf);
     if (this.#split === undefined) return undefined;
     return [...this.#split.parts].map(([group, [query]]) => ({
@@ -151,6 +152,9 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     reading: ShardReading,
     onResponse: (isUnchanged: boolean | undefined) => void,
   ): void {
-    this.#validationBatcher.validate(group, reading, onResponse);
+    this.#validationBatcher.validate(group, reading, (isUnchanged, lastIndex = 0) => {
+      this.states.push({ logName: group, firstIndex: reading.index, lastIndex });
+      onResponse(isUnchanged);
+    });
   }
 }

@@ -31,6 +31,7 @@ const transactions = new CrossGroupWrites({
   }),
   groupOf: (slot) => (slot < boundarySlot ? 'main' : 'main/2'),
   onRedirect: () => {},
+  refreshOwner: (_, done) => done(),
   clock: systemClock(),
   timeoutMs: 60_000,
 });

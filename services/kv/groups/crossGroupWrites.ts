@@ -15,14 +15,19 @@ import {
 import { crossSlot } from '../protocol/errors.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, ok, type Reply } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { outcomeWithReply } from './slotRouter.js';
-import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';
+import {
+  type SlotOwnerLookup,
+  type SplitCommand,
+  separatedSlots,
+  splitCommand,
+} from './splitCommand.js';
 
 export interface CrossGroupWritesOptions {
   readonly access: (group: string) => GroupAccess;
@@ -30,6 +35,8 @@ export interface CrossGroupWritesOptions {
   readonly groupOf: SlotOwnerLookup;
   /** Called when a group redirects a request. */
   readonly onRedirect: (redirect: ShardObjection) => void;
+  /** Confirms or corrects the routing table's entry for a slot, as far as the groups respond. */
+  readonly refreshOwner: (slot: number, done: () => void) => void;
   readonly clock: Clock;
   /** Timeout for a transaction, including retries, in ms. */
   readonly timeoutMs: number;
@@ -44,13 +51,15 @@ const commandTooLong = errorReply(
   `ERR a command over several groups takes at most ${commandBytesMax} bytes; it was not run`,
 );
 
+/** How often a command is split anew after the routing table turned out to be stale. */
+const attemptsMax = 100;
+
 const { transactions } = slotCodec;
 
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
-  #transactionCount = 0;
 
   constructor(options: CrossGroupWritesOptions) {
     this.#options = options;
@@ -65,10 +74,10 @@ export class CrossGroupWrites {
   }
 
   /** Runs a command or query whose keys are in several groups, or rejects it. */
-  run(command: Uint8Array, done: (outcome: PortOutcome) => void): void {
+  run(command: Uint8Array, done: OnOutcome, attempt = 1): void {
     const { groupOf, onRedirect, clock, timeoutMs } = this.#options;
     const initialSplit = splitCommand(command, groupOf);
-    if (initialSplit === undefined) return done(outcomeWithReply(crossSlot));
+    if (initialSplit === undefined) return this.#confirmCrossSlot(command, attempt, done);
     if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
     let split: SplitCommand | undefined = initialSplit;
     let isSplitFresh = true;
@@ -87,16 +96,32 @@ export class CrossGroupWrites {
       size: command.length,
       ...(initialSplit.hasConstantReply && { merge: (commands) => [mergeCommands(commands)] }),
     };
-    // A transaction has no single log index, and reads submitted after it may have seen an older
-    // state.
-    const orderingInfo = {
-      logName: `transaction ${++this.#transactionCount}`,
-      wasRedirected: true,
+    const onOutcome = (outcome: TransactionOutcome<Reply>) => {
+      if (split === undefined) return this.#confirmCrossSlot(command, attempt, done);
+      // A transaction has no log index by which a concurrent read could be ordered against it.
+      const result = outcomeOf(outcome, split);
+      done(result.type === 'done' ? { ...result, wasRedirected: true } : result);
     };
-    const onOutcome = (outcome: TransactionOutcome<Reply>) =>
-      done({ ...outcomeOf(outcome, split), ...orderingInfo });
     if (mayBatch(command)) this.#batcher.transact(options, onOutcome);
     else transact(options, onOutcome);
+  }
+
+  /**
+   * Rejects a command that cannot be split, unless the routing table was stale. A redirect names
+   * only one of the slots that moved together, so the table may separate slots of one group.
+   */
+  #confirmCrossSlot(command: Uint8Array, attempt: number, done: OnOutcome): void {
+    const { groupOf, refreshOwner } = this.#options;
+    const slots = separatedSlots(command, groupOf);
+    if (slots === undefined || attempt > attemptsMax) return done(outcomeWithReply(crossSlot));
+    let pendingCount = slots.length;
+    for (const slot of slots) {
+      refreshOwner(slot, () => {
+        if (--pendingCount > 0) return;
+        if (groupOf(slots[0]) === groupOf(slots[1])) this.run(command, done, attempt + 1);
+        else done(outcomeWithReply(crossSlot));
+      });
+    }
   }
 }
 
@@ -117,11 +142,7 @@ function mayBatch(command: Uint8Array): boolean {
   return true;
 }
 
-function outcomeOf(
-  outcome: TransactionOutcome<Reply>,
-  split: SplitCommand | undefined,
-): PortOutcome {
-  if (split === undefined) return outcomeWithReply(crossSlot);
+function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): PortOutcome {
   if (outcome.type === 'refused') return outcomeWithReply(outcome.refusal);
   if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;

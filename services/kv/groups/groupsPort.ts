@@ -7,7 +7,8 @@
  * - For keys of several groups, `splitCommand.ts` splits the command. Writes then use two-phase
  *   commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
  *   (`crossGroupReads.ts`).
- * - `scatterGather.ts` and `slotScan.ts` implement the commands on the whole keyspace.
+ * - `scatterGather.ts` and `slotScan.ts` implement the commands on the whole keyspace, and
+ *   `keyspaceRuns.ts` orders those reads among the writes of a pipeline.
  * - `groupsSlotMap.ts` describes the topology to cluster-aware clients.
  *
  * While the cluster has one group, commands bypass all of this (`SingleGroupPath`). `../hosting/`
@@ -26,13 +27,15 @@ import { crossSlot } from '../protocol/errors.js';
 import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
-import { operation } from '../store/kvCommand.js';
+import { commandFromFields, operation } from '../store/kvCommand.js';
 import { onlyReads } from '../store/operations/runOperation.js';
+import { rangeArguments } from '../store/slotRanges.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
+import { KeyspaceRuns } from './keyspaceRuns.js';
 import { ScatterGather } from './scatterGather.js';
 import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotScan } from './slotScan.js';
@@ -49,7 +52,7 @@ export interface GroupsPortOptions {
    */
   readonly remote: (name: string) => GroupAccess;
   /** The members of `CommandPort` that describe this process and need no routing. */
-  readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'slots'>;
+  readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'runs' | 'slots'>;
   readonly clock: Clock;
   /** How long a command waits for slots that no group currently serves, in ms. Default 5,000. */
   readonly timeoutMs?: number;
@@ -65,6 +68,7 @@ export class GroupsPort implements CommandPort {
   readonly #router: SlotRouter;
   readonly #scatterGather: ScatterGather;
   readonly #scan: SlotScan;
+  readonly #runs: KeyspaceRuns;
   #nextFetchMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: GroupsPortOptions) {
@@ -83,8 +87,15 @@ export class GroupsPort implements CommandPort {
       clock,
       timeoutMs,
       flush: () => hosted.forEach(({ port }) => port.flush?.()),
-      runAcrossGroups: ({ message, done, whenRoom = runImmediately }) =>
-        whenRoom(() => (onlyReads(message) ? reads : writes).run(message, done)),
+      runAcrossGroups({ message, shards, done, whenRoom = runImmediately }, tableVersion) {
+        const onRead: OnOutcome = (outcome) => {
+          const hasMoved = routingTable.hasChangedSince(tableVersion, shards);
+          done(hasMoved && outcome.type === 'done' ? { ...outcome, wasRedirected: true } : outcome);
+        };
+        whenRoom(() =>
+          onlyReads(message) ? reads.run(message, onRead) : writes.run(message, done),
+        );
+      },
     });
     const crossGroupOptions = {
       access,
@@ -92,7 +103,24 @@ export class GroupsPort implements CommandPort {
       groupOf: (slot: number) => routingTable.groupOf(slot),
       onRedirect: (redirect: ShardObjection) => routingTable.learnRedirect(redirect),
     };
-    const writes = new CrossGroupWrites({ ...crossGroupOptions, timeoutMs });
+    const writes = new CrossGroupWrites({
+      ...crossGroupOptions,
+      timeoutMs,
+      refreshOwner(slot, done) {
+        const message = commandFromFields(
+          operation.countSlots,
+          0,
+          rangeArguments([{ first: slot, last: slot }]),
+        );
+        const onOutcome: OnOutcome = (outcome) => {
+          const owner = outcome.type === 'done' ? outcome.logName : undefined;
+          if (owner !== undefined && owner !== routingTable.groupOf(slot))
+            routingTable.learnOwner(slot, owner);
+          done();
+        };
+        router.route({ kind: 'query', message, shards: [slot], done: onOutcome });
+      },
+    });
     const reads = new CrossGroupReads({
       ...crossGroupOptions,
       transact: (command, done) => writes.run(command, done),
@@ -104,6 +132,11 @@ export class GroupsPort implements CommandPort {
     this.#router = router;
     this.#scatterGather = new ScatterGather(router, routingTable);
     this.#scan = new SlotScan(router, routingTable);
+    this.#runs = new KeyspaceRuns({
+      router,
+      routingTable,
+      runAlone: (command, done) => this.routeCommand(command, done),
+    });
     this.slots = new GroupsSlotMap({ hosted, routingTable, access, clock });
   }
 
@@ -134,6 +167,10 @@ export class GroupsPort implements CommandPort {
 
   get isSharded(): boolean {
     return !this.#singleGroupPath.isActive;
+  }
+
+  get runs(): KeyspaceRuns | undefined {
+    return this.isSharded ? this.#runs : undefined;
   }
 
   get memory() {

@@ -3,8 +3,12 @@ import { expect, it } from 'vitest';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import type { Reply } from '../protocol/reply.js';
+import type { OnOutcome } from '../redis/commandPort.js';
 import { commandFromFields, operation } from '../store/kvCommand.js';
+import { GroupsPort } from './groupsPort.js';
 import { MovingGroups } from './movingGroups.fixture.js';
+
+const fail = (_: Uint8Array, done: OnOutcome) => done({ type: 'notDone', reason: 'stopping' });
 
 function lengthOf(reply: Reply): number {
   let length = 0;
@@ -28,4 +32,19 @@ it('runs MSET and KEYS on 140,000 keys, most of them in one of two groups', () =
   const pairs = keys.flatMap((key) => [key, key]);
   expect(latin1(run('execute', operation.setAll, pairs))).toBe('+OK');
   expect(lengthOf(run('query', operation.keys, [latin1Bytes('*')]))).toBe(keys.length);
+});
+
+it('rejects a long queue of commands on one slot without recursion', () => {
+  const groups = new MovingGroups(['main', 'main/2']);
+  const port = new GroupsPort({
+    hosted: groups.groups.map((group) => group.hosted({ execute: fail, query: fail }, 's1')),
+    remote: () => ({ execute: fail, query: fail }),
+    processInfo: { status: () => ({}), wallMs: () => 0 },
+    clock: groups.clock,
+  });
+  const command = commandFromFields(operation.getAndRemove, 0, [latin1Bytes('key')]);
+  let count = 0;
+  for (let n = 0; n < 5_000; n++) port.execute(command, () => count++);
+  groups.clock.advance(1);
+  expect(count).toBe(5_000);
 });

@@ -72,8 +72,12 @@ export class MovingGroups<C extends Clock = ManualClock> {
       if (isTaken) destination.take(slots, exportChunk());
       return () => source.end(slots, isTaken);
     };
+    const decideWhenUnlocked = (): void => {
+      if (source.isAnyLocked(slots)) this.clock.schedule(1, decideWhenUnlocked);
+      else this.clock.schedule(this.delayMs(), decide());
+    };
     if (takesMs === 0) decide()();
-    else this.clock.schedule(takesMs, () => this.clock.schedule(this.delayMs(), decide()));
+    else this.clock.schedule(takesMs, decideWhenUnlocked);
   }
 
   /** Creates the port of a process that hosts server `id` of the given groups. */
@@ -125,6 +129,10 @@ class MovingGroup {
 
   serves(slot: number): boolean {
     return this.#owned.some(containsSlot(slot)) && !this.#openMoves.some(containsSlot(slot));
+  }
+
+  isAnyLocked(slots: Shards): boolean {
+    return this.#transactions.isAnyLocked(slots);
   }
 
   begin(slots: Shards, to: string): () => Uint8Array {

@@ -30,7 +30,7 @@ describe('a read behind a write', () => {
     expect(runPairs(1, read).roundTrips).toBeLessThan(10);
   });
 
-  it.each(readsOfKeys)('joins it with several groups: %s', (read) => {
+  it.each([...readsOfKeys, ...readsOfAllKeys])('joins it with several groups: %s', (read) => {
     expect(runPairs(2, read).roundTrips).toBeLessThan(10);
   });
 
@@ -42,8 +42,8 @@ describe('a read behind a write', () => {
   it.each([
     [1, 'KEYS *'],
     [1, 'SCAN 0 COUNT 5000'],
-    [2, 'DBSIZE'],
-  ])('waits if it is costly or spans groups: %d, %s', (groupCount, read) => {
+    [2, 'KEYS *'],
+  ])('waits if it is costly: %d, %s', (groupCount, read) => {
     expect(runPairs(groupCount, read).roundTrips).toBeGreaterThanOrEqual(pairCount);
   });
 });

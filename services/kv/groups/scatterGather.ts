@@ -5,28 +5,29 @@
  */
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routingTable.js';
-import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
-import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import { errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
+import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
-import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
+import {
+  CommandReader,
+  commandFromFields,
+  firstQueryOpcode,
+  operation,
+} from '../store/kvCommand.js';
 import { replyBytesMax } from '../store/operations/operation.js';
-import { rangeArguments } from '../store/slotRanges.js';
+import { rangeArguments, readRanges } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
-import type { SlotRouter } from './slotRouter.js';
+import { mergedResultOf, type SlotRouter } from './slotRouter.js';
 
-type Slots = readonly number[];
-
-interface ScatterRequest {
-  readonly kind: 'execute' | 'query';
-  readonly slots: Slots;
+/** How a command on the whole keyspace is divided among groups, and its replies are merged. */
+export interface ScatterPlan {
+  /** The slots that the command is restricted to. Undefined means all. */
+  readonly ranges: readonly Shards[] | undefined;
   /** Encodes the command for a subset of the slots. */
   readonly encodeFor: (ranges: readonly Shards[]) => Uint8Array;
-  /** Receives the reply of each group that ran its part of the command successfully. */
-  readonly onPartReply: (reply: Reply) => void;
-  /** Builds the final reply. */
-  readonly finalReply: () => Reply;
+  /** Builds the final reply from the replies of the parts. */
+  readonly merge: (replies: readonly Reply[]) => Reply;
 }
 
 const scatteredOpcodes = new Set<number>([
@@ -54,107 +55,40 @@ export class ScatterGather {
     return scatteredOpcodes.has(command[0]!);
   }
 
-  /** Runs the command on the slots that it names, or on all slots. */
+  /**
+   * Runs the command on the slots that it names, or on all slots. Calls `done` once every slot has
+   * a result or an error.
+   */
   run(command: Uint8Array, done: OnOutcome): void {
     const namedSlots = slotsOf(command);
-    const slots = namedSlots === 'all' || namedSlots.length === 0 ? allSlots : namedSlots;
-    const reader = new CommandReader(command);
-    switch (reader.opcode) {
-      case operation.keys:
-        return this.#keys(reader.field(), slots, done);
-      case operation.randomKey:
-        return this.#randomKey(reader.field(), slots, done);
-      case operation.count:
-      case operation.countSlots:
-        return this.#count(slots, done);
-      default:
-        return this.#clear(slots, done);
-    }
-  }
-
-  /** Runs FLUSHALL. It is not atomic across groups. */
-  #clear(slots: Slots, done: OnOutcome): void {
-    const encodeFor = (ranges: readonly Shards[]) =>
-      commandFromFields(operation.clearSlots, 0, rangeArguments(ranges));
-    this.#scatterGather(
-      { kind: 'execute', slots, encodeFor, onPartReply: () => {}, finalReply: () => ok },
-      done,
-    );
-  }
-
-  /** Runs DBSIZE by adding up the groups' key counts. */
-  #count(slots: Slots, done: OnOutcome): void {
-    let count = 0;
-    const encodeFor = (ranges: readonly Shards[]) =>
-      commandFromFields(operation.countSlots, 0, rangeArguments(ranges));
-    const onPartReply = (reply: Reply) => {
-      count += Number(latin1(reply, 1));
-    };
-    this.#scatterGather(
-      { kind: 'query', slots, encodeFor, onPartReply, finalReply: () => integer(count) },
-      done,
-    );
-  }
-
-  /** Runs KEYS by concatenating the groups' matches. */
-  #keys(pattern: Uint8Array, slots: Slots, done: OnOutcome): void {
-    const keys: Reply[] = [];
-    let replyByteCount = 0;
-    const encodeFor = (ranges: readonly Shards[]) =>
-      commandFromFields(operation.keys, 0, [pattern, ...rangeArguments(ranges)]);
-    const onPartReply = (reply: Reply) => {
-      replyByteCount += reply.length;
-      if (replyByteCount <= replyBytesMax) for (const key of elementsOf(reply)) keys.push(key);
-    };
-    const finalReply = () => (replyByteCount <= replyBytesMax ? array(keys) : tooManyKeysError);
-    this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
-  }
-
-  /**
-   * Runs RANDOMKEY by getting one key from each group and picking one of those keys. The pick is
-   * determined by `position / 2^32`, a fraction between 0 and 1.
-   */
-  #randomKey(position: Uint8Array, slots: Slots, done: OnOutcome): void {
-    const keys: Reply[] = [];
-    const encodeFor = (ranges: readonly Shards[]) =>
-      commandFromFields(operation.randomKey, 0, [position, ...rangeArguments(ranges)]);
-    const onPartReply = (reply: Reply) => {
-      if (reply[0] !== replyType.nil) keys.push(reply);
-    };
-    const finalReply = () =>
-      keys[Math.floor((Number(latin1(position)) / 2 ** 32) * keys.length)] ?? nil;
-    this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
-  }
-
-  /**
-   * Sends each group its part of the command. Calls `done` once every slot has a result or an
-   * error.
-   */
-  #scatterGather(
-    { kind, slots: requestedSlots, encodeFor, onPartReply, finalReply }: ScatterRequest,
-    done: OnOutcome,
-  ): void {
+    const requestedSlots = namedSlots === 'all' || namedSlots.length === 0 ? allSlots : namedSlots;
+    const kind = command[0]! < firstQueryOpcode ? 'execute' : 'query';
+    const { encodeFor, merge } = scatterPlanOf(command);
+    const parts: PortResult[] = [];
+    let wasSplit = false;
     let pendingCount = 1;
     let mayHaveTakenEffect = false;
     let firstFailure: PortOutcome | undefined;
     const finishPart = () => {
       if (--pendingCount > 0) return;
-      if (firstFailure === undefined) done({ type: 'done', index: 0, value: finalReply() });
+      if (firstFailure === undefined)
+        done(mergedResultOf(merge(parts.map(({ value }) => value)), parts, wasSplit));
       else if (kind === 'execute' && mayHaveTakenEffect) done(partialOutcome);
       else done(firstFailure);
     };
     const onPartOutcome = (outcome: PortOutcome) => {
       const isDone = outcome.type === 'done' && outcome.value[0] !== replyType.error;
-      if (isDone) onPartReply(outcome.value);
+      if (isDone) parts.push(outcome);
       else firstFailure ??= outcome;
       mayHaveTakenEffect ||= isDone || outcome.type === 'unknown';
       finishPart();
     };
     const scatter = (slots: readonly number[]): void => {
-      for (const groupSlots of this.partitionByGroup(slots)) {
+      for (const groupSlots of this.#partitionByGroup(slots)) {
         pendingCount++;
         const halfLength = groupSlots.length >> 1;
         const retryInHalves = () => {
+          wasSplit = true;
           scatter(groupSlots.slice(0, halfLength));
           scatter(groupSlots.slice(halfLength));
           finishPart();
@@ -168,7 +102,7 @@ export class ScatterGather {
     finishPart();
   }
 
-  partitionByGroup(slots: readonly number[]): Iterable<readonly number[]> {
+  #partitionByGroup(slots: readonly number[]): Iterable<readonly number[]> {
     const byGroup = new Map<string, number[]>();
     for (const slot of slots) {
       const group = this.#routingTable.groupOf(slot);
@@ -178,6 +112,53 @@ export class ScatterGather {
     }
     return byGroup.values();
   }
+}
+
+/** Returns the plan of a command that {@link ScatterGather} supports. */
+export function scatterPlanOf(command: Uint8Array): ScatterPlan {
+  const reader = new CommandReader(command);
+  const planOf = (opcode: number, leading: readonly Uint8Array[], merge: ScatterPlan['merge']) => ({
+    ranges: readRanges(reader),
+    encodeFor: (ranges: readonly Shards[]) =>
+      commandFromFields(opcode, 0, [...leading, ...rangeArguments(ranges)]),
+    merge,
+  });
+  switch (reader.opcode) {
+    case operation.keys:
+      return planOf(operation.keys, [reader.field()], concatenateKeys);
+    case operation.randomKey: {
+      const position = reader.field();
+      return planOf(operation.randomKey, [position], (replies) => pickKey(replies, position));
+    }
+    case operation.count:
+    case operation.countSlots:
+      return planOf(operation.countSlots, [], (replies) =>
+        integer(replies.reduce((sum, reply) => sum + Number(latin1(reply, 1)), 0)),
+      );
+    default:
+      // FLUSHALL is not atomic across groups.
+      return planOf(operation.clearSlots, [], () => ok);
+  }
+}
+
+/** Joins array replies by copying their bodies, so the time does not grow with each key. */
+function concatenateKeys(replies: readonly Reply[]): Reply {
+  const length = replies.reduce((sum, reply) => sum + reply.length - 1, 1);
+  if (length > replyBytesMax) return tooManyKeysError;
+  const joined = new Uint8Array(length);
+  joined[0] = replyType.array;
+  let offset = 1;
+  for (const reply of replies) {
+    joined.set(reply.subarray(1), offset);
+    offset += reply.length - 1;
+  }
+  return joined;
+}
+
+/** Picks one of the groups' random keys by `position / 2^32`, a fraction between 0 and 1. */
+function pickKey(replies: readonly Reply[], position: Uint8Array): Reply {
+  const keys = replies.filter((reply) => reply[0] !== replyType.nil);
+  return keys[Math.floor((Number(latin1(position)) / 2 ** 32) * keys.length)] ?? nil;
 }
 
 const allSlots = Array.from({ length: slotCount }, (_, slot) => slot);
@@ -200,11 +181,4 @@ function rangesOf(slots: readonly number[]): readonly Shards[] {
     else ranges.push({ first: slot, last: slot });
   }
   return ranges;
-}
-
-function elementsOf(reply: Reply): readonly Reply[] {
-  const reader = new FieldReader(reply, 1);
-  const elements: Reply[] = [];
-  while (reader.hasMore) elements.push(reader.field());
-  return elements;
 }

@@ -4,7 +4,7 @@ import { ShardRouter, type ShardRouterOptions } from '../../shards/shardRouter.j
 import type { Batching } from '../../shards/shardSequencer.js';
 import { FieldReader } from '../protocol/fields.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
-import type { PortOutcome } from '../redis/commandPort.js';
+import type { PortOutcome, PortResult } from '../redis/commandPort.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { decodeRedirect } from '../store/slots.js';
@@ -45,6 +45,25 @@ export function redirectOf(outcome: PortOutcome): ShardObjection | undefined {
 /** Wraps a reply that no single log entry produced, so its log index is 0. */
 export function outcomeWithReply(value: Reply): PortOutcome {
   return { type: 'done', index: 0, value };
+}
+
+/** Wraps a reply that was merged from several reads. `wasSplit`: a redirect divided one of them. */
+export function mergedResultOf(
+  value: Reply,
+  parts: readonly PortResult[],
+  wasSplit: boolean,
+): PortResult {
+  return {
+    type: 'done',
+    index: 0,
+    value,
+    readStates: parts.map(({ logName, index }) => ({
+      logName,
+      firstIndex: index,
+      lastIndex: index,
+    })),
+    wasRedirected: wasSplit || parts.some(({ wasRedirected }) => wasRedirected),
+  };
 }
 
 function timedOut({ why, shard }: ShardObjection): PortOutcome {

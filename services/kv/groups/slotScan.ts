@@ -3,24 +3,30 @@
  * therefore walks the slots and queries the current owner of each slot. A key that exists during
  * the whole scan is returned exactly once, even if its slot migrates.
  */
-import type { Shards } from '../../shardable/shardRanges.js';
+import { clipRanges, type ShardRange, type Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routingTable.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
-import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
-import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
-import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
-import type { SlotRouter } from './slotRouter.js';
+import { CommandReader, commandFromFields, operation, scanFlag } from '../store/kvCommand.js';
+import { hashRangeOf, rangeArguments, readRanges, slotOfHash } from '../store/slotRanges.js';
+import { mergedResultOf, type SlotRouter } from './slotRouter.js';
 
-interface Scan {
+interface ScanQuery {
+  readonly cursor: number;
   readonly pattern: Uint8Array;
   /** SCAN's COUNT: how many keys to examine. */
   readonly count: number;
   /** The slots to scan. */
   readonly ranges: readonly Shards[];
+}
+
+interface Scan extends ScanQuery {
   readonly matches: Reply[];
+  readonly pages: PortResult[];
+  wasSplit: boolean;
   readonly done: OnOutcome;
 }
 
@@ -40,12 +46,8 @@ export class SlotScan {
 
   /** Runs a SCAN query, with the same reply format as a single store. */
   run(command: Uint8Array, done: OnOutcome): void {
-    const reader = new CommandReader(command);
-    const cursor = Number(reader.integer());
-    const count = Number(reader.integer());
-    const pattern = reader.field();
-    const ranges = readRanges(reader) ?? [{ first: 0, last: slotCount - 1 }];
-    this.#scanFrom({ pattern, count, ranges, matches: [], done }, cursor, this.#slotSpan);
+    const scan = { ...scanQueryOf(command), matches: [], pages: [], wasSplit: false, done };
+    this.#scanFrom(scan, scan.cursor, this.#slotSpan);
   }
 
   /** Continues a scan at hash `from`, over at most `span` slots of one group. */
@@ -56,16 +58,14 @@ export class SlotScan {
     const first = slotOfHash(cursor);
     const slots = this.#slotsWithSameOwner(first, Math.min(span, range.last - first + 1));
     const last = first + slots.length - 1;
-    const cursorAndCount = [cursor, scan.count].map((number) => latin1Bytes(String(number)));
-    const bytes = commandFromFields(operation.scan, 0, [
-      ...cursorAndCount,
-      scan.pattern,
-      latin1Bytes(String(last)),
-    ]);
-    const onRedirect =
-      last === first ? undefined : () => this.#scanFrom(scan, cursor, slots.length >> 1);
+    const message = pageQueryOf(scan, cursor, last);
+    const retryWithHalf = () => {
+      scan.wasSplit = true;
+      this.#scanFrom(scan, cursor, slots.length >> 1);
+    };
+    const onRedirect = last === first ? undefined : retryWithHalf;
     const done = (outcome: PortOutcome) => this.#onPage(scan, { first, last }, outcome);
-    this.#router.route({ kind: 'query', message: bytes, shards: slots, done, onRedirect });
+    this.#router.route({ kind: 'query', message, shards: slots, done, onRedirect });
   }
 
   #onPage(
@@ -74,10 +74,8 @@ export class SlotScan {
     outcome: PortOutcome,
   ): void {
     if (outcome.type !== 'done' || outcome.value[0] === replyType.error) return scan.done(outcome);
-    const reader = new FieldReader(outcome.value, 1);
-    const nextCursor = Number(latin1(reader.field(), 1));
-    const keys = new FieldReader(reader.field(), 1);
-    while (keys.hasMore) scan.matches.push(keys.field());
+    scan.pages.push(outcome);
+    const nextCursor = readPage(outcome.value, scan.matches);
     if (nextCursor > 0) {
       this.#slotSpan = 2 * (slotOfHash(nextCursor) - first + 1);
       return finishScan(scan, nextCursor);
@@ -103,6 +101,89 @@ export class SlotScan {
   }
 }
 
-function finishScan({ matches, done }: Scan, nextCursor: number): void {
-  done({ type: 'done', index: 0, value: array([bulkText(String(nextCursor)), array(matches)]) });
+function finishScan({ matches, pages, wasSplit, done }: Scan, nextCursor: number): void {
+  done(mergedResultOf(scanReplyOf(nextCursor, matches), pages, wasSplit));
+}
+
+const scanReplyOf = (cursor: number, matches: readonly Reply[]) =>
+  array([bulkText(String(cursor)), array(matches)]);
+
+const numberArgument = (number: number) => latin1Bytes(String(number));
+
+function scanQueryOf(command: Uint8Array): ScanQuery {
+  const reader = new CommandReader(command);
+  const cursor = Number(reader.integer());
+  const count = Number(reader.integer());
+  const pattern = reader.field();
+  if (reader.hasFlag(scanFlag.ranges))
+    return { cursor, count, pattern, ranges: readRanges(reader) ?? [] };
+  const last = reader.hasMore ? Number(reader.integer()) : slotCount - 1;
+  return { cursor, count, pattern, ranges: [{ first: 0, last }] };
+}
+
+/** Encodes the query for one group's slots, from `cursor` to the end of slot `last`. */
+function pageQueryOf({ count, pattern }: ScanQuery, cursor: number, last: number): Uint8Array {
+  const fields = [numberArgument(cursor), numberArgument(count), pattern, numberArgument(last)];
+  return commandFromFields(operation.scan, 0, fields);
+}
+
+/** Adds a page's keys to `matches`, and returns its cursor. */
+function readPage(page: Reply, matches: Reply[]): number {
+  const reader = new FieldReader(page, 1);
+  const nextCursor = Number(latin1(reader.field(), 1));
+  const keys = new FieldReader(reader.field(), 1);
+  while (keys.hasMore) matches.push(keys.field());
+  return nextCursor;
+}
+
+/** Maximum number of slot ranges that one SCAN queries at the same time. */
+const scanPartsMax = 8;
+
+/** A SCAN whose pages are all requested at once. */
+export interface SplitScan {
+  readonly count: number;
+  /** Whether the parts reach the end of the slots to scan. */
+  readonly isComplete: boolean;
+  readonly parts: readonly (ShardRange & {
+    readonly command: Uint8Array;
+    /** The same query for {@link SlotScan}, which follows the slots if they move. */
+    readonly standalone: Uint8Array;
+  })[];
+}
+
+/** Splits a SCAN into one query for each range of `owners`, which must be sorted. */
+export function scanPartsOf(command: Uint8Array, owners: readonly ShardRange[]): SplitScan {
+  const scan = scanQueryOf(command);
+  const { cursor, count, pattern } = scan;
+  const remaining = clipRanges(scan.ranges, { first: slotOfHash(cursor), last: slotCount - 1 })
+    .filter(({ first, last }) => first <= last)
+    .flatMap((range) => clipRanges(owners, range));
+  const parts = remaining.slice(0, scanPartsMax).map((range) => {
+    const from = Math.max(cursor, hashRangeOf(range).begin);
+    const fields = [
+      numberArgument(from),
+      numberArgument(count),
+      pattern,
+      ...rangeArguments([range]),
+    ];
+    const standalone = commandFromFields(operation.scan, scanFlag.ranges, fields);
+    return { ...range, command: pageQueryOf(scan, from, range.last), standalone };
+  });
+  return { count, parts, isComplete: remaining.length <= scanPartsMax };
+}
+
+/** Joins the pages in order, up to the first one that is incomplete or that fills COUNT. */
+export function mergeScanPages(
+  { count, parts, isComplete }: SplitScan,
+  pages: readonly Reply[],
+): Reply {
+  const matches: Reply[] = [];
+  for (const [index, page] of pages.entries()) {
+    const nextCursor = readPage(page, matches);
+    const { end } = hashRangeOf(parts[index]!);
+    if (nextCursor > 0 && nextCursor < end) return scanReplyOf(nextCursor, matches);
+    const isLast = index === pages.length - 1;
+    if (isLast ? !isComplete : matches.length >= count) return scanReplyOf(end, matches);
+  }
+  return scanReplyOf(0, matches);
 }

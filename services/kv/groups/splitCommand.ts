@@ -8,7 +8,7 @@ import { latin1 } from '../protocol/latin1.js';
 import { array, integer, ok, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot } from '../store/keySlot.js';
 import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
-import { slotsOf } from '../store/slots.js';
+import { slotsOf, transactionCommands } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 
 /** Returns the group that owns a slot. */
@@ -43,6 +43,23 @@ export function splitCommand(
     mergeReplies: (replies) =>
       parts.mergeReplies(new Map([...replies].map(([group, [reply]]) => [group, reply!]))),
   };
+}
+
+/** Returns two slots that the command needs in one group, but that are in different groups. */
+export function separatedSlots(
+  command: Uint8Array,
+  groupOf: SlotOwnerLookup,
+): readonly [number, number] | undefined {
+  const isExec = command[0] === operation.transaction;
+  for (const part of isExec ? transactionCommands(command) : [command]) {
+    const needsOwnVote = isExec && part[0] === operation.setAllIfAbsent;
+    if (argumentsPerKey[part[0]!] !== undefined && !needsOwnVote) continue;
+    const slots = slotsOf(part);
+    if (slots === 'all') continue;
+    const other = slots.find((slot) => groupOf(slot) !== groupOf(slots[0]!));
+    if (other !== undefined) return [slots[0]!, other];
+  }
+  return undefined;
 }
 
 /** Number of arguments per key, for the opcodes that can be split. */

@@ -1,0 +1,160 @@
+/**
+ * Runs a part of a pipeline in which writes alternate with reads of the whole keyspace (DBSIZE,
+ * RANDOMKEY, SCAN), in one round trip.
+ *
+ * Such a read must see the writes before it and none after it, in every group. So each group gets
+ * one batch with its share of the commands in order, and a read has a part in each batch. If a
+ * group redirects its batch, those commands run one after another instead.
+ */
+import { clipRanges, type Shards } from '../../shardable/shardRanges.js';
+import type { RoutingTable } from '../../shards/routingTable.js';
+import { replyType } from '../protocol/reply.js';
+import type { CommandRuns, OnOutcome, PortOutcome, RunRole } from '../redis/commandPort.js';
+import { mayHaveLongReply } from '../redis/replyWindow.js';
+import { slotCount } from '../store/keySlot.js';
+import { firstQueryOpcode, mayBeLogged, operation } from '../store/kvCommand.js';
+import { slotsOf } from '../store/slots.js';
+import { scatterPlanOf } from './scatterGather.js';
+import { outcomeWithReply, type SlotRouter, storeBatching } from './slotRouter.js';
+import { mergeScanPages, scanPartsOf } from './slotScan.js';
+
+/** Maximum size of a command in a run, in bytes. */
+const commandBytesMax = 4 * 1024;
+
+export interface KeyspaceRunsOptions {
+  readonly router: SlotRouter;
+  readonly routingTable: RoutingTable;
+  /** Runs one command or read by itself, wherever its slots are. */
+  readonly runAlone: (command: Uint8Array, done: OnOutcome) => void;
+}
+
+/** A command, or one group's part of a read. */
+interface Step {
+  readonly command: Uint8Array;
+  /** The command to run if the batch is redirected. Default: `command`. */
+  readonly standalone?: Uint8Array | undefined;
+  readonly done: OnOutcome;
+}
+
+type RangesByGroup = ReadonlyMap<string, readonly Shards[]>;
+
+export class KeyspaceRuns implements CommandRuns {
+  readonly #options: KeyspaceRunsOptions;
+
+  constructor(options: KeyspaceRunsOptions) {
+    this.#options = options;
+  }
+
+  roleOf(command: Uint8Array): RunRole {
+    const isRead = command[0]! >= firstQueryOpcode;
+    if (command.length > commandBytesMax || (isRead && !mayBeLogged(command, true))) return 'none';
+    if (isKeyspaceRead(command)) return 'keyspaceRead';
+    const isKeyed = command[0] !== operation.clearSlots && !mayHaveLongReply(command);
+    const slots = slotsOf(command);
+    return isKeyed && slots !== 'all' && slots.length === 1 ? 'keyed' : 'none';
+  }
+
+  execute(
+    commands: readonly Uint8Array[],
+    done: (position: number, outcome: PortOutcome) => void,
+  ): void {
+    const { routingTable } = this.#options;
+    const rangesByGroup = routingTable.rangesByGroup();
+    const stepsByGroup = new Map([...rangesByGroup.keys()].map((group) => [group, [] as Step[]]));
+    const addStep = (group: string, step: Step) => void stepsByGroup.get(group)!.push(step);
+    for (const [position, command] of commands.entries()) {
+      const onOutcome: OnOutcome = (outcome) => done(position, outcome);
+      if (isKeyspaceRead(command)) splitRead(command, rangesByGroup, addStep, onOutcome);
+      else
+        addStep(routingTable.groupOf(slotsOf(command)[0] as number), { command, done: onOutcome });
+    }
+    for (const [group, steps] of stepsByGroup) {
+      if (steps.length > 0) this.#sendBatch(rangesByGroup.get(group)![0]!.first, steps);
+    }
+  }
+
+  /** `slot` only selects the group, which checks all slots of the batch itself. */
+  #sendBatch(slot: number, steps: readonly Step[]): void {
+    this.#options.router.route({
+      kind: 'execute',
+      message: storeBatching.join(steps.map(({ command }) => command)),
+      shards: [slot],
+      done: (outcome) => {
+        const outcomes = storeBatching.split(outcome, steps.length);
+        for (const [index, stepOutcome] of outcomes.entries()) steps[index]!.done(stepOutcome);
+        this.#runInTurn(steps, outcomes.length);
+      },
+      onRedirect: () => this.#runInTurn(steps, 0),
+    });
+  }
+
+  #runInTurn(steps: readonly Step[], index: number): void {
+    const step = steps[index];
+    if (step === undefined) return;
+    this.#options.runAlone(step.standalone ?? step.command, (outcome) => {
+      step.done(outcome);
+      if (outcome.type === 'done') return this.#runInTurn(steps, index + 1);
+      // Each remaining command would wait for the same failed group.
+      const failure: PortOutcome = { type: 'notDone', reason: outcome.reason };
+      for (const later of steps.slice(index + 1)) later.done(failure);
+    });
+  }
+}
+
+const keyspaceReadOpcodes = new Set<number>([
+  operation.count,
+  operation.countSlots,
+  operation.randomKey,
+  operation.scan,
+]);
+
+const isKeyspaceRead = (command: Uint8Array) => keyspaceReadOpcodes.has(command[0]!);
+
+/** Adds the parts of a read to their groups' batches, and calls `done` once all have replied. */
+function splitRead(
+  read: Uint8Array,
+  rangesByGroup: RangesByGroup,
+  addStep: (group: string, step: Step) => void,
+  done: OnOutcome,
+): void {
+  const { parts, merge } =
+    read[0] === operation.scan ? scanParts(read, rangesByGroup) : scatterParts(read, rangesByGroup);
+  const replies: Uint8Array[] = [];
+  let failure: PortOutcome | undefined;
+  let pendingCount = parts.length + 1;
+  const finishPart = () => {
+    if (--pendingCount === 0) done(failure ?? outcomeWithReply(merge(replies)));
+  };
+  for (const [index, { group, command, standalone }] of parts.entries()) {
+    const onOutcome = (outcome: PortOutcome) => {
+      if (outcome.type === 'done' && outcome.value[0] !== replyType.error)
+        replies[index] = outcome.value;
+      else failure ??= outcome;
+      finishPart();
+    };
+    addStep(group, { command, standalone, done: onOutcome });
+  }
+  finishPart();
+}
+
+interface SplitRead {
+  readonly parts: readonly (Omit<Step, 'done'> & { readonly group: string })[];
+  readonly merge: (replies: readonly Uint8Array[]) => Uint8Array;
+}
+
+function scatterParts(read: Uint8Array, rangesByGroup: RangesByGroup): SplitRead {
+  const { ranges = [{ first: 0, last: slotCount - 1 }], encodeFor, merge } = scatterPlanOf(read);
+  const parts = [...rangesByGroup].flatMap(([group, owned]) => {
+    const shared = ranges.flatMap((range) => clipRanges(owned, range));
+    return shared.length === 0 ? [] : [{ group, command: encodeFor(shared) }];
+  });
+  return { parts, merge };
+}
+
+function scanParts(read: Uint8Array, rangesByGroup: RangesByGroup): SplitRead {
+  const owners = [...rangesByGroup]
+    .flatMap(([group, owned]) => owned.map((range) => ({ ...range, group })))
+    .sort((a, b) => a.first - b.first);
+  const scan = scanPartsOf(read, owners);
+  return { parts: scan.parts, merge: (pages) => mergeScanPages(scan, pages) };
+}

@@ -1,0 +1,138 @@
+/**
+ * Monotonic reads within a connection: no read sees an older state of a slot than an earlier read.
+ *
+ * Reads are in flight together, and may be evaluated in any order. A long reply is computed late,
+ * a read across groups takes several steps, and a redirected read starts over. So results are
+ * accepted in request order, and a result that may be older than an accepted one is read again.
+ *
+ * A read that was submitted after all earlier reads had completed is always accepted, because reads
+ * are linearizable. Each read is therefore repeated a bounded number of times.
+ */
+import { replyType } from '../protocol/reply.js';
+import type { PortOutcome, PortResult, ReadState } from './commandPort.js';
+
+/** The fields that `ReadOrder` keeps in each read. Times are counts of completed reads. */
+export interface OrderedRead<T> {
+  submittedAt: number;
+  completedAt: number;
+  retryCount: number;
+  /** The outcome, while it waits for earlier reads. */
+  heldOutcome: PortOutcome | undefined;
+  nextRead: T | undefined;
+}
+
+export interface ReadOrderOptions<T> {
+  /** Sends a read to the port. The caller passes its outcome to `complete`. */
+  readonly submit: (read: T) => void;
+  readonly accept: (read: T, outcome: PortOutcome) => void;
+  /** Reports a change in the size of the held outcomes, in bytes. */
+  readonly onHeldBytes: (change: number) => void;
+}
+
+/** After this many retries, a read is repeated only once all earlier reads are accepted. */
+const earlyRetriesMax = 2;
+
+export class ReadOrder<T extends OrderedRead<T>> {
+  readonly #options: ReadOrderOptions<T>;
+  /** The oldest and the newest read that has not been accepted. */
+  #head: T | undefined = undefined;
+  #tail: T | undefined = undefined;
+  #completedCount = 0;
+  /** The latest completion time among the accepted reads. */
+  #acceptedAt = 0;
+  /** The latest completion time among the accepted reads that were redirected. */
+  #redirectedAt = 0;
+  /** For each group, the highest log index that an accepted read has seen. */
+  readonly #seenIndexes = new Map<string | undefined, number>();
+  #isAccepting = false;
+
+  constructor(options: ReadOrderOptions<T>) {
+    this.#options = options;
+  }
+
+  /** Submits a read that follows all earlier ones. */
+  add(read: T): void {
+    if (this.#tail === undefined) this.#head = read;
+    else this.#tail.nextRead = read;
+    this.#tail = read;
+    this.#submit(read);
+  }
+
+  complete(read: T, outcome: PortOutcome): void {
+    read.completedAt = ++this.#completedCount;
+    read.heldOutcome = outcome;
+    this.#options.onHeldBytes(bytesOf(outcome));
+    if (this.#isAccepting || read !== this.#head) return;
+    this.#isAccepting = true;
+    for (let head = this.#head; head?.heldOutcome !== undefined; head = this.#head!) {
+      if (this.#isStale(head)) this.#retryFrom(head);
+      else this.#accept(head);
+    }
+    this.#isAccepting = false;
+  }
+
+  #submit(read: T): void {
+    read.submittedAt = this.#completedCount;
+    this.#options.submit(read);
+  }
+
+  #release(read: T): PortOutcome {
+    const outcome = read.heldOutcome!;
+    read.heldOutcome = undefined;
+    this.#options.onHeldBytes(-bytesOf(outcome));
+    return outcome;
+  }
+
+  /** Whether a completed read may have seen an older state than an accepted read. */
+  #isStale({ submittedAt, heldOutcome: outcome }: T): boolean {
+    if (submittedAt >= this.#acceptedAt || !hasSeenState(outcome)) return false;
+    // A redirected read may have been served by another group than a concurrent read of its slot.
+    if (submittedAt < this.#redirectedAt) return true;
+    const { index, logName, readStates, wasRedirected } = outcome;
+    if (readStates !== undefined)
+      return readStates.some((state) => state.lastIndex < this.#seenIndexOf(state.logName));
+    return index === 0 ? wasRedirected === true : index < this.#seenIndexOf(logName);
+  }
+
+  /** Repeats the oldest read, and the later reads that are already known to be stale. */
+  #retryFrom(head: T): void {
+    for (let read: T | undefined = head; read !== undefined; read = read.nextRead) {
+      if (read !== head && (read.retryCount >= earlyRetriesMax || !this.#isStale(read))) continue;
+      read.retryCount++;
+      this.#release(read);
+      this.#submit(read);
+    }
+  }
+
+  #accept(read: T): void {
+    const outcome = this.#release(read);
+    this.#head = read.nextRead;
+    read.nextRead = undefined;
+    if (this.#head === undefined) this.#tail = undefined;
+    if (hasSeenState(outcome)) {
+      const { index, logName, readStates, wasRedirected } = outcome;
+      this.#acceptedAt = Math.max(this.#acceptedAt, read.completedAt);
+      if (wasRedirected === true)
+        this.#redirectedAt = Math.max(this.#redirectedAt, read.completedAt);
+      // This lowers the index only after the group was recovered or created anew.
+      if (index > 0) this.#seenIndexes.set(logName, index);
+      else for (const state of readStates ?? []) this.#recordState(state);
+    }
+    this.#options.accept(read, outcome);
+  }
+
+  #recordState({ logName, firstIndex }: ReadState): void {
+    if (firstIndex > this.#seenIndexOf(logName)) this.#seenIndexes.set(logName, firstIndex);
+  }
+
+  #seenIndexOf(logName: string | undefined): number {
+    return this.#seenIndexes.get(logName) ?? 0;
+  }
+}
+
+const bytesOf = (outcome: PortOutcome) => (outcome.type === 'done' ? outcome.value.length : 0);
+
+/** A failure or an error reply shows the client nothing of the state. */
+function hasSeenState(outcome: PortOutcome | undefined): outcome is PortResult {
+  return outcome?.type === 'done' && outcome.value[0] !== replyType.error;
+}
