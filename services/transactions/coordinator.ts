@@ -171,8 +171,7 @@ export class Coordinator<C, R> {
   }
 
   #backOff(): void {
-    const { clock, lockTimeoutMs = 2_000, onBlocked } = this.#options;
-    onBlocked?.();
+    const { clock, lockTimeoutMs = 2_000 } = this.#options;
     this.#round++;
     this.#cancelBackoff?.();
     const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#backoffCount++);
@@ -185,7 +184,10 @@ export class Coordinator<C, R> {
 
   #sendEvent(event: CoordinatorEvent): void {
     if (this.#isStopped) return;
+    const backoffCount = this.#backoffCount;
     this.#actor.send(event);
+    // XState would rethrow an exception of an action from a timer of its own.
+    if (this.#backoffCount > backoffCount) this.#options.onBlocked?.();
     if (this.#actor.getSnapshot().status !== 'done') return;
     this.stop();
     this.#options.onFinished({

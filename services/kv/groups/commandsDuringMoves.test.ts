@@ -3,7 +3,7 @@
  * reply must equal that of a single group, except that CROSSSLOT may reject a command.
  */
 import * as fc from 'fast-check';
-import { expect, inject, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { latin1Bytes } from '../protocol/latin1.js';
 import { type TestClient, testFrontEnd } from '../redis/testClient.fixture.js';
 import { keySlot } from '../store/keySlot.js';
@@ -112,7 +112,7 @@ it('gives the replies of a single group while slots move', () => {
       expect(replies[index], commands.join('; ')).toBe(expected);
     }
   });
-  fc.assert(property, { seed: 31, numRuns: inject('triesAll') ? 150 : 5 });
+  fc.assert(property, { seed: 31, numRuns: 150 });
 });
 
 it('rejects an EXEC whose RENAME a move divides between two attempts', () => {

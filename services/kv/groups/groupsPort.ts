@@ -9,6 +9,8 @@
  *   (`crossGroupReads.ts`).
  * - `scatterGather.ts` and `slotScan.ts` implement the commands on the whole keyspace, and
  *   `keyspaceRuns.ts` orders those reads among the writes of a pipeline.
+ * - `slotRouting.ts` picks among these parts, and `routingSupervisor.ts` replaces them after an
+ *   unexpected exception.
  * - `groupsSlotMap.ts` describes the topology to cluster-aware clients.
  *
  * While the cluster has one group, commands bypass all of this (`SingleGroupPath`). `../hosting/`
@@ -21,24 +23,16 @@
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ShardObjection } from '../../shardable/shardable.js';
 import { RoutingTable } from '../../shards/routingTable.js';
-import { crossSlot } from '../protocol/errors.js';
-import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
-import { commandFromFields, operation } from '../store/kvCommand.js';
-import { onlyReads } from '../store/operations/runOperation.js';
-import { rangeArguments } from '../store/slotRanges.js';
-import { coversAllKeys, slotsOf } from '../store/slots.js';
-import { CrossGroupReads } from './crossGroupReads.js';
-import { CrossGroupWrites } from './crossGroupWrites.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
-import { KeyspaceRuns } from './keyspaceRuns.js';
-import { ScatterGather } from './scatterGather.js';
-import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
-import { SlotScan } from './slotScan.js';
+import { runRoleOf } from './keyspaceRuns.js';
+import { RoutingSupervisor } from './routingSupervisor.js';
+import { redirectOf } from './slotRouter.js';
+import { SlotRouting } from './slotRouting.js';
 
 export interface GroupsPortOptions {
   /**
@@ -65,10 +59,11 @@ export class GroupsPort implements CommandPort {
   readonly slots: SlotMap;
   readonly #options: GroupsPortOptions;
   readonly #singleGroupPath: SingleGroupPath;
-  readonly #router: SlotRouter;
-  readonly #scatterGather: ScatterGather;
-  readonly #scan: SlotScan;
-  readonly #runs: KeyspaceRuns;
+  readonly #routing: RoutingSupervisor<SlotRouting>;
+  readonly #runs: CommandRuns = {
+    roleOf: runRoleOf,
+    execute: (commands, done) => this.#executeRun(commands, done),
+  };
   #nextFetchMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: GroupsPortOptions) {
@@ -81,62 +76,14 @@ export class GroupsPort implements CommandPort {
     });
     const access = (name: string) =>
       hosted.find((group) => group.name === name)?.port ?? remote(name);
-    const router = slotRouter({
-      routingTable,
-      access,
-      clock,
-      timeoutMs,
-      flush: () => hosted.forEach(({ port }) => port.flush?.()),
-      runAcrossGroups({ message, shards, done, whenRoom = runImmediately }, tableVersion) {
-        const onRead: OnOutcome = (outcome) => {
-          const hasMoved = routingTable.hasChangedSince(tableVersion, shards);
-          done(hasMoved && outcome.type === 'done' ? { ...outcome, wasRedirected: true } : outcome);
-        };
-        whenRoom(() =>
-          onlyReads(message) ? reads.run(message, onRead) : writes.run(message, done),
-        );
-      },
-    });
-    const crossGroupOptions = {
-      access,
-      clock,
-      groupOf: (slot: number) => routingTable.groupOf(slot),
-      onRedirect: (redirect: ShardObjection) => routingTable.learnRedirect(redirect),
-    };
-    const writes = new CrossGroupWrites({
-      ...crossGroupOptions,
-      timeoutMs,
-      refreshOwner(slot, done) {
-        const message = commandFromFields(
-          operation.countSlots,
-          0,
-          rangeArguments([{ first: slot, last: slot }]),
-        );
-        const onOutcome: OnOutcome = (outcome) => {
-          const owner = outcome.type === 'done' ? outcome.logName : undefined;
-          if (owner !== undefined && owner !== routingTable.groupOf(slot))
-            routingTable.learnOwner(slot, owner);
-          done();
-        };
-        router.route({ kind: 'query', message, shards: [slot], done: onOutcome });
-      },
-    });
-    const reads = new CrossGroupReads({
-      ...crossGroupOptions,
-      transact: (command, done) => writes.run(command, done),
-    });
+    this.#routing = new RoutingSupervisor(
+      { clock, access },
+      (environment) => new SlotRouting({ ...environment, routingTable, hosted, timeoutMs }),
+    );
     this.#options = options;
     this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
       this.routeCommand(command, done),
     );
-    this.#router = router;
-    this.#scatterGather = new ScatterGather(router, routingTable);
-    this.#scan = new SlotScan(router, routingTable);
-    this.#runs = new KeyspaceRuns({
-      router,
-      routingTable,
-      runAlone: (command, done) => this.routeCommand(command, done),
-    });
     this.slots = new GroupsSlotMap({ hosted, routingTable, access, clock });
   }
 
@@ -169,7 +116,7 @@ export class GroupsPort implements CommandPort {
     return !this.#singleGroupPath.isActive;
   }
 
-  get runs(): KeyspaceRuns | undefined {
+  get runs(): CommandRuns | undefined {
     return this.isSharded ? this.#runs : undefined;
   }
 
@@ -181,31 +128,35 @@ export class GroupsPort implements CommandPort {
     return this.#options.processInfo.admin;
   }
 
+  whenUnexpected(listener: (error: unknown) => void): void {
+    this.#routing.onError = listener;
+  }
+
   routeCommand(command: Uint8Array, done: OnOutcome): void {
-    const run = this.#keyspaceHandlerFor(command);
-    if (run !== undefined) return run(done);
-    const slots = slotsOf(command);
-    if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('execute', command, done);
-    else this.#router.execute(command, slots, done);
+    this.#routing.run((routing, onOutcome) => routing.execute(command, onOutcome), done);
   }
 
-  routeQuery(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
-    const run = this.#keyspaceHandlerFor(query);
-    if (run !== undefined) return whenRoom(() => run(done));
-    const slots = slotsOf(query);
-    if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('query', query, done);
-    else this.#router.route({ kind: 'query', message: query, shards: slots, done, whenRoom });
+  routeQuery(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
+    this.#routing.run((routing, onOutcome) => routing.query(query, onOutcome, whenRoom), done);
   }
 
-  /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
-  #keyspaceHandlerFor(command: Uint8Array): ((done: OnOutcome) => void) | undefined {
-    if (ScatterGather.supports(command)) return (done) => this.#scatterGather.run(command, done);
-    const opcode = command[0];
-    const mayCoverAllKeys = opcode === operation.scan || opcode === operation.transaction;
-    if (!mayCoverAllKeys || !coversAllKeys(command)) return undefined;
-    if (opcode === operation.scan) return (done) => this.#scan.run(command, done);
-    // An EXEC that contains a command on the whole keyspace cannot run atomically across groups.
-    return (done) => done({ type: 'done', index: 0, value: crossSlot });
+  /** To the supervisor a run is one request, which ends with its last outcome or an exception. */
+  #executeRun(
+    commands: readonly Uint8Array[],
+    done: (position: number, outcome: PortOutcome) => void,
+  ): void {
+    const pending = new Set(commands.keys());
+    this.#routing.run(
+      (routing, onEnd) =>
+        routing.runs.execute(commands, (position, outcome) => {
+          if (!pending.delete(position)) return;
+          done(position, outcome);
+          if (pending.size === 0) onEnd(outcome);
+        }),
+      (outcome) => {
+        for (const position of pending) if (pending.delete(position)) done(position, outcome);
+      },
+    );
   }
 
   /** Fetches the remote groups' slots into the routing table, as building the slot map does. */
@@ -215,14 +166,7 @@ export class GroupsPort implements CommandPort {
     this.#nextFetchMs = nowMs + fetchIntervalMs;
     this.slots.groups(() => {});
   }
-
-  /** Runs a command that has no keys, such as a malformed one. Any group can run it. */
-  #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
-    this.#options.hosted[0]!.port[kind](command, done);
-  }
 }
-
-const runImmediately = (run: () => void) => run();
 
 type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
 

@@ -9,7 +9,7 @@
 import { clipRanges, type Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routingTable.js';
 import { replyType } from '../protocol/reply.js';
-import type { CommandRuns, OnOutcome, PortOutcome, RunRole } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, RunRole } from '../redis/commandPort.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
 import { firstQueryOpcode, mayBeLogged, operation } from '../store/kvCommand.js';
@@ -38,20 +38,21 @@ interface Step {
 
 type RangesByGroup = ReadonlyMap<string, readonly Shards[]>;
 
-export class KeyspaceRuns implements CommandRuns {
+/** Returns whether a command can be part of a run, and as what. */
+export function runRoleOf(command: Uint8Array): RunRole {
+  const isRead = command[0]! >= firstQueryOpcode;
+  if (command.length > commandBytesMax || (isRead && !mayBeLogged(command, true))) return 'none';
+  if (isKeyspaceRead(command)) return 'keyspaceRead';
+  const isKeyed = command[0] !== operation.clearSlots && !mayHaveLongReply(command);
+  const slots = slotsOf(command);
+  return isKeyed && slots !== 'all' && slots.length === 1 ? 'keyed' : 'none';
+}
+
+export class KeyspaceRuns {
   readonly #options: KeyspaceRunsOptions;
 
   constructor(options: KeyspaceRunsOptions) {
     this.#options = options;
-  }
-
-  roleOf(command: Uint8Array): RunRole {
-    const isRead = command[0]! >= firstQueryOpcode;
-    if (command.length > commandBytesMax || (isRead && !mayBeLogged(command, true))) return 'none';
-    if (isKeyspaceRead(command)) return 'keyspaceRead';
-    const isKeyed = command[0] !== operation.clearSlots && !mayHaveLongReply(command);
-    const slots = slotsOf(command);
-    return isKeyed && slots !== 'all' && slots.length === 1 ? 'keyed' : 'none';
   }
 
   execute(

@@ -1,0 +1,129 @@
+/** Sends each command or query of the store to the part of the routing that handles its shape. */
+import type { ShardObjection } from '../../shardable/shardable.js';
+import type { RoutingTable } from '../../shards/routingTable.js';
+import type { ShardRequest } from '../../shards/shardRequest.js';
+import { crossSlot } from '../protocol/errors.js';
+import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import { commandFromFields, operation } from '../store/kvCommand.js';
+import { onlyReads } from '../store/operations/runOperation.js';
+import { rangeArguments } from '../store/slotRanges.js';
+import { coversAllKeys, slotsOf } from '../store/slots.js';
+import { CrossGroupReads } from './crossGroupReads.js';
+import { CrossGroupWrites } from './crossGroupWrites.js';
+import type { HostedGroup } from './hostedGroup.js';
+import { KeyspaceRuns } from './keyspaceRuns.js';
+import type { RoutingEnvironment } from './routingSupervisor.js';
+import { ScatterGather } from './scatterGather.js';
+import { outcomeWithReply, type SlotRouter, slotRouter } from './slotRouter.js';
+import { SlotScan } from './slotScan.js';
+
+export interface SlotRoutingOptions extends RoutingEnvironment {
+  readonly routingTable: RoutingTable;
+  readonly hosted: readonly HostedGroup[];
+  readonly timeoutMs: number;
+}
+
+export class SlotRouting {
+  readonly runs: KeyspaceRuns;
+  readonly #options: SlotRoutingOptions;
+  readonly #router: SlotRouter;
+  readonly #reads: CrossGroupReads;
+  readonly #writes: CrossGroupWrites;
+  readonly #scatterGather: ScatterGather;
+  readonly #scan: SlotScan;
+
+  constructor(options: SlotRoutingOptions) {
+    const { routingTable, hosted, access, clock, timeoutMs } = options;
+    const router = slotRouter({
+      routingTable,
+      access,
+      clock,
+      timeoutMs,
+      flush: () => hosted.forEach(({ port }) => port.flush?.()),
+      runAcrossGroups: (request, tableVersion) => this.#runAcrossGroups(request, tableVersion),
+    });
+    const crossGroupOptions = {
+      access,
+      clock,
+      groupOf: (slot: number) => routingTable.groupOf(slot),
+      onRedirect: (redirect: ShardObjection) => routingTable.learnRedirect(redirect),
+    };
+    this.#options = options;
+    this.#router = router;
+    this.#writes = new CrossGroupWrites({
+      ...crossGroupOptions,
+      timeoutMs,
+      refreshOwner: (slot, done) => this.#refreshOwner(slot, done),
+    });
+    this.#reads = new CrossGroupReads({
+      ...crossGroupOptions,
+      transact: (command, done) => this.#writes.run(command, done),
+    });
+    this.#scatterGather = new ScatterGather(router, routingTable);
+    this.#scan = new SlotScan(router, routingTable);
+    const runAlone = (command: Uint8Array, done: OnOutcome) => this.execute(command, done);
+    this.runs = new KeyspaceRuns({ router, routingTable, runAlone });
+  }
+
+  execute(command: Uint8Array, done: OnOutcome): void {
+    const run = this.#keyspaceHandlerFor(command);
+    if (run !== undefined) return run(done);
+    const slots = slotsOf(command);
+    if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('execute', command, done);
+    else this.#router.execute(command, slots, done);
+  }
+
+  query(query: Uint8Array, done: OnOutcome, whenRoom = runImmediately): void {
+    const run = this.#keyspaceHandlerFor(query);
+    if (run !== undefined) return whenRoom(() => run(done));
+    const slots = slotsOf(query);
+    if (slots === 'all' || slots.length === 0) this.#runOnAnyGroup('query', query, done);
+    else this.#router.route({ kind: 'query', message: query, shards: slots, done, whenRoom });
+  }
+
+  /** Returns the handler of a command on the whole keyspace, or undefined for other commands. */
+  #keyspaceHandlerFor(command: Uint8Array): ((done: OnOutcome) => void) | undefined {
+    if (ScatterGather.supports(command)) return (done) => this.#scatterGather.run(command, done);
+    const opcode = command[0];
+    const mayCoverAllKeys = opcode === operation.scan || opcode === operation.transaction;
+    if (!mayCoverAllKeys || !coversAllKeys(command)) return undefined;
+    if (opcode === operation.scan) return (done) => this.#scan.run(command, done);
+    // An EXEC that contains a command on the whole keyspace cannot run atomically across groups.
+    return (done) => done(outcomeWithReply(crossSlot));
+  }
+
+  /** Runs a command that has no keys, such as a malformed one. Any group can run it. */
+  #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
+    const { access, hosted } = this.#options;
+    access(hosted[0]!.name)[kind](command, done);
+  }
+
+  #runAcrossGroups(request: ShardRequest<Uint8Array, PortOutcome>, tableVersion: number): void {
+    const { message, shards, done, whenRoom = runImmediately } = request;
+    if (!onlyReads(message)) return whenRoom(() => this.#writes.run(message, done));
+    const onRead: OnOutcome = (outcome) => {
+      const hasMoved = this.#options.routingTable.hasChangedSince(tableVersion, shards);
+      done(hasMoved && outcome.type === 'done' ? { ...outcome, wasRedirected: true } : outcome);
+    };
+    whenRoom(() => this.#reads.run(message, onRead));
+  }
+
+  /** Finds a slot's owner by counting the slot's keys, which only the owner does. */
+  #refreshOwner(slot: number, done: () => void): void {
+    const { routingTable } = this.#options;
+    const range = rangeArguments([{ first: slot, last: slot }]);
+    this.#router.route({
+      kind: 'query',
+      message: commandFromFields(operation.countSlots, 0, range),
+      shards: [slot],
+      done(outcome) {
+        const owner = outcome.type === 'done' ? outcome.logName : undefined;
+        if (owner !== undefined && owner !== routingTable.groupOf(slot))
+          routingTable.learnOwner(slot, owner);
+        done();
+      },
+    });
+  }
+}
+
+const runImmediately = (run: () => void) => run();
