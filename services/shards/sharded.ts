@@ -59,6 +59,7 @@ import { ShardTransactions } from '../transactions/shardTransactions.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
 import { Destinations, type ProbeDestination } from './destinations.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
+import { leaderRouter } from './leaderRouter.js';
 import { PlanBroadcaster } from './planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planExchange.js';
 import { Rebalancer } from './rebalancer.js';
@@ -262,6 +263,15 @@ class Sharded<C, R, Q, A> {
       },
       beginRestore: () => this.#beginRestore(),
       lead: (office) => {
+        machine.whenRouting?.(
+          leaderRouter({
+            ...this.#options,
+            machine,
+            clock: office.clock,
+            status: () => this.#metadata.status,
+            redirectTargetOf: (shard) => this.#ownershipRedirect(shard)?.to ?? '',
+          }),
+        );
         const stopLeading = machine.lead?.(office);
         const [codec, shards] = [this.#codec, () => this.#metadata];
         const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
@@ -443,7 +453,12 @@ class Sharded<C, R, Q, A> {
   /** Returns a redirect if the shard is migrating or owned by another group. */
   #ownershipRedirect(shard: number): ShardObjection | undefined {
     const redirect = this.#metadata.table.redirectFor(shard);
-    return redirect && { ...redirect, shard };
+    if (redirect?.to !== '' || this.#machine.whenRouting === undefined) {
+      return redirect && { ...redirect, shard };
+    }
+    // Leaders have no list of groups, so name the group from which this one got its first shards.
+    // That chain ends at the first group, which knows where each shard went.
+    return { ...redirect, shard, to: this.#metadata.pack().sources[0]?.group ?? '' };
   }
 
   #onMetadataChanged(): void {
