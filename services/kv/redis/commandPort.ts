@@ -41,8 +41,26 @@ export interface CommandPort {
    * order.
    */
   readonly isSharded?: boolean;
+  /** With several logs, orders reads of the whole keyspace among the writes of a pipeline. */
+  readonly runs?: CommandRuns | undefined;
   /** Tells which processes serve which slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
+}
+
+/** Whether a command can be part of a run, and as what. */
+export type RunRole = 'keyed' | 'keyspaceRead' | 'none';
+
+/** Runs consecutive commands of one connection together. */
+export interface CommandRuns {
+  roleOf(command: Uint8Array): RunRole;
+  /**
+   * Runs the commands so that each read sees the writes before it and none after it. The caller
+   * must have no other command in flight.
+   */
+  execute(
+    commands: readonly Uint8Array[],
+    done: (position: number, outcome: PortOutcome) => void,
+  ): void;
 }
 
 /** Memory use of the data on this server. */
@@ -122,9 +140,18 @@ export interface PortResult {
   readonly value: Uint8Array;
   /** The group whose log `index` refers to, if there are several groups. */
   readonly logName?: string;
+  /** For a read across groups, what it saw of each. `index` is then 0. */
+  readonly readStates?: readonly ReadState[] | undefined;
   /**
-   * Set if the command was redirected, retried or run across groups. In those cases, reads
-   * submitted later may have run before the command.
+   * Set if the command was redirected, or ran as a transaction, or if its slots changed groups
+   * meanwhile. Log indexes then do not tell whether a concurrent read saw an older state.
    */
   readonly wasRedirected?: boolean;
+}
+
+/** The slots that were read from a group were the same from one log index to another. */
+export interface ReadState {
+  readonly logName: string | undefined;
+  readonly firstIndex: number;
+  readonly lastIndex: number;
 }

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import type { CommandPort, PortOutcome } from './commandPort.js';
+import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
 import { ReplyWriter } from './respReply.js';
 
@@ -18,10 +18,10 @@ function pipelineWithReads(names: readonly string[]) {
     pipeline.enqueueCommand(false, latin1Bytes(name), { protocol: 2, isSilent: false });
   }
   /** Completes the latest read of `name` with the state at `index`. */
-  const complete = (name: string, index: number) => {
+  const complete = (name: string, index: number, fields: Partial<PortResult> = {}) => {
     const position = pending.findLastIndex(([pendingName]) => pendingName === name);
     const [[, done]] = pending.splice(position, 1) as [(typeof pending)[number]];
-    done({ type: 'done', index, value: latin1Bytes(`:${index}`) });
+    done({ type: 'done', index, value: latin1Bytes(`:${index}`), ...fields });
   };
   const pendingNames = () => pending.map(([name]) => name);
   const written = () => {
@@ -42,8 +42,6 @@ describe('reads of one connection', () => {
     complete('c', 8);
     complete('a', 7);
     expect(pendingNames()).toEqual(['b']);
-    complete('b', 6);
-    expect(pendingNames()).toEqual(['b']);
     complete('b', 9);
     expect(pendingNames()).toEqual(['c']);
     complete('c', 9);
@@ -58,6 +56,43 @@ describe('reads of one connection', () => {
     expect(pendingNames()).toEqual(['b']);
     complete('b', 7);
     expect(written()).toBe(':7\r\n');
+  });
+
+  const west = { logName: 'west' };
+  const acrossGroups = (firstIndex: number, lastIndex: number) => ({
+    readStates: [
+      { logName: 'east', firstIndex: 1, lastIndex: 1 },
+      { ...west, firstIndex, lastIndex },
+    ],
+  });
+  const redirected = { logName: 'east', wasRedirected: true };
+
+  it.each([
+    ['across groups, behind a newer read', [7, west], [0, acrossGroups(5, 6)], true],
+    ['across groups, if confirmed late enough', [7, west], [0, acrossGroups(5, 7)], false],
+    ['behind a newer read across groups', [0, acrossGroups(7, 9)], [6, west], true],
+    ['behind an older read across groups', [0, acrossGroups(6, 9)], [6, west], false],
+    ['both across groups', [0, acrossGroups(7, 7)], [0, acrossGroups(5, 6)], true],
+    ['in a transaction', [7, west], [0, { wasRedirected: true }], true],
+    ['behind a redirected read', [2, redirected], [9, west], true],
+    ['of another group', [7, west], [2, { logName: 'east' }], false],
+  ] as const)('are checked in either order of completion: %s', (_, first, second, isRetried) => {
+    for (const order of ['ab', 'ba']) {
+      const { complete, pendingNames } = pipelineWithReads(['a', 'b']);
+      for (const name of order) {
+        const [index, fields] = name === 'a' ? first : second;
+        complete(name, index, fields);
+      }
+      expect(pendingNames()).toEqual(isRetried ? ['b'] : []);
+    }
+  });
+
+  it('are not retried forever if the log of a recovered group is shorter', () => {
+    const { complete, written } = pipelineWithReads(['a', 'b']);
+    complete('a', 70);
+    complete('b', 6);
+    complete('b', 6);
+    expect(written()).toBe(':70\r\n:6\r\n');
   });
 
   it('are not retried if they complete in order', () => {

@@ -6,6 +6,7 @@
  * - Consecutive writes are in flight together, since the log preserves their order.
  * - A short read behind writes joins them in the log as a no-op entry, which saves a round trip.
  *   A long run of reads waits instead, because plain reads cost no disk writes.
+ * - With several groups, reads of the whole keyspace between writes form a run (`CommandRuns`).
  * - A logged command whose reply may be long waits for capacity before it is submitted, since
  *   the log offers no backpressure.
  */
@@ -13,7 +14,8 @@
 import { clusterDown } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';
 import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
-import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
+import type { CommandPort, PortOutcome } from './commandPort.js';
+import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter, RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
@@ -23,6 +25,9 @@ import type { CommandHooks } from './session.js';
  * write in flight.
  */
 const loggedReadsMax = 16;
+
+/** Maximum number of commands in a run. */
+const runLengthMax = 128;
 
 export class Pipeline {
   readonly #port: CommandPort;
@@ -48,7 +53,24 @@ export class Pipeline {
   readonly #bytesMax: number;
   /** The number of reads whose replies will only be computed once the queue has room for them. */
   #deferredCount = 0;
-  readonly #readOrder = new ReadOrder();
+  readonly #readOrder = new ReadOrder<PendingRequest>({
+    submit: (request) =>
+      this.#port.query(
+        request.query!,
+        (outcome) => {
+          try {
+            this.#readOrder.complete(request, outcome);
+          } catch (error) {
+            this.#onError(error);
+          }
+        },
+        (produceReply) => this.produceWhenRoom(request, produceReply),
+      ),
+    accept: (request, outcome) => this.#settle(request, outcome),
+    onHeldBytes: (change) => {
+      this.#byteCount += change;
+    },
+  });
   readonly #replyWindow: ReplyWindow;
 
   /**
@@ -122,7 +144,6 @@ export class Pipeline {
       if (!request.isSilent) writer.write(request.reply, request.version);
       this.#requestCount--;
       this.#byteCount -= request.size;
-      this.#readOrder.onWritten(request);
       const { next }: PendingRequest = request;
       // Unlink the request, so that garbage in V8's old generation does not keep later requests
       // alive.
@@ -160,9 +181,11 @@ export class Pipeline {
       isWrite,
       command,
       query: undefined,
-      sequence: this.#readOrder.nextSequence(),
-      index: 0,
-      logName: undefined,
+      submittedAt: 0,
+      completedAt: 0,
+      retryCount: 0,
+      heldOutcome: undefined,
+      nextRead: undefined,
       reply,
       isOutcomeUnknown: false,
       produceReply: undefined,
@@ -192,6 +215,7 @@ export class Pipeline {
       const request: PendingRequest = this.#nextToSubmit;
       const { command } = request;
       if (command !== undefined && this.#mustWait(request, command)) break;
+      if (command !== undefined && !request.isWrite && this.#trySubmitRun(request)) continue;
       this.#nextToSubmit = request.next;
       if (command !== undefined) this.#submit(request, command);
     }
@@ -221,7 +245,10 @@ export class Pipeline {
     this.#loggedReadCount = request.isWrite ? 0 : this.#loggedReadCount + 1;
     this.#inFlightCount++;
     request.hooks?.beforeSubmit?.();
-    if (!this.#isWriting) return this.#submitQuery(request, command);
+    if (!this.#isWriting) {
+      request.query = command;
+      return this.#readOrder.add(request);
+    }
     request.mayHaveLongReply = mayHaveLongReply(command);
     if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
     this.#port.execute(command, (outcome) => {
@@ -233,50 +260,36 @@ export class Pipeline {
     });
   }
 
-  #submitQuery(request: PendingRequest, query: Uint8Array): void {
-    if (request.hooks === undefined) request.query = query;
-    const done = (outcome: PortOutcome) => {
+  /** Submits a run that starts with `first`, if that is a keyspace read and a write follows. */
+  #trySubmitRun(first: PendingRequest): boolean {
+    const runs = this.#inFlightCount === 0 && first.next !== undefined && this.#port.runs;
+    if (!runs || runs.roleOf(first.command!) !== 'keyspaceRead' || !this.#hasCapacityFor(first))
+      return false;
+    const run: PendingRequest[] = [];
+    let readCount = 0;
+    for (let next: PendingRequest | undefined = first; next !== undefined; next = next.next) {
+      const { command, isWrite, hooks }: PendingRequest = next;
+      if (command === undefined) continue;
+      readCount = isWrite ? 0 : readCount + 1;
+      if (readCount > loggedReadsMax || run.length === runLengthMax) break;
+      if (hooks?.beforeSubmit !== undefined || runs.roleOf(command) === 'none') break;
+      run.push(next);
+    }
+    if (!run.some(({ isWrite }) => isWrite)) return false;
+    const commands = run.map(({ command }) => command!);
+    for (const request of run) request.command = undefined;
+    this.#nextToSubmit = run.at(-1)!.next;
+    this.#inFlightCount = run.length;
+    this.#isExclusive = true;
+    this.#isWriting = true;
+    runs.execute(commands, (position, outcome) => {
       try {
-        const isAcceptable = outcome.type !== 'done' || this.#isInOrder(request, outcome);
-        if (isAcceptable) this.#settle(request, outcome);
-        else this.#submitQuery(request, query);
+        this.#settle(run[position]!, outcome);
       } catch (error) {
         this.#onError(error);
       }
-    };
-    this.#port.query(query, done, (produceReply) => this.produceWhenRoom(request, produceReply));
-  }
-
-  /**
-   * Returns whether a read saw a state at least as new as earlier reads did. Also retries any later
-   * reads that saw an older state than this one.
-   */
-  #isInOrder(request: PendingRequest, { index, logName: log, wasRedirected }: PortResult): boolean {
-    request.index = index;
-    request.logName = log;
-    const ordering = this.#readOrder.classify(request, this.#head);
-    if (ordering === 'older' && request.query !== undefined) return false;
-    if (ordering === 'inOrder' && wasRedirected !== true) return true;
-    for (
-      let laterRequest = request.next;
-      laterRequest !== undefined;
-      laterRequest = laterRequest.next
-    ) {
-      const isOlder =
-        laterRequest.logName === log ? laterRequest.index < index : wasRedirected === true;
-      if (isOlder) this.#retryRead(laterRequest);
-    }
+    });
     return true;
-  }
-
-  #retryRead(request: PendingRequest): void {
-    const { reply, query } = request;
-    if (reply === undefined || query === undefined) return;
-    request.reply = undefined;
-    request.size -= reply.length;
-    this.#byteCount -= reply.length;
-    this.#inFlightCount++;
-    this.#submitQuery(request, query);
   }
 
   /**
@@ -355,7 +368,7 @@ function rethrow(error: unknown): never {
 }
 
 /** A request whose reply has not been written yet. */
-interface PendingRequest extends SequencedRead {
+interface PendingRequest extends OrderedRead<PendingRequest> {
   readonly isWrite: boolean;
   /** The command to submit. Undefined once submitted, or if the reply was known from the start. */
   command: Uint8Array | undefined;
@@ -380,80 +393,4 @@ interface PendingRequest extends SequencedRead {
 export interface ReplyFormat {
   readonly protocol: RespVersion;
   readonly isSilent: boolean;
-}
-
-/** A read in its connection's queue. */
-interface SequencedRead {
-  readonly sequence: number;
-  /** Log index of the state that was read; 0 if pending or not applicable. */
-  index: number;
-  /** The group whose log `index` refers to. */
-  logName: string | undefined;
-  readonly next: SequencedRead | undefined;
-}
-
-type ReadOrdering = 'inOrder' | 'older' | 'late';
-
-/**
- * The highest sequence number and log index among a connection's completed reads from one group's
- * log.
- */
-interface Watermarks {
-  /**
-   * The highest sequence number of a completed read. `index` is the highest log index that any
-   * completed read has seen.
-   */
-  sequence: number;
-  index: number;
-  /** The highest log index among the replies already written. */
-  writtenIndex: number;
-}
-
-/**
- * Detects when a connection's read sees an older state than an earlier read did. This can happen
- * with concurrent reads: if backpressure defers a long reply, that reply comes from a newer state
- * than the short replies queued behind it. Each group has its own log, so only reads from the same
- * group are compared.
- */
-class ReadOrder {
-  #lastSequence = 0;
-  readonly #watermarks = new Map<string | undefined, Watermarks>();
-
-  nextSequence(): number {
-    return ++this.#lastSequence;
-  }
-
-  onWritten({ logName, index }: SequencedRead): void {
-    if (index === 0) return;
-    const watermarks = this.#watermarksOf(logName);
-    watermarks.writtenIndex = Math.max(watermarks.writtenIndex, index);
-  }
-
-  /**
-   * Classifies a read that just completed. `older`: it saw an older state than an earlier read.
-   * `late`: it completed out of order, so later reads may have seen older states. `head` is the
-   * oldest request in the queue.
-   */
-  classify(read: SequencedRead, head: SequencedRead | undefined): ReadOrdering {
-    const { sequence, index, logName } = read;
-    if (index === 0) return 'inOrder';
-    const watermarks = this.#watermarksOf(logName);
-    const isInOrder = sequence > watermarks.sequence && index >= watermarks.index;
-    watermarks.sequence = Math.max(watermarks.sequence, sequence);
-    watermarks.index = Math.max(watermarks.index, index);
-    if (isInOrder) return 'inOrder';
-    let earlierIndexMax = watermarks.writtenIndex;
-    for (let earlier = head; earlier !== undefined && earlier !== read; earlier = earlier.next) {
-      if (earlier.logName === logName) earlierIndexMax = Math.max(earlierIndexMax, earlier.index);
-    }
-    return earlierIndexMax > index ? 'older' : 'late';
-  }
-
-  #watermarksOf(logName: string | undefined): Watermarks {
-    const existing = this.#watermarks.get(logName);
-    if (existing !== undefined) return existing;
-    const watermarks = { sequence: 0, index: 0, writtenIndex: 0 };
-    this.#watermarks.set(logName, watermarks);
-    return watermarks;
-  }
 }

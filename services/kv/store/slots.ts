@@ -24,6 +24,7 @@ import {
   varintEnd,
   varintSize,
 } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
@@ -113,7 +114,7 @@ export function coversAllKeys(command: Uint8Array): boolean {
 }
 
 /** Returns the commands of a transaction. */
-function transactionCommands(transaction: Uint8Array): readonly Uint8Array[] {
+export function transactionCommands(transaction: Uint8Array): readonly Uint8Array[] {
   const reader = new CommandReader(transaction);
   const commands: Uint8Array[] = [];
   for (let remaining = reader.varint(); remaining > 0; remaining--) {
@@ -186,11 +187,33 @@ function slotsOfTransaction(command: Uint8Array): readonly number[] {
   return slotsOfCommands(reader, watched);
 }
 
+/** For a read of slot ranges, returns a text that only reads of the same slots share. */
+function rangesKeyOf(bytes: Uint8Array, start: number, end: number): string | undefined {
+  const opcode = bytes[start];
+  if (opcode === operation.countSlots || opcode === operation.scan)
+    return latin1(bytes, start, end);
+  if (opcode !== operation.randomKey || end <= start + commandHeaderBytes) return undefined;
+  try {
+    const rangesStart = fieldEnd(bytes, start + commandHeaderBytes);
+    return rangesStart < end ? `random ${latin1(bytes, rangesStart, end)}` : undefined;
+  } catch (error) {
+    if (error instanceof MalformedDataError) return undefined;
+    throw error;
+  }
+}
+
 /** Adds the slots of the reader's remaining commands to `slots`. */
 function slotsOfCommands(reader: CommandReader, slots: number[] = []): readonly number[] {
+  let addedRanges: Set<string> | undefined;
   while (reader.hasMore) {
     reader.next();
     const { bytes, start, end } = reader;
+    // A batch may repeat a read of thousands of slots many times.
+    const ranges = rangesKeyOf(bytes, start, end);
+    if (ranges !== undefined) {
+      if (addedRanges?.has(ranges)) continue;
+      (addedRanges ??= new Set()).add(ranges);
+    }
     const commandSlots = slotsOfSpan(bytes, start, end);
     if (commandSlots !== 'all') for (const slot of commandSlots) slots.push(slot);
   }
