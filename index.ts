@@ -98,20 +98,33 @@ export type { Message } from './machines/messages.js';
 export { defaultSettings, type Settings } from './machines/settings.js';
 export {
   type ActivityCall,
+  type ActivityOptions,
   type ActivityWork,
   activity,
+  type RetryOptions,
 } from './services/replicated/activities/activity.js';
 export type { ActorConnection } from './services/replicated/changes/followChanges.js';
+export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
 export type { Migrate, OldInstance } from './services/replicated/machineVersions.js';
 export {
+  sendToInstance,
+  type UndeliveredEvent,
+} from './services/replicated/messages/sendToInstance.js';
+export {
+  type InstancePage,
+  type ListedInstance,
+  type ListOptions,
   type Replicated,
   type ReplicateOptions,
   replicate,
 } from './services/replicated/replicate.js';
 export type {
   CompactedEvent,
+  ExecuteOptions,
+  ExecuteResult,
   RejectedEvent,
   ReplicatedLogic,
+  StartResult,
 } from './services/replicated/replicatedLogic.js';
 export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { now, random } from './services/replicated/validation/stepContext.js';
