@@ -180,6 +180,8 @@ class SingleGroupPath {
   readonly #fallback: (command: Uint8Array, done: OnOutcome) => void;
   #hasOtherGroups = false;
   #inFlightCount = 0;
+  /** The commands that `fallback` is running for a recovered group that has no plan. */
+  #retriedCount = 0;
   #redirected: PendingCommand[] = [];
   #queued: PendingCommand[] = [];
 
@@ -189,14 +191,26 @@ class SingleGroupPath {
     fallback: (command: Uint8Array, done: OnOutcome) => void,
   ) {
     this.#hosted = hosted;
-    this.#fallback = fallback;
+    this.#fallback = (command, done) => {
+      if (hosted[0]!.shardStatus().plan.number > 0) return fallback(command, done);
+      this.#retriedCount++;
+      fallback(command, (outcome) => {
+        this.#retriedCount--;
+        done(outcome);
+      });
+    };
   }
 
   /** Whether the cluster has one group, as far as this process knows. */
   get isActive(): boolean {
-    if (this.#hasOtherGroups) return false;
-    const [group] = this.#hosted;
-    this.#hasOtherGroups = this.#hosted.length > 1 || group!.shardStatus().plan.number > 0;
+    if (this.#hosted.length > 1) this.#hasOtherGroups = true;
+    else {
+      const { plan, recovery } = this.#hosted[0]!.shardStatus();
+      // A recovered group redirects commands while it waits to be contacted by other groups.
+      const isIdle = this.#inFlightCount === 0 && this.#retriedCount === 0;
+      if (plan.number > 0) this.#hasOtherGroups = true;
+      else if (recovery?.isSettled === true && isIdle) this.#hasOtherGroups = false;
+    }
     return !this.#hasOtherGroups;
   }
 
