@@ -3,6 +3,7 @@ import type { MovesPreview } from '../../../services/kv/hosting/movePreview.js';
 import type { PlanRequest } from '../../../services/kv/hosting/planRequests.js';
 import { areSlotsMoving } from '../../../services/kv/hosting/shardsProgress.js';
 import {
+  isPlanned,
   type ShardGroupReport,
   type ShardsReport,
   unsettledSlots,
@@ -107,6 +108,9 @@ export function outcomeLines(
     ];
   if (request.type === 'limit' && request.bytesPerSecond === 0) return ['moves are not limited'];
   const lines = wasDone ? ['already done'] : [];
+  const isUneven = !isPlanned(report, { type: 'rebalance' });
+  if (request.type === 'join' && wasDone && isUneven)
+    return ['already added; "raftchart shards rebalance" divides the slots evenly'];
   if (request.type !== 'leave' && request.type !== 'lose') return lines;
   const lost = request.groups.filter((name) => report.lost?.includes(name));
   return [

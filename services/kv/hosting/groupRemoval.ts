@@ -4,6 +4,7 @@
  * while one of its own is drained or has no leader. So a server also learns of the removal after
  * its peers have stopped.
  */
+import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isGroupLost, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
@@ -14,6 +15,7 @@ export interface RemovableGroup {
   readonly name: string;
   shardStatus(): ShardStatus;
   leaderId(): ServerId | undefined;
+  status(): Pick<Status, 'lastIndex' | 'lastApplied'>;
 }
 
 export interface GroupRemovalOptions<G> extends ClusterAccess {
@@ -96,10 +98,20 @@ export class GroupRemoval<G extends RemovableGroup> {
   }
 }
 
-/** A new group may reuse the name of a drained one. It differs in that it has never had a plan. */
 function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
   const { name } = group;
   if (isGroupLost(plan, name)) return true;
   const wasDrained = !isMember(plan, name) && Object.hasOwn(plan.emptied ?? {}, name);
-  return wasDrained && group.shardStatus().plan.number > 0;
+  return wasDrained && !isNew(group);
+}
+
+/**
+ * A new group may reuse the name of a drained one, and has never had a plan. A server that crashed
+ * may not know its plan either, as it cannot apply its log without a leader. Such a server differs
+ * in that its log has more than the bootstrap entry.
+ */
+function isNew(group: RemovableGroup): boolean {
+  if (group.shardStatus().plan.number > 0) return false;
+  const { lastIndex, lastApplied } = group.status();
+  return lastIndex === 1 || lastApplied > 1 || group.leaderId() !== undefined;
 }
