@@ -197,7 +197,10 @@ function cancelTimer(timers: readonly Timer[], name: TimerName): readonly Timer[
 function cancelTimersOf(timers: readonly Timer[], actor: number): readonly Timer[] {
   const isReplaced = (timer: Timer) =>
     timers.some((other) => other.number > timer.number && hasSameName(timer, other));
-  return timers.filter((timer) => timer.actor !== actor || isReplaced(timer));
+  return timers.flatMap((timer) => {
+    if (timer.actor !== actor) return timer;
+    return isReplaced(timer) ? { ...timer, id: undefined, actor: undefined } : [];
+  });
 }
 
 /**

@@ -70,6 +70,7 @@ export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: Dr
     activities: [],
     failure: {
       ...failure,
+      refusedBy: undefined,
       ...(renamed === undefined ? {} : { event: upgrade.renameOutcome(renamed) }),
       timers: draft.timers.filter(({ number }) => number !== 0),
       activities: draft.activities,
@@ -134,7 +135,8 @@ class InstanceUpgrade {
     const migrateTo = (release: MachineRelease) =>
       migrateState(release, { address, state: stored().state, from }, options.stepContext);
     this.#activities = stored().activities;
-    this.#before = migrateTo(change.previous);
+    const wasRefused = base.failure?.refusedBy !== undefined;
+    this.#before = wasRefused ? stored().state : migrateTo(change.previous);
     this.#root = migrateTo(change.release);
     if (base.failure !== undefined) this.#root = { ...this.#root, status: 'active' };
     this.#actors = new Map(this.#root.actors?.map((actor) => [actor.number, actor]));
@@ -378,7 +380,8 @@ class InstanceUpgrade {
       const child = childOf(old);
       if (child === undefined) continue;
       const { id, src, systemId, isSynced } = describeInvocation(definition);
-      const links = child.hasEnded === true ? {} : { systemId, isSynced: isSynced || undefined };
+      const isReregistered = child.hasEnded !== true && systemId !== old.definition.systemId;
+      const links = { isSynced: isSynced || undefined, ...(isReregistered && { systemId }) };
       this.#actors.set(child.number, { ...child, id, src, ...links });
       renames.set(child.id, id);
     }

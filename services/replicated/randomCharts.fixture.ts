@@ -148,12 +148,18 @@ export interface World {
 /** Every transition needs fuel, so that no chart loops forever. */
 const fuelByLevel = [16, 6, 4];
 
-export function buildMachine(family: readonly Region[], world: World, level = 0): AnyStateMachine {
+/** Builds the machine of `family[level]`. Its states are named with `prefix` and a number. */
+export function buildMachine(
+  family: readonly Region[],
+  world: World,
+  level = 0,
+  prefix = 's',
+): AnyStateMachine {
   const actors: Record<string, any> = effectLogics(world);
   actors['reducer'] = fromTransition((seen: string[], { type }) => [...seen, type], []);
   actors['machine'] =
-    level + 1 < family.length ? buildMachine(family, world, level + 1) : actors['reducer'];
-  const builder = new ChartBuilder(world, actors, level);
+    level + 1 < family.length ? buildMachine(family, world, level + 1, prefix) : actors['reducer'];
+  const builder = new ChartBuilder(world, actors, level, prefix);
   return createMachine(
     {
       id: `m${level}`,
@@ -169,25 +175,27 @@ class ChartBuilder {
   readonly #world: World;
   readonly #actors: Record<string, any>;
   readonly #level: number;
+  readonly #prefix: string;
 
-  constructor(world: World, actors: Record<string, any>, level: number) {
+  constructor(world: World, actors: Record<string, any>, level: number, prefix: string) {
+    this.#prefix = prefix;
     this.#world = world;
     this.#actors = actors;
     this.#level = level;
   }
 
   region({ isParallel, hasFinal, history, states }: Region, path: string): object {
-    const names = states.map((_, index) => `s${index}`);
+    const names = states.map((_, index) => `${this.#prefix}${index}`);
     const extras: Record<string, object> = {};
     if (hasFinal && !isParallel) extras['end'] = { type: 'final' };
     const histories = names.filter((_, index) => states[index]!.inner?.history !== undefined);
     const siblings = [...names, ...Object.keys(extras), ...histories.map((name) => `${name}.h`)];
     if (history !== undefined && path !== '') extras['h'] = { type: 'history', history };
     const built = states.map((state, index) => {
-      const own = state.inner === undefined ? [] : ['.s0', '.s1'];
+      const own = state.inner === undefined ? [] : [0, 1].map((n) => `.${this.#prefix}${n}`);
       return [names[index], this.#state(state, isParallel ? own : siblings, `${path}${index}`)];
     });
-    const shape = isParallel ? { type: 'parallel' } : { initial: 's0' };
+    const shape = isParallel ? { type: 'parallel' } : { initial: names[0] };
     return { ...shape, states: { ...Object.fromEntries(built), ...extras } };
   }
 

@@ -1,6 +1,6 @@
 /**
- * Upgrades the log to a new version of the machines, provided that the new version can resolve the
- * state of every instance.
+ * Upgrades the log to a new version of the machines, provided that the new version can take over
+ * every instance. This is the client's side; `upgrader.ts` is the servers'.
  */
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
@@ -21,41 +21,104 @@ export interface UpgradeQuery {
   readonly page: number;
 }
 
-export interface UpgradeCheckResult {
-  readonly unfit: IncompatibleCounts;
+export interface UpgradeCheckResult extends Obstacles {
   /** The sequence number of the latest change to any instance, at the time of this response. */
   readonly version: number;
   /** The page at which the next query starts. Absent once the whole table has been scanned. */
   readonly next?: number;
+  /** Set if the log has the version already, and some instances are still to be adapted to it. */
+  readonly isAdapting?: true;
 }
 
 /**
+ * The instances that a version cannot take over, by label. A label names a machine and a state, for
+ * example `order in "packing"`. Unless that state is missing, a newline and the reason follow.
+ */
+export interface Obstacles {
+  /** The number of instances. */
+  readonly unfit: Readonly<Record<string, number>>;
+  /** The keys of the first few instances. Servers of earlier releases do not send them. */
+  readonly keys?: Readonly<Record<string, readonly string[]>>;
+}
+
+/** How many instances a refusal names for each label, and how many labels it lists. */
+const keysMax = 5;
+const labelsMax = 20;
+
+/**
  * Checks all instances in small batches, so that no server blocks, and then proposes the upgrade.
- * Instances that change meanwhile are checked again when the upgrade is applied.
+ * Instances that change meanwhile are checked again when the upgrade is applied. Resolves once all
+ * instances are adapted.
  */
 export async function upgrade(
   connection: ActorConnection,
   release: number,
   callOptions?: CallOptions,
 ): Promise<void> {
-  const counts: Record<string, number> = {};
+  const check = async (page: number) => {
+    const query: UpgradeQuery = { upgrade: release, page };
+    return (await connection.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
+  };
+  const obstacles = new ObstacleList();
   let since: number | undefined;
   for (let page: number | undefined = 0; page !== undefined; ) {
-    const query: UpgradeQuery = { upgrade: release, page };
-    const response: UpgradeCheckResult = await checkPages(connection, query, callOptions);
+    const response: UpgradeCheckResult = await check(page);
     since ??= response.version;
-    for (const [machineAndState, count] of Object.entries(response.unfit)) {
-      counts[machineAndState] = (counts[machineAndState] ?? 0) + count;
+    for (const [label, count] of Object.entries(response.unfit)) {
+      obstacles.add(label, count, response.keys?.[label] ?? []);
     }
     page = response.next;
   }
-  const problem = upgradeProblem(release, counts);
+  const problem = obstacles.describe(release);
   if (problem !== undefined) throw new RaftError('RAFT_VERSION', 'notDone', problem);
-  await connection.execute({ duty: 'upgrade', release, since } as never, callOptions);
+  // Each repetition of the command adapts another batch of instances.
+  do {
+    try {
+      await connection.execute({ duty: 'upgrade', release, since } as never, callOptions);
+    } catch (cause) {
+      const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(`${cause}`)?.[0];
+      if (refusal === undefined) throw cause;
+      throw new RaftError('RAFT_VERSION', 'notDone', refusal, { cause });
+    }
+  } while ((await check(0)).isAdapting === true);
 }
 
-async function checkPages(connection: ActorConnection, query: UpgradeQuery, options?: CallOptions) {
-  return (await connection.query(query as never, options)) as unknown as UpgradeCheckResult;
+export class ObstacleList implements Obstacles {
+  readonly unfit: Record<string, number> = {};
+  readonly keys: Record<string, readonly string[]> = {};
+
+  add(label: string, count: number, keys: readonly string[]): void {
+    this.unfit[label] = (this.unfit[label] ?? 0) + count;
+    this.keys[label] = (this.keys[label] ?? []).concat(keys).slice(0, keysMax);
+  }
+
+  /** Returns the reason to refuse an upgrade to `version`, or undefined if there is none. */
+  describe(version: number): string | undefined {
+    const labels = Object.keys(this.unfit);
+    const missing = labels.filter((label) => !label.includes('\n'));
+    const others = labels.filter((label) => label.includes('\n'));
+    const remedy = 'keep these states in the machine, or `migrate` them to others';
+    const lines = [
+      missing.length > 0 &&
+        `version ${version} does not have the states of ${this.#list(missing, ' ', ', ')}; ${remedy}`,
+      others.length > 0 &&
+        `version ${version} cannot take over ${this.#list(others, '\n- ', '\n- ')}`,
+    ];
+    return labels.length === 0 ? undefined : lines.filter((line) => line !== false).join('\n');
+  }
+
+  #list(labels: readonly string[], opening: string, separator: string): string {
+    const total = labels.reduce((sum, label) => sum + this.unfit[label]!, 0);
+    const items = labels.slice(0, labelsMax).map((label) => {
+      const [subject, ...reason] = label.split('\n');
+      const [count, keys] = [this.unfit[label]!, this.keys[label]!];
+      const names = keys.map((key) => JSON.stringify(key)).concat(count > keys.length ? '…' : []);
+      const named = keys.length === 0 ? '' : ` (${names.join(', ')})`;
+      return `${count} of ${subject}${named}${reason.length === 0 ? '' : `: ${reason.join(' ')}`}`;
+    });
+    if (labels.length > labelsMax) items.push('and others');
+    return `${total} instance${total === 1 ? '' : 's'}:${opening}${items.join(separator)}`;
+  }
 }
 
 /**
