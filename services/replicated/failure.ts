@@ -56,6 +56,10 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   const { address, failure } = instance;
   if (failure === undefined)
     throw new Error(`${address} has not failed: there is nothing to retry`);
+  if (failure.refusedBy !== undefined) {
+    const remedy = 'upgrade to a version that can, or forget() it';
+    throw new Error(`version ${failure.refusedBy} cannot take over ${address}: ${remedy}`);
+  }
   const { event, timers } = failure;
   if (event === undefined && failure.activities.length === 0) {
     throw new Error(

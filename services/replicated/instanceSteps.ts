@@ -33,6 +33,7 @@ import {
 } from './state/instanceCommand.js';
 import { shortened } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
+import { Upgrader } from './upgrader.js';
 import { seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {
@@ -56,6 +57,7 @@ interface EventSource {
 
 export class InstanceSteps extends InstanceViews {
   readonly messages = new MessageDelivery(this);
+  readonly upgrader: Upgrader;
   readonly #finalKeptMs: number;
   readonly #listener: StepListener;
 
@@ -66,6 +68,17 @@ export class InstanceSteps extends InstanceViews {
     super(releases, isSimulated);
     this.#listener = listener;
     this.#finalKeptMs = finalKeptMs;
+    this.upgrader = new Upgrader({
+      releases,
+      getStore: () => this.store,
+      // Reads migrate with the seed 0 as well, so they show the state that is stored later.
+      draftOptions: () => ({
+        ...this.#draftOptions(0),
+        stepContext: this.stepContext(this.logTimeMs, 0),
+      }),
+      store: (draft) => this.#store(draft),
+      fail: (instance, error) => this.#failUpgrade(instance, error),
+    });
   }
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
@@ -135,6 +148,16 @@ export class InstanceSteps extends InstanceViews {
     return { version: instance.version, snapshot: state, ...this.releaseTag };
   }
 
+  #failUpgrade(instance: Instance, error: Error): void {
+    const { release: refusedBy, lastNumber } = this.store;
+    // No actor has this number, so `retry` after a later upgrade only resumes the instance.
+    const delivery = { event: { type: 'xstate.replicated.upgrade' }, to: -1 };
+    const failed = markFailed(instance, { delivery, error, activity: undefined });
+    const failure = { ...(instance.failure ?? failed.failure!), refusedBy };
+    this.#listener.onFailure(this.store.change({ ...failed, failure, lastNumber }));
+    this.#notifyRejection(instance.address, delivery.event, error);
+  }
+
   // ---- messages
 
   /** Applies a message like an event from a client. Returns the reason if it is rejected. */
@@ -174,6 +197,7 @@ export class InstanceSteps extends InstanceViews {
    * claimed it.
    */
   settle(outcome: SettleCommand, logTimeMs: number): void {
+    this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
     if (pending === undefined) return;
     if (outcome.retryInMs !== undefined && this.store.hasLevel4) {
@@ -192,6 +216,7 @@ export class InstanceSteps extends InstanceViews {
   /** Applies the reports of a running activity in order, for as long as it runs. */
   report(command: ReportCommand): void {
     const { store } = this;
+    this.upgrader.adapt(store.activities.get(command.number));
     for (const [position, { kind, value }] of command.reports.entries()) {
       const pending = findClaimedActivity(store, command);
       const reports = command.after + position;
@@ -212,6 +237,7 @@ export class InstanceSteps extends InstanceViews {
 
   /** Applies an event from a plain function action, if its instance is still active here. */
   relay(address: string, delivery: Delivery, index: number): void {
+    this.upgrader.adapt(address);
     const instance = this.store.isServed(address) ? this.store.get(address) : undefined;
     if (instance === undefined || parseState(instance.text).status !== 'active') return;
     this.#applyInternalEvent(instance, delivery, { number: index });
@@ -251,7 +277,7 @@ export class InstanceSteps extends InstanceViews {
       if (!this.store.hasDueTimer(logTimeMs)) return;
       const due = this.store.earliestTimer()!;
       if (due.timer.number > lastNumber) return;
-      this.#fireTimer(due.instance, due.timer);
+      if (!this.upgrader.adapt(due.instance.address)) this.#fireTimer(due.instance, due.timer);
     }
   }
 
@@ -279,6 +305,7 @@ export class InstanceSteps extends InstanceViews {
   }
 
   #fireInstanceTimers(address: string, logTimeMs: number): void {
+    this.upgrader.adapt(address);
     if (!this.store.hasDueTimer(logTimeMs)) return;
     const due = this.store.get(address)?.timers.filter(({ dueMs }) => dueMs <= logTimeMs) ?? [];
     for (const { number } of due.toSorted(byDeadline)) {
@@ -389,7 +416,8 @@ export class InstanceSteps extends InstanceViews {
       emitted = emitted.filter((event) => !isMessageEvent(event));
     }
     const { release } = this.store;
-    const next = { address, text, timers, activities, lastNumber, release };
+    const { failure, reason } = draft;
+    const next = { address, text, timers, activities, failure, reason, lastNumber, release };
     const previous = this.store.get(address)?.version;
     const { version } = this.store.change(next);
     this.watchers.notify({ address, version, previous, text, emitted });

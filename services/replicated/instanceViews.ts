@@ -3,16 +3,9 @@ import { Watchers } from './changes/changeFeed.js';
 import type { InstanceUpdate } from './changes/watchable.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
 import { type PackedState, parseState } from './packing/packedState.js';
-import { limits } from './sandbox/limits.js';
 import type { Instance } from './state/instance.js';
 import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
-import {
-  countIncompatible,
-  type UpgradeCheckResult,
-  type UpgradeQuery,
-  upgradeProblem,
-} from './upgrade.js';
 import type { StepContext } from './validation/stepContext.js';
 
 /**
@@ -72,43 +65,6 @@ export class InstanceViews {
     const state = instance === undefined ? undefined : this.stateOf(instance);
     const version = instance?.version ?? this.#store.version;
     return { version, state, emitted: [], ...this.releaseTag };
-  }
-
-  /**
-   * Counts the instances whose state the new version cannot resolve. Each call scans one batch of
-   * the instance table, starting at `page`.
-   */
-  checkUpgrade({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
-    const { version, release, table } = this.#store;
-    if (upgrade <= release) return { unfit: {}, version };
-    if (!this.#releases.has(upgrade)) {
-      const reason = `the leader has version ${this.#releases.newest.version} of the machines`;
-      throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
-    }
-    const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
-    const unfit = this.#countIncompatible(instances, upgrade);
-    return { unfit, version, ...(next === undefined ? {} : { next }) };
-  }
-
-  /**
-   * Throws if an instance that has changed after change number `since` is incompatible with version
-   * `upgrade` of the machines.
-   */
-  assertUpgradable(upgrade: number, since: number): void {
-    const { rules, table } = this.#store;
-    // Skip the check while the log uses version 1 of the step semantics. Servers of this package's
-    // first release do not make this check, and all servers must reach the same result.
-    if (rules === 1) return;
-    const changedInstances = function* () {
-      for (const instance of table.instances()) if (instance.version > since) yield instance;
-    };
-    const problem = upgradeProblem(upgrade, this.#countIncompatible(changedInstances(), upgrade));
-    if (problem !== undefined) throw new Error(problem);
-  }
-
-  #countIncompatible(instances: Iterable<Instance>, upgrade: number) {
-    const release = this.#releases.get(upgrade);
-    return countIncompatible(instances, release, this.stepContext(this.logTimeMs, 0));
   }
 
   protected stepContext(logTimeMs: number, seed: number): StepContext {

@@ -142,7 +142,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   query(query: InstanceQuery & Partial<LocalQuery>): InstanceView | InstanceChanges | undefined {
     query[localInstances]?.(this);
     const { upgrade, page } = query as Partial<UpgradeQuery>;
-    if (upgrade !== undefined) return this.#steps.checkUpgrade({ upgrade, page: page! }) as never;
+    if (upgrade !== undefined) return this.#steps.upgrader.check({ upgrade, page: page! }) as never;
     if ('scan' in query) return scanInstances(this.#steps, query as unknown as ScanQuery) as never;
     const address = this.#addressOf(query);
     if (query.watch === true) return this.#changeFeed.read(address, validateAfter(query));
@@ -153,10 +153,12 @@ export class Instances implements InstancesStateMachine, Watchable {
   tick(logTimeMs: number, index = this.#lastIndex): void {
     this.#lastIndex = index;
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerTickMax);
+    this.#steps.upgrader.sweep();
     this.#finishEntry();
   }
 
   dueMs(): number | undefined {
+    if (this.#steps.upgrader.isAdapting) return 0;
     return this.#steps.store.earliestTimer()?.timer.dueMs;
   }
 
@@ -174,6 +176,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
       if (this.#serves !== undefined) store.setServed(this.#serves);
+      this.#steps.upgrader.rescan();
       this.#steps.install(store);
     });
   }
@@ -247,6 +250,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   whenServing(serves: (shard: number) => boolean): void {
     this.#serves = serves;
     this.#steps.store.setServed(serves);
+    this.#steps.upgrader.rescan();
     this.#leaderTasks?.runner.reconcile();
     this.#leaderTasks?.courier.reconcile();
   }
@@ -263,12 +267,14 @@ export class Instances implements InstancesStateMachine, Watchable {
     const { store, watchers } = this.#steps;
     const { release } = store;
     const arrived = importShards(store, chunk, index);
+    this.#steps.upgrader.rescan();
     if (release !== 0 && release !== store.release) watchers.recent.reset(store.version);
     watchers.recent.addArrival({ ...arrived, version: store.version });
   }
 
   drop(shards: Shards): void {
     dropShards(this.#steps.store, shards);
+    this.#steps.upgrader.rescan();
   }
 
   // ---- watches
@@ -311,6 +317,9 @@ export class Instances implements InstancesStateMachine, Watchable {
     this.#steps.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
     switch (command.duty) {
       case 'claim':
+        for (const number of command.numbers) {
+          this.#steps.upgrader.adapt(this.#steps.store.activities.get(number));
+        }
         for (const pending of claimActivities(this.#steps.store, command.numbers, entry)) {
           this.#leaderTasks?.runner.start(pending);
         }
@@ -348,6 +357,7 @@ export class Instances implements InstancesStateMachine, Watchable {
       throw new Error(`${action}: ${earlierReleaseReason}`);
     }
     const address = this.#addressOf(query);
+    this.#steps.upgrader.adapt(address);
     const instance = store.get(address);
     if (action === 'forget') {
       if (instance !== undefined) this.#steps.forget(instance);
@@ -373,12 +383,12 @@ export class Instances implements InstancesStateMachine, Watchable {
       throw new Error(`the log is at version ${store.release} of the machines: ${detail}`);
     }
     const isNewer = version > store.release;
-    if (isNewer && since !== undefined) this.#steps.assertUpgradable(version, since);
-    store.release = version;
+    if (isNewer) this.#steps.upgrader.begin(version, since);
     this.#steps.release();
     // After an upgrade, drop the buffered changes, because watchers may lack the code of the older
     // version that produced them.
     if (isNewer) this.#steps.watchers.recent.reset(store.version);
+    this.#steps.upgrader.sweep();
   }
 }
 

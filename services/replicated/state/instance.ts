@@ -50,6 +50,8 @@ export interface Activity {
 
 /** The data that `retry` needs to resume a failed instance. */
 export interface InstanceFailure {
+  /** The version of the machines that could not take the instance over, if that is the failure. */
+  readonly refusedBy?: number | undefined;
   /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
   /** The number of the actor that receives `event`. Absent for the root. */
