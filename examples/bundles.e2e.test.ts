@@ -1,6 +1,7 @@
 /** Bundles every portable entry point for a browser with Vite, as a user's application would. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
 import { build, createLogger } from 'vite';
 import { afterAll, describe, expect, it } from 'vitest';
 
@@ -14,7 +15,7 @@ const entries = Object.keys(exports).filter((entry) => !nodeOnlyEntries.includes
 
 const sizes = new Map<string, number>();
 
-async function bundle(entry: string) {
+async function bundle(entry: string, external: readonly string[] = []) {
   const name = entry.replace('.', 'raftchart');
   const warnings: string[] = [];
   const customLogger = createLogger('silent');
@@ -26,7 +27,7 @@ async function bundle(entry: string) {
     configFile: false,
     logLevel: 'silent',
     customLogger,
-    build: { write: false, rolldownOptions: { input: virtual } },
+    build: { write: false, rolldownOptions: { input: virtual, external: [...external] } },
     plugins: [
       {
         name: 'all of an entry',
@@ -54,6 +55,16 @@ describe('a portable entry point', () => {
       /(?:\bfrom|\bimport|\bimport\(|require\()\s*["'`]node:|vite-browser-external/gu;
     expect(code.match(nodeImportPattern)).toBeNull();
     expect(code.includes('globalThis.all')).toBe(true);
+  });
+});
+
+describe('raftchart/web', () => {
+  it('is below 40 kB gzipped besides XState, and contains no server of the cluster', async () => {
+    const { code, chunks } = await bundle('./web', ['xstate']);
+    expect(chunks.flatMap(({ imports }) => imports)).toEqual(['xstate']);
+    expect(code).toContain('createWebClient');
+    expect(code).not.toContain('AppendEntries');
+    expect(gzipSync(code).length).toBeLessThan(40_000);
   });
 });
 

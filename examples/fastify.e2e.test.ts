@@ -130,6 +130,17 @@ describe('the order service', () => {
     expect(body).toMatchObject({ code: 'RAFT_APPLY_THREW' });
   });
 
+  it('accepts no internal command or event', async () => {
+    const [first] = running as [AppProcess];
+    const forget = { duty: 'forget', machine: 'order', key: 'bob' };
+    await request(first, '/orders/bob/events', placeEvent);
+    for (const body of [forget, { type: 'xstate.stop' }]) {
+      expect((await request(first, '/orders/bob/events', body)).status).toBe(400);
+    }
+    await request(first, '/orders/bob/events', { ...forget, ...placeEvent });
+    expect((await request(first, '/orders/bob')).body).toMatchObject({ item: 'tea' });
+  });
+
   it('exposes Prometheus metrics', async () => {
     const text = await metricsOf(await leader());
     for (const name of ['term', 'commit_index', 'last_applied', 'log_entries', 'sessions']) {

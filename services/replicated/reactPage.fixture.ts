@@ -3,7 +3,7 @@
  * React's development build, whose StrictMode mounts everything twice.
  */
 import { existsSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import process from 'node:process';
@@ -75,6 +75,10 @@ export interface OpenPage {
   close(): Promise<void>;
 }
 
+export function launchBrowser(): Promise<Browser> {
+  return chromium.launch({ executablePath: chromiumPath!, args: ['--no-sandbox'] });
+}
+
 /** Opens a page in a new browser. */
 export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPage> {
   const server = await serve(files);
@@ -85,8 +89,7 @@ export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPa
     await new Promise((resolve) => server.close(resolve));
   };
   try {
-    const executablePath = chromiumPath!;
-    browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+    browser = await launchBrowser();
     const page = await browser.newPage();
     page.setDefaultTimeout(hangTimeoutMs);
     const problems: string[] = [];
@@ -108,8 +111,10 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.css': 'text/css',
 };
 
-function serve(files: BuiltPage['files']): Promise<Server> {
+/** Serves a page on a free port. `actors` handles the path `/actors`. */
+export function serve(files: BuiltPage['files'], actors?: RequestListener): Promise<Server> {
   const server = createServer((request, response) => {
+    if (request.url === '/actors' && actors !== undefined) return actors(request, response);
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
     const name = pathname === '/' ? '/index.html' : pathname;
     const content = files.get(name);

@@ -1,0 +1,223 @@
+/** Sends requests to one of several servers, and retries them with backoff at the next one. */
+import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import { asError, RaftError } from '../../../actors/raftError.js';
+import type { Random } from '../../../actors/random.js';
+import type { Clock } from '../../../actors/time/clock.js';
+import type { Fetch } from '../platform.js';
+import {
+  type ClientRequest,
+  type ErrorResponse,
+  hostHeader,
+  isPermanent,
+  toRaftError,
+} from '../protocol.js';
+
+type HeaderValues = Readonly<Record<string, string>>;
+
+export interface ChannelOptions {
+  readonly urls: readonly URL[];
+  readonly headers: HeaderValues | (() => HeaderValues | PromiseLike<HeaderValues>);
+  readonly credentials: 'omit' | 'same-origin' | 'include';
+  readonly fetch: Fetch;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** How long a server may take beyond the wait of a poll, in ms. It exceeds a server's timeout. */
+const responseTimeoutMs = 8_000;
+const backoffMsMin = 100;
+const backoffMsMax = 3_000;
+
+export class HttpChannel {
+  readonly clock: Clock;
+  readonly #options: ChannelOptions;
+  /** The number of server changes so far. It selects the URL. */
+  #epoch = 0;
+  #onServerChange = () => {};
+  readonly #calls = new Set<AbortController>();
+  #closedError: RaftError | undefined;
+
+  constructor(options: ChannelOptions) {
+    this.#options = options;
+    this.clock = options.clock;
+  }
+
+  get url(): URL {
+    const { urls } = this.#options;
+    return urls[this.#epoch % urls.length]!;
+  }
+
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  onServerChange(listener: () => void): void {
+    this.#onServerChange = listener;
+  }
+
+  /** Moves on to the next server, unless another request has done that since `epoch`. */
+  leaveServer(epoch: number): void {
+    if (epoch !== this.#epoch) return;
+    this.#epoch++;
+    if (this.#options.urls.length > 1) this.#onServerChange();
+  }
+
+  /** Returns the delay after some consecutive failures: exponential, with jitter. */
+  backoffMs(failures: number): number {
+    const ms = Math.min(backoffMsMin * 2 ** Math.min(failures - 1, 10), backoffMsMax);
+    return ms / 2 + this.#options.random.integer(ms / 2, 'web.backoff');
+  }
+
+  /**
+   * Sends a request until it succeeds, fails permanently or times out. `isInDoubt` tells whether an
+   * earlier attempt may have been applied. `before` delays the first attempt.
+   */
+  async call<T>(
+    request: ClientRequest,
+    { signal, timeoutMs }: CallOptions & { readonly timeoutMs: number },
+    before?: () => Promise<void>,
+  ): Promise<{ readonly response: T; readonly isInDoubt: boolean }> {
+    if (this.#closedError !== undefined) throw this.#closedError;
+    const controller = new AbortController();
+    const unlink = forwardAbort(signal, controller);
+    const cancelTimer = this.clock.schedule(timeoutMs, () => controller.abort(timedOut));
+    // Timers stand still while a device sleeps, but the cluster forgets ids by its own time.
+    const deadlineMs = this.clock.wallMs() + timeoutMs;
+    this.#calls.add(controller);
+    let isInDoubt = false;
+    let lastError: RaftError | undefined;
+    try {
+      if (before !== undefined) await untilAborted(before(), controller.signal);
+      for (let failures = 1; ; failures++) {
+        if (isInDoubt && this.clock.wallMs() > deadlineMs) controller.abort(timedOut);
+        controller.signal.throwIfAborted();
+        const { epoch } = this;
+        try {
+          return { response: await this.attempt<T>(request, controller.signal), isInDoubt };
+        } catch (error) {
+          const isAborted = controller.signal.aborted;
+          const mayBeApplied = isAborted || (error as RaftError).outcome === 'unknown';
+          isInDoubt ||= mayBeApplied && request.op === 'send';
+          if (isAborted || isPermanent(error as RaftError)) throw error;
+          lastError = error as RaftError;
+        }
+        this.leaveServer(epoch);
+        await this.#sleep(this.backoffMs(failures), controller.signal);
+      }
+    } catch (error) {
+      const outcome = isInDoubt ? 'unknown' : 'notDone';
+      if (error === timedOut) {
+        const detail = lastError === undefined ? '' : `: ${lastError.message}`;
+        const message = `no server completed the request within ${timeoutMs} ms${detail}`;
+        throw new RaftError('RAFT_TIMEOUT', outcome, message, { cause: lastError });
+      }
+      if (!isInDoubt) throw error;
+      if (error instanceof RaftError) throw inDoubt(error);
+      throw new RaftError('RAFT_ABORTED', outcome, 'the call was aborted', { cause: error });
+    } finally {
+      this.#calls.delete(controller);
+      cancelTimer();
+      unlink();
+    }
+  }
+
+  /** Sends a request once. Rejects with a `RaftError`, or with the reason of the signal. */
+  async attempt<T>(request: ClientRequest, signal: AbortSignal): Promise<T> {
+    const { url } = this;
+    const controller = new AbortController();
+    const unlink = forwardAbort(signal, controller);
+    const timeoutMs = responseTimeoutMs + (request.op === 'poll' ? request.waitMs : 0);
+    const onTimeout = () => controller.abort(new Error(`no response within ${timeoutMs} ms`));
+    let cancelTimer = this.clock.schedule(timeoutMs, onTimeout);
+    let status: number;
+    let text: string;
+    try {
+      const responding = this.#post(url, request, controller.signal);
+      const response = await untilAborted(responding, controller.signal);
+      // A large body on a slow link gets more time than the server got to respond.
+      cancelTimer();
+      cancelTimer = this.clock.schedule(4 * responseTimeoutMs, onTimeout);
+      [status, text] = [response.status, await untilAborted(response.text(), controller.signal)];
+    } catch (cause) {
+      signal.throwIfAborted();
+      const message = `cannot reach ${url.href}: ${asError(cause).message}`;
+      throw new RaftError('RAFT_TIMEOUT', 'unknown', message, { cause });
+    } finally {
+      cancelTimer();
+      unlink();
+    }
+    return parseResponse(url, request, status, text) as T;
+  }
+
+  close(error: RaftError): void {
+    this.#closedError = error;
+    for (const controller of this.#calls) controller.abort(error);
+  }
+
+  async #post(url: URL, request: ClientRequest, signal: AbortSignal): ReturnType<Fetch> {
+    const { fetch: post, headers: appHeaders, credentials } = this.#options;
+    const headers = {
+      ...(typeof appHeaders === 'function' ? await appHeaders() : appHeaders),
+      'content-type': 'application/json',
+      [hostHeader]: url.host,
+    };
+    const body = JSON.stringify(request);
+    return post(url.href, { method: 'POST', headers, body, credentials, signal });
+  }
+
+  #sleep(ms: number, signal: AbortSignal): Promise<void> {
+    let cancel = () => {};
+    const elapsed = new Promise<void>((resolve) => {
+      cancel = this.clock.schedule(ms, resolve);
+    });
+    return untilAborted(elapsed, signal).finally(cancel);
+  }
+}
+
+const timedOut = Symbol('the call timed out');
+
+/** Corrects the outcome of a refusal that followed an attempt which may have been applied. */
+export function inDoubt(error: RaftError): RaftError {
+  return error.outcome === 'notDone' ? new RaftError(error.code, 'unknown', error.message) : error;
+}
+
+function forwardAbort(signal: AbortSignal | undefined, controller: AbortController): () => void {
+  const abort = () => controller.abort(signal?.reason);
+  if (signal?.aborted === true) abort();
+  signal?.addEventListener('abort', abort);
+  return () => signal?.removeEventListener('abort', abort);
+}
+
+function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort);
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  });
+}
+
+/** Returns the body of a successful response, and throws for any other. */
+function parseResponse(url: URL, { op }: ClientRequest, status: number, text: string): object {
+  const body = parseObject(text) as Partial<ErrorResponse> | undefined;
+  const field = { read: 'state', send: 'outcomes', poll: 'results' }[op];
+  const isMissingInstance = op === 'read' && text === '{}';
+  if (status === 200 && body !== undefined && (field in body || isMissingInstance)) return body;
+  if (String(body?.error?.code).startsWith('RAFT_')) throw toRaftError(body!.error!);
+  // The response comes from a proxy, from a middleware or from another route.
+  const message = `${url.href} responded with status ${status}, and not as a raftchart handler`;
+  if (status === 401 || status === 403) throw new RaftError('RAFT_FORBIDDEN', 'notDone', message);
+  if (status === 413) throw new RaftError('RAFT_TOO_LARGE', 'notDone', message);
+  const isPermanentStatus = [400, 404, 405, 415].includes(status);
+  if (isPermanentStatus) throw new RaftError('RAFT_BAD_REQUEST', 'notDone', message);
+  throw new RaftError('RAFT_TIMEOUT', 'unknown', message);
+}
+
+function parseObject(text: string): object | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === 'object' && value !== null ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Sends the events of a client in order. Each instance has one request in flight, because a retry
+ * could overtake another request. Events of `actor.send` that queue up meanwhile share a request.
+ */
+import type { CallOptions } from '../../../actors/client/asyncClient.js';
+import { RaftError } from '../../../actors/raftError.js';
+import type { Packed } from '../../replicated/packing/pack.js';
+import {
+  type Address,
+  eventsMax,
+  idOf,
+  type SendRequest,
+  type SendResponse,
+  toRaftError,
+} from '../protocol.js';
+import { type HttpChannel, inDoubt } from './httpChannel.js';
+import type { Subscriptions } from './subscriptions.js';
+
+export type Submission = Pick<SendRequest, 'start' | 'events'> & {
+  readonly id?: string | undefined;
+};
+
+export interface Submitted extends Omit<SendResponse, 'outcomes'> {
+  /** For each event, whether a transition handled it, or its error. */
+  readonly outcomes: readonly (boolean | RaftError)[];
+}
+
+interface Batch {
+  readonly events: Packed[];
+  readonly callbacks: ((error?: unknown) => void)[];
+  length: number;
+}
+
+interface Queue {
+  /** Resolves when all queued requests have completed. */
+  tail: Promise<unknown>;
+  /** The last request, while further events may join it. */
+  openBatch?: Batch | undefined;
+  size: number;
+}
+
+/** The JSON length up to which events share a request. */
+const batchLengthMax = 16 * 1024;
+
+/** The maximum number of queued requests for one instance. */
+const queuedMax = 10_000;
+
+/**
+ * How long `actor.send` retries, and the longest timeout of any call, in ms. Retries must end while
+ * the cluster remembers the id, which it does for at least ten minutes.
+ */
+export const timeoutMsMax = 9 * 60_000;
+
+export class SendQueue {
+  readonly #channel: HttpChannel;
+  readonly #subscriptions: Subscriptions;
+  readonly #createId: () => string;
+  readonly #queues = new Map<string, Queue>();
+
+  constructor(channel: HttpChannel, subscriptions: Subscriptions, createId: () => string) {
+    this.#channel = channel;
+    this.#subscriptions = subscriptions;
+    this.#createId = createId;
+  }
+
+  /** Queues an event. Calls `onSettled` with its error, or without one once it is applied. */
+  send(address: Address, event: Packed, onSettled: (error?: unknown) => void): void {
+    const { length } = JSON.stringify(event);
+    const open = this.#queues.get(idOf(address))?.openBatch;
+    const fits = open && open.events.length < eventsMax && open.length + length <= batchLengthMax;
+    const batch = fits ? open : { events: [], callbacks: [], length: 0 };
+    batch.events.push(event);
+    batch.callbacks.push(onSettled);
+    batch.length += length;
+    if (fits) return;
+    this.submit(address, { events: batch.events }, { timeoutMs: timeoutMsMax }, batch).then(
+      ({ outcomes }) =>
+        batch.callbacks.forEach((settle, index) => {
+          const outcome = outcomes[index];
+          settle(typeof outcome === 'boolean' ? undefined : outcome);
+        }),
+      (error: unknown) => {
+        for (const settle of batch.callbacks) settle(error);
+      },
+    );
+  }
+
+  /** Queues a request. Its timeout includes the time in the queue. */
+  async submit(
+    address: Address,
+    submission: Submission,
+    options: CallOptions & { readonly timeoutMs: number },
+    batch?: Batch,
+  ): Promise<Submitted> {
+    const queueId = idOf(address);
+    const queue = this.#queues.get(queueId) ?? { tail: Promise.resolve(), size: 0 };
+    if (queue.size >= queuedMax) {
+      const message = `${queuedMax} requests for ${queueId} are queued`;
+      throw new RaftError('RAFT_OVERLOADED', 'notDone', message);
+    }
+    const previous = queue.tail;
+    const closeBatch = () => {
+      if (queue.openBatch === batch) queue.openBatch = undefined;
+    };
+    const awaitTurn = async () => {
+      await previous;
+      // An actor that has just started must not miss what its own event emits.
+      await this.#subscriptions.ready(address);
+      closeBatch();
+    };
+    const id = submission.id ?? this.#createId();
+    const request = { op: 'send', ...address, ...submission, id } as const;
+    const call = this.#channel.call<SendResponse>(request, options, awaitTurn);
+    const settled = call.then(closeBatch, closeBatch);
+    queue.tail = settled.then(() => previous);
+    queue.openBatch = batch;
+    queue.size++;
+    this.#queues.set(queueId, queue);
+    void queue.tail.then(() => {
+      if (--queue.size === 0) this.#queues.delete(queueId);
+    });
+    const { response, isInDoubt } = await call;
+    this.#subscriptions.hurry();
+    const outcomes = response.outcomes.map((outcome) => {
+      if ('handled' in outcome) return outcome.handled;
+      return isInDoubt ? inDoubt(toRaftError(outcome.error)) : toRaftError(outcome.error);
+    });
+    return { ...response, outcomes };
+  }
+}

@@ -1,0 +1,250 @@
+/**
+ * Follows instances with one long poll for all of them. A cursor advances only when its changes
+ * are delivered, so a lost response or a change of server neither skips nor repeats a change.
+ */
+import type { RaftError } from '../../../actors/raftError.js';
+import type { Cancel } from '../../../actors/time/clock.js';
+import { withPollSlot } from '../platform.js';
+import {
+  type Address,
+  type CursorResult,
+  idOf,
+  isPermanent,
+  type PollResponse,
+  toRaftError,
+  type VisibleChange,
+} from '../protocol.js';
+import type { HttpChannel } from './httpChannel.js';
+
+/**
+ * `idle`: no actor is running. `connecting`: the first response is pending. `connected`: updates
+ * arrive. `reconnecting`: the last request failed, and the client retries.
+ */
+export type WebClientStatus = 'idle' | 'connecting' | 'connected' | 'reconnecting';
+
+export interface Listener {
+  onChange(change: VisibleChange, isCompacted: boolean): void;
+  /** Ends the subscription. */
+  onError(error: RaftError): void;
+}
+
+interface Subscription {
+  readonly address: Address;
+  readonly listeners: Set<Listener>;
+  /** Resolves when the first state has arrived, or the subscription has ended. */
+  readonly ready: Promise<void>;
+  readonly markReady: () => void;
+  after?: number;
+  latest?: VisibleChange;
+  failures: number;
+  /** Set while the instance is left out of polls because it failed. Cancels that backoff. */
+  cancelBackoff?: Cancel | undefined;
+}
+
+/** How long a poll waits at the server, in ms. */
+const waitMs = 10_000;
+
+/** The interval between polls that may not wait, in ms. */
+const shortPollMs = 1_000;
+
+export class Subscriptions {
+  readonly #channel: HttpChannel;
+  readonly #onStatus: (status: WebClientStatus) => void;
+  /** The subscriptions by address, in the order of the next poll. */
+  readonly #all = new Map<string, Subscription>();
+  #status: WebClientStatus = 'idle';
+  #failures = 0;
+  /** Cancels the poll in flight, or the pause before the next one. */
+  #cancel: Cancel = () => {};
+  #isPausing = false;
+  #isRefreshScheduled = false;
+  #closedError: RaftError | undefined;
+
+  constructor(channel: HttpChannel, onStatus: (status: WebClientStatus) => void) {
+    this.#channel = channel;
+    this.#onStatus = onStatus;
+    channel.onServerChange(() => {
+      if (!this.#isPausing) this.#refresh();
+    });
+  }
+
+  get status(): WebClientStatus {
+    return this.#status;
+  }
+
+  /** The last change that a running actor has received for this instance. */
+  latest(address: Address): VisibleChange | undefined {
+    return this.#all.get(idOf(address))?.latest;
+  }
+
+  /** Resolves once no change of the instance can be missed by the actors that follow it. */
+  async ready(address: Address): Promise<void> {
+    await this.#all.get(idOf(address))?.ready;
+  }
+
+  /** Adds a listener. If the instance is followed already, its state is delivered at once. */
+  add(address: Address, listener: Listener): Cancel {
+    if (this.#closedError !== undefined) {
+      const error = this.#closedError;
+      return this.#channel.clock.schedule(0, () => listener.onError(error));
+    }
+    const subscription = this.#all.get(idOf(address)) ?? this.#create(address);
+    subscription.listeners.add(listener);
+    if (subscription.latest !== undefined) listener.onChange(subscription.latest, false);
+    return () => {
+      subscription.listeners.delete(listener);
+      // React stops and restarts an actor within one tick. The cursor must survive that.
+      this.#channel.clock.defer(() => {
+        if (subscription.listeners.size === 0 && this.#remove(subscription)) this.#refresh();
+      });
+    };
+  }
+
+  /** Ends a pause between polls, because a server has just responded to another request. */
+  hurry(): void {
+    if (this.#isPausing) this.#refresh();
+  }
+
+  close(error: RaftError): void {
+    this.#closedError = error;
+    for (const subscription of this.#all.values()) this.#fail(subscription, error);
+    this.#poll();
+  }
+
+  #create(address: Address): Subscription {
+    let markReady = () => {};
+    const ready = new Promise<void>((resolve) => {
+      markReady = resolve;
+    });
+    const subscription = { address, listeners: new Set<Listener>(), ready, markReady, failures: 0 };
+    this.#all.set(idOf(address), subscription);
+    this.#refresh();
+    return subscription;
+  }
+
+  #isCurrent(subscription: Subscription): boolean {
+    return this.#all.get(idOf(subscription.address)) === subscription;
+  }
+
+  #remove(subscription: Subscription): boolean {
+    subscription.markReady();
+    subscription.cancelBackoff?.();
+    return this.#isCurrent(subscription) && this.#all.delete(idOf(subscription.address));
+  }
+
+  #fail(subscription: Subscription, error: RaftError): void {
+    this.#remove(subscription);
+    for (const listener of subscription.listeners) listener.onError(error);
+  }
+
+  #setStatus(status: WebClientStatus): void {
+    if (status === this.#status) return;
+    this.#status = status;
+    this.#onStatus(status);
+  }
+
+  /** Replaces the poll in flight, once for all actors that start or stop in this tick. */
+  #refresh(): void {
+    if (this.#isRefreshScheduled) return;
+    this.#isRefreshScheduled = true;
+    this.#channel.clock.defer(() => {
+      this.#isRefreshScheduled = false;
+      this.#poll();
+    });
+  }
+
+  #pause(ms: number): void {
+    this.#isPausing = true;
+    this.#cancel = this.#channel.clock.schedule(ms, () => this.#poll());
+  }
+
+  #poll(): void {
+    this.#cancel();
+    this.#isPausing = false;
+    if (this.#all.size === 0) return this.#setStatus('idle');
+    if (this.#status === 'idle') this.#setStatus('connecting');
+    const polled = [...this.#all.values()].filter(({ cancelBackoff }) => !cancelBackoff);
+    if (polled.length === 0) return;
+    const controller = new AbortController();
+    const { signal } = controller;
+    this.#cancel = () => controller.abort();
+    const { epoch, url } = this.#channel;
+    const cursors = polled.map(({ address, after }) => ({ ...address, after }));
+    // After a failure the poll returns at once, which shows that the server is back.
+    const isRetry = this.#failures > 0 || polled.some(({ failures }) => failures > 0);
+    const poll = async (mayWait: boolean) => {
+      signal.throwIfAborted();
+      const waits = mayWait && !isRetry;
+      const request = { op: 'poll', waitMs: waits ? waitMs : 0, cursors } as const;
+      return { mayWait, ...(await this.#channel.attempt<PollResponse>(request, signal)) };
+    };
+    withPollSlot(url.host, poll).then(
+      ({ mayWait, results }) => {
+        if (signal.aborted) return;
+        const hasChanges = this.#receive(polled, results, epoch);
+        if (mayWait || hasChanges) this.#refresh();
+        else this.#pause(shortPollMs);
+      },
+      (error: RaftError) => {
+        if (!signal.aborted) this.#recover(polled, error, epoch);
+      },
+    );
+  }
+
+  /** Handles a poll that failed as a whole. */
+  #recover(polled: readonly Subscription[], error: RaftError, epoch: number): void {
+    if (isPermanent(error)) {
+      // If the poll is too large, the latest subscription gives way, and the others continue.
+      const isTooLarge = error.code === 'RAFT_TOO_LARGE';
+      const latest = polled.findLast(({ after }) => after === undefined) ?? polled.at(-1)!;
+      for (const subscription of isTooLarge ? [latest] : polled) this.#fail(subscription, error);
+      return this.#refresh();
+    }
+    this.#pause(this.#channel.backoffMs(++this.#failures));
+    this.#channel.leaveServer(epoch);
+    this.#setStatus('reconnecting');
+  }
+
+  /** Delivers the results of a poll. Returns whether any instance has changed. */
+  #receive(polled: readonly Subscription[], results: PollResponse['results'], epoch: number) {
+    this.#failures = 0;
+    let hasChanges = false;
+    polled.forEach((subscription, index) => {
+      const result = results[index];
+      if (!result || !this.#isCurrent(subscription)) return;
+      hasChanges ||= 'changes' in result && result.changes.length > 0;
+      this.#deliver(subscription, result, epoch);
+    });
+    const isFailing = [...this.#all.values()].some(({ failures }) => failures > 0);
+    this.#setStatus(isFailing ? 'reconnecting' : 'connected');
+    return hasChanges;
+  }
+
+  #deliver(subscription: Subscription, result: CursorResult, epoch: number): void {
+    if ('error' in result) {
+      if (isPermanent(result.error)) return this.#fail(subscription, toRaftError(result.error));
+      const backoffMs = this.#channel.backoffMs(++subscription.failures);
+      subscription.cancelBackoff = this.#channel.clock.schedule(backoffMs, () => {
+        subscription.cancelBackoff = undefined;
+        this.#refresh();
+      });
+      return this.#channel.leaveServer(epoch);
+    }
+    const isCompacted = result.compacted === true && subscription.after !== undefined;
+    subscription.after = result.after;
+    subscription.failures = 0;
+    subscription.markReady();
+    if (result.changes.length === 0) return;
+    // A response has a size limit, so a busy instance moves behind the others.
+    const id = idOf(subscription.address);
+    this.#all.delete(id);
+    this.#all.set(id, subscription);
+    for (const change of result.changes) {
+      subscription.latest = { state: change.state };
+      // The copy excludes listeners that are added meanwhile: they have received `latest`.
+      for (const listener of Array.from(subscription.listeners)) {
+        listener.onChange(change, isCompacted);
+      }
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/** Builds the snapshots of web actors, with or without a statechart in the browser. */
+import {
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  type EventFromLogic,
+  getInitialSnapshot,
+  matchesState,
+  type OutputFrom,
+  type SnapshotFrom,
+  type StateValue,
+} from 'xstate';
+import { RaftError } from '../../../actors/raftError.js';
+import { pack, unpack } from '../../replicated/packing/pack.js';
+import type { VisibleState } from '../protocol.js';
+
+/** The context of a machine, of which the handler's `view` may have left out any field. */
+export type PartialContext<M extends AnyStateMachine> = Partial<SnapshotFrom<M>['context']>;
+
+/** What a client sees of an instance. */
+export type WebSnapshot<M extends AnyStateMachine, Context = PartialContext<M>> = Pick<
+  SnapshotFrom<M>,
+  'value' | 'tags' | 'matches' | 'hasTag'
+> & {
+  /** Whether the instance exists. Undefined until the first response of a server. */
+  readonly exists: boolean | undefined;
+  /** The context that the handler's `view` returned. */
+  readonly context: Context;
+  /** Whether the chart would take a transition. Throws unless the actor has the option `chart`. */
+  can(event: EventFromLogic<M>): boolean;
+} & (
+    | { readonly status: 'active' | 'stopped'; output: undefined; error: undefined }
+    | { readonly status: 'done'; output: OutputFrom<M>; error: undefined }
+    | { readonly status: 'error'; output: undefined; error: unknown }
+  );
+
+export type AnyWebSnapshot = AnyMachineSnapshot & { readonly exists: boolean | undefined };
+
+/** Returns the snapshot of an instance that exists. Throws if the chart lacks its state. */
+export function snapshotOf(
+  state: VisibleState,
+  chart: AnyStateMachine | undefined,
+): AnyWebSnapshot {
+  const fields = {
+    exists: true,
+    status: state.status,
+    value: state.value,
+    tags: new Set(state.tags),
+    context: unpack(state.context, 'context'),
+    output: unpack(state.output, 'output'),
+    error: state.error === undefined ? undefined : new Error(state.error),
+  };
+  if (chart === undefined) return { ...withoutChart, ...fields } as never;
+  try {
+    const { value, context } = fields;
+    return { ...chart.resolveState({ value, context: context as never }), ...fields } as never;
+  } catch (cause) {
+    const message = `the chart of this page has no state ${JSON.stringify(state.value)}`;
+    throw new RaftError('RAFT_VERSION', 'done', message, { cause });
+  }
+}
+
+/** The inverse of `snapshotOf`. Returns undefined for a placeholder. */
+export function stateOf(snapshot: AnyWebSnapshot): VisibleState | undefined {
+  const { exists, status, value, tags, context, output } = snapshot;
+  if (exists !== true) return undefined;
+  return {
+    // An actor that is restored from a stopped one continues.
+    status: status === 'stopped' ? 'active' : status,
+    value: value as StateValue,
+    tags: [...tags],
+    context: pack(context, 'context'),
+    ...(output === undefined ? {} : { output: pack(output, 'output') }),
+  };
+}
+
+/** Returns the snapshot to show while there is no state: the initial one, or an empty one. */
+export function placeholderSnapshot(
+  exists: false | undefined,
+  chart: AnyStateMachine | undefined,
+  input: unknown,
+): AnyWebSnapshot {
+  const empty = { status: 'active', value: {}, tags: [], context: {} } as const;
+  if (chart === undefined) return { ...snapshotOf(empty, undefined), exists };
+  try {
+    const { value, context } = getInitialSnapshot(chart, input) as AnyMachineSnapshot;
+    return { ...chart.resolveState({ value, context }), status: 'active', exists } as never;
+  } catch {
+    // The chart needs input that only the starter of the instance has.
+    return { ...chart.resolveState(empty as never), status: 'active', exists } as never;
+  }
+}
+
+const withoutChart = {
+  children: {},
+  matches(this: AnyMachineSnapshot, parent: StateValue): boolean {
+    return matchesState(parent, this.value as StateValue);
+  },
+  hasTag(this: AnyMachineSnapshot, tag: string): boolean {
+    return this.tags.has(tag);
+  },
+  can(): never {
+    throw new Error('snapshot.can needs the statechart: client.actor(machine, key, { chart })');
+  },
+  toJSON(this: AnyWebSnapshot): object {
+    const { exists, status, value, tags, context, output } = this;
+    return { exists, status, value, tags: [...tags], context, output };
+  },
+};

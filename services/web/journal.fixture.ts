@@ -1,0 +1,58 @@
+/** A machine for the tests of the handler. Every value that contains "secret" is confidential. */
+import { assign, emit, setup } from 'xstate';
+import { activity } from '../replicated/activities/activity.js';
+import { replicate } from '../replicated/replicate.js';
+import type { WebHandlerOptions } from './webHandler.js';
+
+export const journal = setup({
+  types: {
+    input: {} as { owner?: string },
+    context: {} as { owner: string; lines: string[]; pin: string },
+    events: {} as
+      | { type: 'write'; line: string }
+      | { type: 'throw' | 'close' | 'break' | 'unknown' },
+    emitted: {} as { type: 'written'; line: string } | { type: 'audit'; pin: string },
+  },
+  actors: { failing: activity(() => Promise.reject(new Error('secret of an activity'))) },
+}).createMachine({
+  context: ({ input }) => ({ owner: input.owner ?? '', lines: [], pin: 'secret pin' }),
+  initial: 'open',
+  states: {
+    open: {
+      tags: 'writable',
+      after: { 86_400_000: 'closed' },
+      on: {
+        write: {
+          actions: [
+            assign({ lines: ({ context, event }) => [...context.lines, event.line] }),
+            emit(({ event }) => ({ type: 'written', line: event.line })),
+            emit({ type: 'audit', pin: 'secret of an event' }),
+          ],
+        },
+        throw: {
+          actions: assign(() => {
+            throw new Error('secret of an error');
+          }),
+        },
+        break: 'breaking',
+        close: 'closed',
+      },
+    },
+    breaking: { invoke: { src: 'failing' } },
+    closed: { type: 'final' },
+  },
+  output: () => 'secret output',
+});
+
+export const machines = replicate({ journal });
+
+export type JournalOptions<User = any> = WebHandlerOptions<{ journal: typeof journal }, User>;
+
+/** Rules under which every client may do everything, and sees the lines. */
+export const openRules = {
+  authorize: () => true,
+  view: ({ snapshot }) => ({ context: { lines: snapshot.context.lines } }),
+  emitted: ({ event }) => (event.type === 'written' ? event : undefined),
+} satisfies JournalOptions;
+
+export const write = (line: string) => ({ type: 'write', line }) as const;

@@ -1,0 +1,75 @@
+/** The adapter through which the web client and the handler reach the platform. */
+
+/** The part of `fetch` that the client uses. */
+export type Fetch = (
+  url: string,
+  init: {
+    readonly method: 'POST';
+    readonly headers: Record<string, string>;
+    readonly body: string;
+    readonly credentials: 'omit' | 'same-origin' | 'include';
+    readonly signal: AbortSignal;
+  },
+) => Promise<{ readonly status: number; text(): Promise<string> }>;
+
+interface Locks {
+  request<T>(
+    name: string,
+    options: { readonly ifAvailable: true },
+    run: (lock: object | null) => Promise<T>,
+  ): Promise<T>;
+}
+
+interface Platform {
+  readonly fetch: Fetch;
+  readonly crypto: { getRandomValues(bytes: Uint8Array): Uint8Array };
+  readonly console: { error(label: string, error: unknown): void };
+  readonly document?: { readonly hidden: boolean; readonly baseURI: string };
+  readonly navigator?: { readonly locks?: Locks };
+}
+
+const platform = globalThis as unknown as Platform;
+
+export const systemFetch: Fetch = (url, init) => platform.fetch(url, init);
+
+export function randomBytes(count: number): Uint8Array {
+  return platform.crypto.getRandomValues(new Uint8Array(count));
+}
+
+export function logError(error: unknown): void {
+  platform.console.error('raftchart/web:', error);
+}
+
+/** The URL against which relative URLs resolve. Undefined outside a page. */
+export function pageUrl(): string | undefined {
+  return platform.document?.baseURI;
+}
+
+/** How many tabs may hold a long poll to one host. Hidden tabs leave slots for visible ones. */
+const pollSlots = { hidden: 2, visible: 4 };
+
+/**
+ * Runs `poll`, and tells it whether it may hold its connection open. All tabs of a browser share
+ * six HTTP/1.1 connections to a host, so six long polls would block every other request. Tabs
+ * share slots through Web Locks. Where a page has none (plain HTTP), only visible tabs may wait.
+ */
+export async function withPollSlot<T>(
+  host: string,
+  poll: (mayWait: boolean) => Promise<T>,
+): Promise<T> {
+  const { document, navigator } = platform;
+  if (document === undefined) return poll(true);
+  const locks = navigator?.locks;
+  if (locks === undefined) return poll(!document.hidden);
+  for (let slot = pollSlots[document.hidden ? 'hidden' : 'visible']; slot > 0; slot--) {
+    const name = `raftchart poll ${slot} ${host}`;
+    let polling: Promise<T> | undefined;
+    const pollIfLocked = async (lock: object | null) => {
+      if (lock !== null) await (polling = poll(true));
+    };
+    // A sandboxed frame may not use locks. An error of the poll itself is thrown below.
+    await locks.request(name, { ifAvailable: true }, pollIfLocked).catch(() => {});
+    if (polling !== undefined) return polling;
+  }
+  return poll(false);
+}

@@ -1,0 +1,31 @@
+/** Errors whose messages are written for clients. No other message leaves the server. */
+import { RaftError, type RaftErrorCode } from '../../actors/raftError.js';
+import type { WireError } from './protocol.js';
+
+/** The handler refused a request before it had any effect. */
+export class Refusal extends RaftError {
+  constructor(code: RaftErrorCode, message: string) {
+    super(code, 'notDone', message);
+  }
+}
+
+export function badRequest(message: string): Refusal {
+  return new Refusal('RAFT_BAD_REQUEST', message);
+}
+
+/**
+ * Converts a thrown value to the error that a client receives. Messages of the cluster name its
+ * servers, and messages of the app may contain anything, so both are replaced. Errors that are not
+ * an outage go to `onError`.
+ */
+export function toWireError(thrown: unknown, onError: (error: unknown) => void): WireError {
+  if (thrown instanceof RaftError && thrown.code !== 'RAFT_APPLY_THREW') {
+    const { code, outcome } = thrown;
+    if (thrown instanceof Refusal) return { code, outcome, message: thrown.message };
+    if (code === 'RAFT_VERSION') onError(thrown);
+    return { code, outcome, message: 'the cluster cannot serve this request at present' };
+  }
+  onError(thrown);
+  const message = 'the handler threw an error; the log of the server has the details';
+  return { code: 'RAFT_HANDLER_THREW', outcome: 'unknown', message };
+}

@@ -1,0 +1,193 @@
+/** Serves reads and events of clients from the cluster, under the app's access rules. */
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { RaftError } from '../../../actors/raftError.js';
+import type { ActorConnection } from '../../replicated/changes/followChanges.js';
+import { type Packed, pack } from '../../replicated/packing/pack.js';
+import type { PackedState } from '../../replicated/packing/packedState.js';
+import type { Replicated } from '../../replicated/replicate.js';
+import type { ReplicatedLogic } from '../../replicated/replicatedLogic.js';
+import {
+  isUnsupported,
+  type ReleaseTag,
+  type SendCommand,
+  type SendResult,
+} from '../../replicated/state/instanceCommand.js';
+import { decodeEvent, decodeValue } from '../parseRequest.js';
+import {
+  type Address,
+  idLengthMax,
+  type ReadRequest,
+  type ReadResponse,
+  type SendRequest,
+  type SendResponse,
+} from '../protocol.js';
+import { badRequest, Refusal } from '../refusal.js';
+import { type AccessRules, InstanceAccess, type WebRequest } from './access.js';
+import { SharedWatches } from './sharedWatches.js';
+
+export interface Caller {
+  readonly user: unknown;
+  /** The user's id, or undefined if the app's users have none. */
+  readonly userId: string | undefined;
+}
+
+/** One instance, as one caller may use it. */
+export interface OpenInstance {
+  readonly access: InstanceAccess;
+  /** Reads the instance linearizably, once. */
+  readonly find: () => Promise<AnyMachineSnapshot | undefined>;
+  /** Converts a stored state to a snapshot. */
+  resolve(state: PackedState | undefined, tag: ReleaseTag): AnyMachineSnapshot | undefined;
+}
+
+/** The timeout of a read, in ms. It leaves time for an election. */
+export const readTimeoutMs = 3_000;
+
+type Outcome = SendResponse['outcomes'][number];
+
+export class ActorService {
+  readonly connection: ActorConnection;
+  readonly watches: SharedWatches;
+  readonly #machines: Replicated<any>;
+  readonly #rules: AccessRules<any, unknown>;
+
+  constructor(
+    machines: Replicated<any>,
+    connection: ActorConnection,
+    rules: AccessRules<any, unknown>,
+  ) {
+    this.#machines = machines;
+    this.connection = connection;
+    this.watches = new SharedWatches(connection);
+    this.#rules = rules;
+  }
+
+  async identify(request: WebRequest): Promise<Caller> {
+    if (this.#rules.identify === undefined) return { user: undefined, userId: undefined };
+    const user = await this.#rules.identify(request);
+    if (!user && user !== 0) throw new Refusal('RAFT_FORBIDDEN', 'the request has no known user');
+    const id = typeof user === 'object' ? (user as { readonly id?: unknown }).id : user;
+    const hasId = typeof id === 'string' || typeof id === 'number';
+    return { user, userId: hasId ? String(id) : undefined };
+  }
+
+  open({ user }: Caller, address: Address): OpenInstance {
+    const logic = this.#logicOf(address);
+    let found: Promise<AnyMachineSnapshot | undefined> | undefined;
+    const find = () => (found ??= logic.find({ timeoutMs: readTimeoutMs }));
+    const access = new InstanceAccess(this.#rules, user, address, find);
+    return { access, find, resolve: (state, tag) => state && logic.resolve(state, tag) };
+  }
+
+  async read(caller: Caller, request: ReadRequest): Promise<ReadResponse> {
+    const { access, find } = this.open(caller, request);
+    await access.require({ action: 'read' });
+    const snapshot = await find();
+    return { state: snapshot && access.visibleState(snapshot) };
+  }
+
+  /** Proposes the allowed events of a request as one log entry. */
+  async send(caller: Caller, request: SendRequest, signal: AbortSignal): Promise<SendResponse> {
+    const { machine, key } = request;
+    const instance = this.open(caller, request);
+    const { access } = instance;
+    const start = await authorizeStart(access, request);
+    const { events, refusals } = await authorizeEvents(access, request);
+    if (start === undefined && events.length === 0) {
+      return { created: false, outcomes: refusals as Outcome[] };
+    }
+    // The prefix keeps a client from using up an id of another user or of the app's server code.
+    const scope = encodeURIComponent(caller.userId ?? '').slice(-(250 - idLengthMax));
+    const id = `web/${scope}/${request.id}`;
+    const release = this.#machines.version;
+    const command: SendCommand = { duty: 'send', machine, key, events, id, release };
+    const result = await this.#execute(start ? { ...command, start } : command, access, signal);
+    const outcomes = result.outcomes.map((outcome): Outcome => {
+      if (!('error' in outcome)) return { handled: outcome.handled };
+      const message = access.explain(outcome.error, 'rejected the event');
+      return { error: { code: 'RAFT_APPLY_THREW', outcome: 'done', message } };
+    });
+    const snapshot = instance.resolve(result.snapshot, result);
+    const mayRead = await access.mayRead([snapshot]).catch(markUnknown);
+    return {
+      state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
+      created: result.created === true,
+      outcomes: mergeOutcomes(refusals, outcomes),
+    };
+  }
+
+  async #execute(
+    command: SendCommand,
+    access: InstanceAccess,
+    signal: AbortSignal,
+  ): Promise<SendResult> {
+    try {
+      return (await this.connection.execute(command as never, { signal })) as unknown as SendResult;
+    } catch (error) {
+      if (isUnsupported(error)) {
+        throw new Refusal('RAFT_VERSION', 'a server of the cluster runs an earlier release');
+      }
+      if (!(error instanceof RaftError) || error.code !== 'RAFT_APPLY_THREW') throw error;
+      throw new Refusal(error.code, access.explain(error.message, 'rejected the request'));
+    }
+  }
+
+  #logicOf({ machine, key }: Address): ReplicatedLogic<AnyStateMachine> {
+    try {
+      return this.#machines.actor(this.connection, machine, key);
+    } catch {
+      // The original message lists all machines.
+      throw badRequest(`there is no machine ${machine}`);
+    }
+  }
+}
+
+async function authorizeStart(
+  access: InstanceAccess,
+  { start }: SendRequest,
+): Promise<SendRequest['start']> {
+  if (start === undefined) return undefined;
+  const input = decodeValue(start.input, 'input');
+  await access.require({ action: 'start', input });
+  return input === undefined ? {} : { input: pack(input, 'input') };
+}
+
+/** Returns the allowed events, and for each event of the request its refusal, if it has one. */
+async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
+  const events: Packed[] = [];
+  const refusals: (Outcome | undefined)[] = [];
+  for (const packed of request.events) {
+    try {
+      const event = decodeEvent(packed);
+      await access.require({ action: 'send', event });
+      events.push(pack(event, 'event'));
+      refusals.push(undefined);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      refusals.push({ error: { code: error.code, outcome: 'notDone', message: error.message } });
+    }
+  }
+  return { events, refusals };
+}
+
+/**
+ * Returns one outcome for each event of a request. For a resent request, `applied` is from the
+ * first attempt, at which the app may have allowed other events.
+ */
+function mergeOutcomes(
+  refusals: readonly (Outcome | undefined)[],
+  applied: readonly Outcome[],
+): readonly Outcome[] {
+  if (applied.length === refusals.length) return applied;
+  if (applied.length === refusals.filter((refusal) => refusal === undefined).length) {
+    let next = 0;
+    return refusals.map((refusal) => refusal ?? applied[next++]!);
+  }
+  const message = 'this id was used before, with other events or other permissions';
+  return refusals.map(() => ({ error: { code: 'RAFT_FORBIDDEN', outcome: 'unknown', message } }));
+}
+
+/** Rethrows an error that occurred after the events were applied, so it cannot say `notDone`. */
+function markUnknown(error: unknown): never {
+  throw error instanceof RaftError ? new RaftError(error.code, 'unknown', error.message) : error;
+}
