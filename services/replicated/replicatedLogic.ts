@@ -19,6 +19,7 @@ import type {
   ActorLogic,
   AnyActor,
   AnyActorScope,
+  AnyEventObject,
   AnyMachineSnapshot,
   AnyStateMachine,
   EmittedFrom,
@@ -88,13 +89,17 @@ export interface StartResult<M extends AnyStateMachine> {
   readonly created: boolean;
 }
 
+/** A machine that does not declare its emitted events may emit any. */
+type EmittedBy<M extends AnyStateMachine> =
+  EventObject extends EmittedFrom<M> ? AnyEventObject : EmittedFrom<M>;
+
 export interface ReplicatedLogic<M extends AnyStateMachine>
   extends ActorLogic<
     SnapshotFrom<M>,
     EventFromLogic<M>,
     InputFrom<M> | undefined,
     any,
-    EmittedFrom<M> | RejectedEvent | CompactedEvent
+    EmittedBy<M> | RejectedEvent | CompactedEvent
   > {
   /** Begins the instance with this input, unless it exists. */
   start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M>>;

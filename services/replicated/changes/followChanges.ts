@@ -32,8 +32,10 @@ import {
 export interface ActorConnection {
   /** The connection's clock. Default: the system clock. */
   readonly clock?: Clock;
-  execute(command: never, options?: CallOptions): Promise<InstanceResult>;
-  query(query: never, options?: ReadOptions): Promise<InstanceView | undefined>;
+  /** Resolves with an {@link InstanceResult} for an event. */
+  execute(command: never, options?: CallOptions): Promise<any>;
+  /** Resolves with an {@link InstanceView}, or with undefined if the instance does not exist. */
+  query(query: never, options?: ReadOptions): Promise<any>;
   /** Resolves with {@link InstanceChanges} for a query with `watch`. */
   watch(query: never, options?: WatchOptions): Promise<unknown>;
   /** Returns a connection to each group. Only a connection to sharded machines has this method. */

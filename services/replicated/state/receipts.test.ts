@@ -1,0 +1,36 @@
+import { describe, expect, it } from 'vitest';
+import { Receipts, receiptLimits } from './receipts.js';
+
+const { keptMsMin, keptMsMax, bytesMax } = receiptLimits;
+
+describe('Receipts', () => {
+  const receiptOf = (id: string, address = 'm/k') => ({
+    address,
+    id,
+    at: 0,
+    index: 1,
+    outcomes: [],
+  });
+
+  it('expire after a day, without changing a frozen view', () => {
+    const receipts = new Receipts();
+    receipts.add(receiptOf('a'));
+    const view = receipts.freeze();
+    receipts.reserve(keptMsMax - 1);
+    expect(receipts.get('m/k', 'a')).toBeDefined();
+    receipts.reserve(keptMsMax);
+    receipts.add(receiptOf('b'));
+    expect([receipts.get('m/k', 'a'), [...view]]).toEqual([undefined, [receiptOf('a')]]);
+  });
+
+  it('reject new ids when full, rather than forget one of the last ten minutes', () => {
+    const receipts = new Receipts();
+    const failed = Array.from({ length: 100_000 }, () => ({ error: '' }));
+    const count = Math.ceil(bytesMax / (failed.length * receiptLimits.errorLengthMax));
+    for (let id = 0; id < count; id++) receipts.add({ ...receiptOf(`${id}`), outcomes: failed });
+    expect(() => receipts.reserve(keptMsMin - 1)).toThrow('too many commands had an id');
+    receipts.reserve(keptMsMin);
+    expect(receipts.get('m/k', '0')).toBeUndefined();
+    expect(receipts.get('m/k', `${count - 1}`)).toBeDefined();
+  });
+});
