@@ -102,7 +102,7 @@ describe('imports', () => {
     diagram: ['machines', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
     properties: ['machines', 'actors', 'services', 'sim', 'diagram', 'xstate', 'fast-check'],
-    examples: ['raftchart', 'xstate', 'rxjs', 'fast-check', 'fastify'],
+    examples: ['raftchart', 'xstate', 'rxjs', 'fast-check', 'fastify', 'vite'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'xstate'],
