@@ -49,6 +49,7 @@ export function planOfGroup(
 export async function bootstrapGroups(
   plan: ClusterPlan,
   groupCount: number,
+  mayCreate = true,
 ): Promise<readonly string[]> {
   const warnings: string[] = [];
   for (let groupNumber = 2; groupNumber <= groupCount; groupNumber++) {
@@ -56,6 +57,8 @@ export async function bootstrapGroups(
     const serversWithoutData = await findEmptyServers(group);
     if (serversWithoutData.length === 0) continue;
     const bootstrapped = group.servers.filter((server) => !serversWithoutData.includes(server));
+    // The operator has deleted the folders of a removed group.
+    if (bootstrapped.length === 0 && !mayCreate) continue;
     const isNew = (await Promise.all(bootstrapped.map(hasNeverRun))).every(Boolean);
     if (isNew) await bootstrapServers(group, serversWithoutData);
     else
