@@ -22,6 +22,15 @@ describe('the orders', () => {
   });
 });
 
+describe('the @xstate/test model of a counter', () => {
+  it('drives the test cluster through leader crashes', () => {
+    const { status, stdout } = runNodeTest('testing/clusterModel.test.js');
+    expect(stdout).toMatch(/crashLeader.*restart.*addWhileLeaderCrashes/u);
+    expect(stdout).toContain('fail 0');
+    expect(status).toBe(0);
+  });
+});
+
 describe('a custom disk', () => {
   it('passes its contract under the test runner of Node, and a faulty disk fails it', () => {
     const { status, stdout } = runNodeTest('contracts/mapDiskUnderNode.test.js');

@@ -33,6 +33,15 @@ export { Log, type LogBase, logStart } from '../machines/log.js';
 export * from '../machines/messages.js';
 export { type Progress, progressMachine } from '../machines/progress.js';
 export * from '../machines/quorum.js';
+export {
+  candidateModel,
+  followerModel,
+  leaderModel,
+  type RoleModel,
+  type RoleModelContext,
+  type RoleModelEvent,
+  serverModel,
+} from '../machines/roleModels.js';
 export { type Answer, rule } from '../machines/rule.js';
 export * from '../machines/server.js';
 export * from '../machines/settings.js';

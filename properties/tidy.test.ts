@@ -102,7 +102,7 @@ describe('imports', () => {
     diagram: ['machines', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
     properties: ['machines', 'actors', 'services', 'sim', 'diagram', 'xstate', 'fast-check'],
-    examples: ['raftchart', 'xstate', 'rxjs', 'fast-check', 'fastify', 'vite'],
+    examples: ['raftchart', 'xstate', '@xstate/test', 'rxjs', 'fast-check', 'fastify', 'vite'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'xstate'],
@@ -111,7 +111,7 @@ describe('imports', () => {
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],
   };
   /** Packages that the tests of any folder may import. */
-  const forTests = ['vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
+  const forTests = ['@xstate/test', 'vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
   const caches = ['keyv', '@keyv/redis', 'cache-manager', 'connect-redis'];
   const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core', 'fastify'];
   const testFolders = [...parts, 'cli', 'tools'];

@@ -26,6 +26,9 @@ it('has model-based tests for every shipped machine', () => {
   const untested = machineFiles.filter(
     (path) => !text.includes(`'../${path.replace(/\.ts$/u, '.js')}'`),
   );
-  // This file only copies machines that are defined elsewhere.
-  expect(untested).toEqual(['machines/xstateInternals.ts']);
+  expect(untested).toEqual([
+    'machines/roleModels.ts', // these are test models: see properties/serverAgainstModels
+    'machines/xstateInternals.ts', // copies machines that are defined elsewhere
+    'services/replicated/activities/runLogic.ts', // a stand-in parent without states
+  ]);
 });
