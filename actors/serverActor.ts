@@ -401,6 +401,11 @@ export class ServerActor {
     this.#time.timers.checkOverdue(this.#time.clock.monotonicMs());
   }
 
+  /** Suspends elections and heartbeats until the returned function is called. For test clusters. */
+  suspendTimers(): () => void {
+    return this.#time.timers.suspend();
+  }
+
   /** Whether the server was stopped, or stopped itself. */
   get isStopped(): boolean {
     return this.#isStopped;

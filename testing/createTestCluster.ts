@@ -30,6 +30,7 @@ import { benign } from '../sim/schedule.js';
 import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
+import { IdleSkipping } from './idleSkipping.js';
 import { VirtualLinks } from './virtualLinks.js';
 import { TimeKeeper } from './virtualTimeDriver.js';
 
@@ -139,12 +140,17 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     const ids = this.#simulation.servers.map(({ id }) => id);
     const { network } = this.#simulation.surroundings;
     this.#links = link && new VirtualLinks(link, ids, network, this.clock);
-    this.#faults = new InjectedFaults(this.#simulation);
-    this.#timeKeeper = new TimeKeeper(this.#simulation, () => {
-      this.#subscribeToNewServers();
-      this.#links?.check();
-    });
-    this.#port = new ClusterPort(this.#simulation.servers, this.clock);
+    const idleSkipping = new IdleSkipping(this.#simulation.servers, this.clock);
+    this.#faults = new InjectedFaults(this.#simulation, () => idleSkipping.wake());
+    this.#timeKeeper = new TimeKeeper(
+      this.#simulation,
+      () => {
+        this.#subscribeToNewServers();
+        this.#links?.check();
+      },
+      link === undefined ? idleSkipping : undefined,
+    );
+    this.#port = new ClusterPort(this.#simulation.servers, this.clock, idleSkipping);
     this.#client = new AsyncClient({ port: this.#port, clock: this.clock });
     this.events$ = toStream(this.#events);
     this.#simulation.runUntil(bootstrapMs);
@@ -302,16 +308,19 @@ type EndFault = () => void;
 /** The faults that a test has injected into its cluster: partitions, crashes and pauses. */
 class InjectedFaults {
   readonly #simulation: Simulation<any, any>;
+  readonly #beforeChange: () => void;
   /** The function that ends each active fault, keyed by kind and server id. */
   readonly #activeFaults = new Map<string, EndFault>();
   #partitionHealers: readonly EndFault[] = [];
 
-  constructor(simulation: Simulation<any, any>) {
+  constructor(simulation: Simulation<any, any>, beforeChange: () => void) {
+    this.#beforeChange = beforeChange;
     this.#simulation = simulation;
   }
 
   /** Drops all messages between different groups. A server that is in no group is isolated. */
   partition(groups: readonly (readonly ServerId[])[]): void {
+    this.#beforeChange();
     const groupOf = new Map<number, number>();
     groups.forEach((ids, group) => {
       for (const id of ids) {
@@ -329,12 +338,14 @@ class InjectedFaults {
   }
 
   heal(): void {
+    this.#beforeChange();
     for (const end of this.#partitionHealers) end();
     this.#partitionHealers = [];
   }
 
   /** Starts a fault. Does nothing if that fault is already active. */
   begin(kind: ServerFaultKind, id: ServerId): void {
+    this.#beforeChange();
     const { number: server } = this.#serverById(id);
     const key = `${kind} ${id}`;
     if (!this.#activeFaults.has(key))
@@ -342,6 +353,7 @@ class InjectedFaults {
   }
 
   end(kind: ServerFaultKind, id: ServerId): void {
+    this.#beforeChange();
     this.#serverById(id);
     const key = `${kind} ${id}`;
     this.#activeFaults.get(key)?.();
@@ -391,13 +403,17 @@ class ClusterPort implements RequestPort {
   readonly #servers: readonly SimulatedServer[];
   readonly #clock: Clock;
   readonly #routers = new WeakMap<ServerActor, Router>();
+  readonly #idleSkipping: IdleSkipping;
 
-  constructor(servers: readonly SimulatedServer[], clock: Clock) {
+  constructor(servers: readonly SimulatedServer[], clock: Clock, idleSkipping: IdleSkipping) {
     this.#servers = servers;
-    this.#clock = clock;
+    this.#idleSkipping = idleSkipping;
+    // An idle cluster keeps its watches open, instead of renewing them ten times a second.
+    this.#clock = { ...clock, schedule: (ms, run) => idleSkipping.scheduleWhileAwake(ms, run) };
   }
 
   request(request: ForwardRequest, done: Parameters<RequestPort['request']>[1]): void {
+    if (request.kind !== 'watch') this.#idleSkipping.wake();
     const actor = this.targetServer();
     if (actor === undefined) return done(noServerRunning);
     this.#routerOf(actor).request(request, done);

@@ -4,6 +4,7 @@
  * instant in every run.
  */
 import type { Simulation } from '../sim/simulation.js';
+import type { IdleSkipping } from './idleSkipping.js';
 import { LawBrokenInTest } from './lawBrokenInTest.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
@@ -21,11 +22,13 @@ export class TimeKeeper {
   readonly #simulation: Simulation<any, any>;
   /** Called after each simulation event. */
   readonly #onStep: () => void;
+  readonly #idleSkipping: IdleSkipping | undefined;
   readonly #leakDetector: LeakDetector | undefined = createLeakDetector();
   #isAdvancing = false;
   #isStopped = false;
 
-  constructor(simulation: Simulation<any, any>, onStep: () => void) {
+  constructor(simulation: Simulation<any, any>, onStep: () => void, idleSkipping?: IdleSkipping) {
+    this.#idleSkipping = idleSkipping;
     this.#simulation = simulation;
     this.#onStep = onStep;
     if (this.#leakDetector !== undefined) detectorCleanup.register(this, this.#leakDetector);
@@ -43,9 +46,11 @@ export class TimeKeeper {
     if (this.#isAdvancing)
       throw new Error('time is already advancing: await the previous call first');
     this.#isAdvancing = true;
+    this.#idleSkipping?.wake();
     try {
       return await this.#runUntil(this.#simulation.nowMs + ms, isDone);
     } finally {
+      this.#idleSkipping?.wake();
       this.#isAdvancing = false;
     }
   }
@@ -65,10 +70,12 @@ export class TimeKeeper {
     const { clock } = this.#simulation.surroundings;
     await this.#drainPromises();
     while (!isDone()) {
+      const limitMs = this.#idleSkipping?.update(untilMs) ?? untilMs;
       const nextMs = clock.nextMs;
-      if (nextMs === undefined || nextMs > untilMs) {
-        this.#simulation.runUntil(untilMs);
-        return false;
+      if (nextMs === undefined || nextMs > limitMs) {
+        this.#simulation.runUntil(limitMs);
+        if (limitMs === untilMs) return false;
+        continue;
       }
       this.#simulation.step();
       this.#onStep();

@@ -23,6 +23,8 @@ interface Timer {
   cancel: Cancel;
 }
 
+const timerNames = ['election', 'heartbeat'] as const;
+
 /** A timer must be at least this many ms late to be reported as a stall of the process. */
 const stallMsMin = 50;
 
@@ -47,6 +49,7 @@ export class Timers {
   /** Time of the last `overdue` notification. */
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
+  #isSuspended = false;
 
   constructor(clock: Clock, random: Random, listener: TimersListener) {
     this.#clock = clock;
@@ -81,16 +84,35 @@ export class Timers {
     return true;
   }
 
+  /** Keeps both timers from firing. The returned function restarts them, after a heartbeat. */
+  suspend(): () => void {
+    this.#isSuspended = true;
+    for (const name of timerNames) {
+      this.#timers[name].cancel();
+      this.#timers[name].wakeMs = Number.POSITIVE_INFINITY;
+    }
+    return () => {
+      this.#isSuspended = false;
+      for (const name of timerNames) {
+        const { deadlineMs, periodMs } = this.#timers[name];
+        if (deadlineMs === Number.POSITIVE_INFINITY) continue;
+        this.set({ type: 'setTimer', timer: name, minMs: periodMs, maxMs: periodMs });
+        if (name === 'heartbeat') this.#listener.overdue();
+      }
+    };
+  }
+
   /** Stops both timers permanently. */
   stop(): void {
     this.#isStopped = true;
-    for (const name of ['election', 'heartbeat'] as const) {
+    for (const name of timerNames) {
       this.clear(name);
       this.#timers[name].cancel();
     }
   }
 
   #scheduleWake(name: TimerName, timer: Timer, ms: number): void {
+    if (this.#isSuspended) return;
     timer.cancel();
     timer.wakeMs = this.#clock.monotonicMs() + ms;
     timer.cancel = this.#clock.schedule(ms, () => this.#onWake(name, timer));

@@ -1,0 +1,75 @@
+/**
+ * Lets long stretches of virtual time pass quickly. An idle cluster only exchanges heartbeats, so
+ * its election and heartbeat timers are suspended until something else happens. All other timers,
+ * such as those of the state machine and the test, fire at their exact times.
+ */
+import type { Cancel, Clock } from '../actors/time/clock.js';
+import type { SimulatedServer } from '../sim/simulatedServer.js';
+
+/** A cluster is idle after this long without a change. It exceeds several election timeouts. */
+const idleAfterMs = 2_000;
+/** Only a wait that has more than this left is shortened. */
+const remainingMinMs = 10_000;
+/** One jump covers at most this share of the idle time, so a condition on time ends promptly. */
+const jumpShare = 0.01;
+
+export class IdleSkipping {
+  readonly #servers: readonly SimulatedServer[];
+  readonly #clock: Clock;
+  /** The functions that end the suspension; undefined while timers run normally. */
+  #resumers: (() => void)[] | undefined;
+  #progress = '';
+  #changedMs = 0;
+
+  constructor(servers: readonly SimulatedServer[], clock: Clock) {
+    this.#servers = servers;
+    this.#clock = clock;
+  }
+
+  /** Suspends or resumes the timers. Returns the latest time to which the clock may jump. */
+  update(untilMs: number): number {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#resumers === undefined && untilMs - nowMs <= remainingMinMs) return untilMs;
+    const progress = this.#servers.map(progressOf).join();
+    if (progress !== this.#progress) this.wake();
+    this.#progress = progress;
+    const idleMs = nowMs - this.#changedMs;
+    if (idleMs < idleAfterMs) return untilMs;
+    this.#resumers ??= this.#servers.flatMap(({ actor, isPaused }) =>
+      actor === undefined || isPaused ? [] : actor.suspendTimers(),
+    );
+    return Math.min(untilMs, nowMs + idleMs * jumpShare);
+  }
+
+  /** Resumes the timers, and starts measuring the idle time again. */
+  wake(): void {
+    const resumers = this.#resumers ?? [];
+    this.#resumers = undefined;
+    this.#changedMs = this.#clock.monotonicMs();
+    for (const resume of resumers) resume();
+  }
+
+  /** Like `Clock.schedule`, but a callback that is due in a suspension waits for its end. */
+  scheduleWhileAwake(ms: number, run: () => void): Cancel {
+    let isCancelled = false;
+    let cancel = this.#clock.schedule(ms, () => {
+      if (this.#resumers === undefined) return run();
+      this.#resumers.push(() => {
+        if (!isCancelled) cancel = this.#clock.schedule(0, run);
+      });
+    });
+    return () => {
+      isCancelled = true;
+      cancel();
+    };
+  }
+}
+
+/** Summarizes the part of a server's state that heartbeats alone do not change. */
+function progressOf({ actor, isPaused }: SimulatedServer): string {
+  const context = actor?.snapshot?.context;
+  if (actor === undefined || context === undefined) return 'down';
+  const { currentTerm, leaderId, log, commitIndex, installation } = context;
+  const indexes = `${log.lastIndex} ${commitIndex} ${actor.lastApplied} ${installation?.offset}`;
+  return `${currentTerm} ${leaderId} ${indexes} ${isPaused} ${actor.isStopped}`;
+}
