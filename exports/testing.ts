@@ -2,6 +2,8 @@
  * `raftchart/testing`: model-based tests from machines, test clusters, and the contract suites for
  * transports, log stores and disks. Works with any test runner.
  */
+
+export { toChild } from '../testing/actorTreeModel.js';
 export { diskContract } from '../testing/contracts/diskContract.js';
 export type { DiskUnderTest } from '../testing/contracts/diskUnderTest.js';
 export { logStoreContract } from '../testing/contracts/logStoreContract.js';
@@ -14,6 +16,7 @@ export {
 export { transportContract } from '../testing/contracts/transportContract.js';
 export type { TransportPair } from '../testing/contracts/transportPair.js';
 export { type Coverage, coverageText } from '../testing/coverage.js';
+export type { ChildrenOptions } from '../testing/createModel.js';
 export {
   createTestCluster,
   type TestCluster,
@@ -29,7 +32,8 @@ export {
   type RandomLinkOptions,
   reorderRpcs,
 } from '../testing/linkOperators.js';
-export { type Path, PathFailed, type PathOptions, paths } from '../testing/paths.js';
+export { PathFailed } from '../testing/pathFailed.js';
+export { type Path, type PathOptions, paths } from '../testing/paths.js';
 export {
   PropertyFailed,
   type PropertyTestOptions,
@@ -42,4 +46,5 @@ export {
   type TestPathsOptions,
   testPaths,
 } from '../testing/testPaths.js';
+export type { TimingOptions } from '../testing/timedPaths.js';
 export { RealTimePending } from '../testing/virtualTimeDriver.js';

@@ -342,8 +342,12 @@ export interface SystemHost {
   nextSessionId(): string;
   /** Called for a new actor, before its initial snapshot is computed. */
   onCreated(actor: AnyActorRef): void;
-  /** Called after each microstep, with the number of transitions that it took. */
-  onMicrostep(actor: AnyActorRef, event: EventObject, transitionCount: number): void;
+  /** Called after each microstep, with the transitions that it took. */
+  onMicrostep(
+    actor: AnyActorRef,
+    event: EventObject,
+    taken: readonly AnyTransitionDefinition[],
+  ): void;
   /** Sends an event. It must not throw, because XState would rethrow the error globally. */
   relay(target: AnyActorRef, event: EventObject): void;
   schedule(timer: ScheduledEvent): void;
@@ -444,7 +448,7 @@ export class HostedSystem {
   _sendInspectionEvent(inspected: InspectionEvent): void {
     if (inspected.type === '@xstate.microstep') {
       const { actorRef, event, _transitions } = inspected;
-      this.host.onMicrostep(actorRef as AnyActorRef, event, _transitions.length);
+      this.host.onMicrostep(actorRef as AnyActorRef, event, _transitions);
     } else if (inspected.type === '@xstate.actor') {
       const actor = internalsOf(inspected.actorRef as AnyActorRef);
       // `createRoot` passes a stand-in parent, because an actor takes its system from its parent.

@@ -15,14 +15,9 @@ export interface Coverage {
 }
 
 export class CoverageCounter {
-  readonly #transitionCounts: Map<string, number>;
+  readonly #transitionCounts = new Map<string, number>();
   #pathCount = 0;
   #eventCount = 0;
-
-  /** `transitionNames` lists every transition of the chart. */
-  constructor(transitionNames: readonly string[]) {
-    this.#transitionCounts = new Map(transitionNames.map((name) => [name, 0]));
-  }
 
   /** Counts one test path. Each element lists a step's transitions; `path[0]` is the start. */
   addPath(path: readonly { readonly lines: readonly string[] }[]): void {
@@ -30,18 +25,20 @@ export class CoverageCounter {
     this.#eventCount += path.length - 1;
     for (const { lines } of path) {
       for (const name of lines)
-        this.#transitionCounts.set(name, this.#transitionCounts.get(name)! + 1);
+        this.#transitionCounts.set(name, (this.#transitionCounts.get(name) ?? 0) + 1);
     }
   }
 
-  result(states: number, isWhole: boolean): Coverage {
+  /** `names` lists every transition of the model. */
+  result(names: readonly string[], states: number, isWhole: boolean): Coverage {
+    const counts = names.map((name) => [name, this.#transitionCounts.get(name) ?? 0] as const);
     return {
       paths: this.#pathCount,
       events: this.#eventCount,
       states,
       isWhole,
-      lines: Object.fromEntries(this.#transitionCounts),
-      untaken: [...this.#transitionCounts].filter(([, times]) => times === 0).map(([name]) => name),
+      lines: Object.fromEntries(counts),
+      untaken: counts.filter(([, times]) => times === 0).map(([name]) => name),
     };
   }
 }

@@ -8,12 +8,14 @@
  * report which transitions a step took.
  */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { eventsText, historyText } from './formatState.js';
-import { canReceive, clockBeforeNextTimer, type MachineModel, type ModelState } from './model.js';
+import { eventsText } from './formatState.js';
+import { clockBeforeNextTimer, type Model, type ModelState } from './model.js';
 
 /** An event and the state that it leads to. */
 export interface PathStep extends ModelState {
   readonly event: EventObject;
+  /** Whether a timer sent the event. */
+  readonly isTimer?: boolean;
 }
 
 /** A sequence of steps from the initial state. */
@@ -31,18 +33,17 @@ export interface ExploredPaths {
 }
 
 export interface ExploreModelOptions {
-  readonly model: MachineModel;
+  readonly model: Model;
   readonly events: (snapshot: AnyMachineSnapshot) => readonly EventObject[];
-  readonly abstract: (snapshot: AnyMachineSnapshot) => string;
+  /** States with the same key and the same timers count as one. */
+  readonly keyOf: (state: ModelState) => string;
   readonly limit: number;
 }
 
 export function exploreModel(options: ExploreModelOptions): ExploredPaths {
-  const { model, events, abstract, limit } = options;
-  const stateKey = ({ snapshot, clock }: ModelState) =>
-    [abstract(snapshot), historyText(snapshot), ...clock.timers.map(({ event }) => event.type)]
-      .filter((part) => part !== '')
-      .join(' ');
+  const { model, events, keyOf, limit } = options;
+  const stateKey = (state: ModelState) =>
+    [keyOf(state), ...state.clock.timers.map(({ event }) => event.type)].join(' ');
   const initial = model.initialState();
   const visited = new Set([stateKey(initial)]);
   const queue: (readonly PathStep[])[] = [[]];
@@ -76,21 +77,24 @@ export function exploreModel(options: ExploreModelOptions): ExploredPaths {
 
 /** A possible next step: sending an event, or firing the next timer. */
 interface Move {
+  readonly isTimer?: boolean;
   readonly eventAt: (before: ModelState) => EventObject;
   readonly step: (before: ModelState) => ModelState;
 }
 
 /** Returns the moves that are possible in a state: each event, and the next timer. */
 function possibleMoves(
-  model: MachineModel,
-  { snapshot, clock }: ModelState,
+  model: Model,
+  state: ModelState,
   events: ExploreModelOptions['events'],
 ): readonly Move[] {
+  const { snapshot, clock } = state;
   if (snapshot.status !== 'active') return [];
   const moves: Move[] = events(snapshot)
-    .filter((event) => canReceive(event, snapshot))
+    .filter((event) => model.canReceive(state, event))
     .map((event) => ({ eventAt: () => event, step: (before) => model.step(before, event) }));
   const fireTimerMove: Move = {
+    isTimer: true,
     eventAt: (before) => before.clock.timers[0]!.event,
     step: (before) => model.fireNextTimer(before),
   };
@@ -132,7 +136,7 @@ function appendStep(steps: readonly PathStep[], initial: ModelState, move: Move)
   const before = steps.at(-1) ?? initial;
   const event = move.eventAt(before);
   try {
-    return [...steps, { event, ...move.step(before) }];
+    return [...steps, { ...move.step(before), event, isTimer: move.isTimer === true }];
   } catch (cause) {
     const events = eventsText([...steps.map((step) => step.event), event]);
     const message = cause instanceof Error ? cause.message : String(cause);

@@ -25,6 +25,10 @@ export interface ModelTimer {
   readonly event: EventObject;
   readonly id: string | undefined;
   readonly dueMs: number;
+  readonly delayMs: number;
+  /** The numbers of the actors that armed the timer and that get its event, if there are children. */
+  readonly owner?: number;
+  readonly target?: number;
 }
 
 export interface ModelClock {
@@ -33,25 +37,30 @@ export interface ModelClock {
   readonly timers: readonly ModelTimer[];
 }
 
-const initialClock: ModelClock = { nowMs: 0, timers: [] };
+export const initialClock: ModelClock = { nowMs: 0, timers: [] };
 
 /** Returns the clock after a step's actions have armed or cancelled timers. */
 function clockAfter(clock: ModelClock, executedActions: readonly ExecutedAction[]): ModelClock {
-  let { timers } = clock;
-  for (const { type, params } of executedActions) {
+  return executedActions.reduce((before, { type, params }) => {
     const { event, id, sendId, delay } = Object(params) as BuiltInActionParams;
-    if (type === builtInActionTypes.cancel) {
-      const last = timers.findLast((timer) => timer.id === sendId);
-      timers = timers.filter((timer) => timer !== last);
-    } else if (type === builtInActionTypes.raise && delay !== undefined) {
-      timers = [...timers, { event, id, dueMs: clock.nowMs + delay }];
-    }
-  }
+    if (type === builtInActionTypes.cancel) return withoutTimer(before, sendId);
+    const isTimer = type === builtInActionTypes.raise && delay !== undefined;
+    return isTimer ? withTimer(before, { event, id, delayMs: delay }) : before;
+  }, clock);
+}
+
+export function withTimer(clock: ModelClock, timer: Omit<ModelTimer, 'dueMs'>): ModelClock {
+  const timers = [...clock.timers, { ...timer, dueMs: clock.nowMs + timer.delayMs }];
   return { ...clock, timers: timers.toSorted((a, b) => a.dueMs - b.dueMs) };
 }
 
+export function withoutTimer(clock: ModelClock, id: string, owner?: number): ModelClock {
+  const last = clock.timers.findLast((timer) => timer.id === id && timer.owner === owner);
+  return { ...clock, timers: clock.timers.filter((timer) => timer !== last) };
+}
+
 /** Advances the clock to its next timer and removes that timer. */
-function clockAtNextTimer({ nowMs, timers }: ModelClock): ModelClock {
+export function clockAtNextTimer({ nowMs, timers }: ModelClock): ModelClock {
   return { nowMs: Math.max(nowMs, timers[0]!.dueMs), timers: timers.slice(1) };
 }
 
@@ -66,6 +75,21 @@ export interface ModelState {
   readonly snapshot: AnyMachineSnapshot;
   readonly lines: readonly string[];
   readonly clock: ModelClock;
+  /** The snapshots of the running child machines, if the model runs them. */
+  readonly children?: readonly AnyMachineSnapshot[];
+}
+
+/** A machine as a pure function of events and time. Its methods rethrow the machine's errors. */
+export interface Model {
+  /** The names of all transitions. The public API calls transitions "lines". */
+  readonly lines: readonly string[];
+  initialState(): ModelState;
+  /** Whether the test may send `event` in this state. */
+  canReceive(state: ModelState, event: EventObject): boolean;
+  /** Returns the state after `event`, without advancing time. */
+  step(state: ModelState, event: EventObject): ModelState;
+  /** Advances time to the next timer and fires it. */
+  fireNextTimer(state: ModelState): ModelState;
 }
 
 /** Where a model starts: the machine's input, and optionally a state to start in. */
@@ -75,7 +99,8 @@ export interface ModelStart {
   readonly from?: AnyMachineSnapshot | undefined;
 }
 
-export class MachineModel {
+/** The model of a machine alone. Its children do not run. */
+export class MachineModel implements Model {
   readonly #machine: AnyStateMachine;
   readonly #start: ModelStart;
   readonly #scope: AnyActorScope;
@@ -91,24 +116,24 @@ export class MachineModel {
     onTransitionsTaken(this.#scope, (lines) => this.#recordTransitions(lines));
   }
 
-  /** The names of all transitions of the machine. The public API calls transitions "lines". */
   get lines(): readonly string[] {
     return [...this.#transitionNames.values()];
   }
 
-  /** Returns the starting state. Rethrows errors of the machine. */
   initialState(): ModelState {
     const { input, from } = this.#start;
     const clock = from === undefined ? initialClock : { nowMs: 0, timers: this.#timersOf(from) };
     return this.#runStep(clock, () => from ?? this.#machine.getInitialSnapshot(this.#scope, input));
   }
 
-  /** Returns the state after `event`, without advancing time. Rethrows errors of the machine. */
+  canReceive({ snapshot }: ModelState, event: EventObject): boolean {
+    return canReceive(event, snapshot);
+  }
+
   step({ snapshot, clock }: ModelState, event: EventObject): ModelState {
     return this.#runStep(clock, () => this.#machine.transition(snapshot, event, this.#scope));
   }
 
-  /** Advances time to the next timer and fires it. Rethrows errors of the machine. */
   fireNextTimer({ snapshot, clock }: ModelState): ModelState {
     const { event } = clock.timers[0]!;
     const after = clockAtNextTimer(clock);
@@ -142,6 +167,7 @@ export class MachineModel {
         event: { type },
         id: type,
         dueMs: msOf(delay),
+        delayMs: msOf(delay),
       })),
     );
     const distinctTimers = timers.filter(
@@ -187,7 +213,7 @@ export function transitionNames(
   return new Map(states.flatMap((state) => namedTransitionsIn(state, nameOf(state))));
 }
 
-function statesIn(state: StateNode): readonly StateNode[] {
+export function statesIn(state: StateNode): readonly StateNode[] {
   return [state, ...Object.values(state.states as Record<string, StateNode>).flatMap(statesIn)];
 }
 

@@ -52,6 +52,7 @@ describe('timers', () => {
     const machine = createMachine({ id: 'm', initial: 'wait', states });
     expect(paths(machine, { events: () => [] }).map(({ description }) => description)).toEqual([
       'xstate.after.1000.m.wait: early',
+      'xstate.after.1000.m.wait: early, slowly',
     ]);
   });
 

@@ -10,15 +10,19 @@ import type {
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
+import { type ChildrenOptions, createModel } from './createModel.js';
 import { type ExploredPaths, exploreModel, type ModelPath } from './explore.js';
-import { eventsText, stateText } from './formatState.js';
-import { MachineModel } from './model.js';
+import { eventsText, historyText, stateText } from './formatState.js';
+import type { Model, ModelState } from './model.js';
+import { PathFailed } from './pathFailed.js';
 import type { Sut } from './systemUnderTest.js';
+import { hasTimers, replayTimed, slowMoves, type TimingOptions } from './timedPaths.js';
 
 export interface PathOptions<
   M extends AnyStateMachine,
   E extends readonly EventFromLogic<M>[] = readonly EventFromLogic<M>[],
-> {
+> extends TimingOptions,
+    ChildrenOptions {
   /** Returns the events to try in a state. The state's timers are tried automatically. */
   events(snapshot: SnapshotFrom<M>): E;
   /**
@@ -54,15 +58,20 @@ export function paths<M extends AnyStateMachine, const E extends readonly EventF
   machine: M,
   options: PathOptions<NoInfer<M>, E>,
 ): readonly Path<M>[] {
-  return selectPaths(new MachineModel(machine, options), options).paths.map((path) => ({
-    description: describePath(path),
-    test: (sut) => replayPath(path, sut as unknown as Sut<AnyStateMachine>),
-  }));
+  const model = createModel(machine, options);
+  const selected = selectPaths(model, options).paths;
+  const quickPaths = selected.map(
+    (path): Path<M> => ({
+      description: describePath(path),
+      test: (sut) => replayPath(path, sut as unknown as Sut<AnyStateMachine>),
+    }),
+  );
+  return [...quickPaths, ...slowPaths(model, selected, options)];
 }
 
 /** Explores the model and selects the paths that `options.cover` asks for. */
 export function selectPaths<M extends AnyStateMachine>(
-  model: MachineModel,
+  model: Model,
   options: PathOptions<M>,
 ): ExploredPaths {
   const { limit = defaultStateLimit, cover = 'events' } = options;
@@ -70,12 +79,41 @@ export function selectPaths<M extends AnyStateMachine>(
     throw new RangeError(`limit: ${limit} is not a positive integer`);
   }
   const events = (snapshot: AnyMachineSnapshot) => options.events(snapshot as never);
-  const abstract = (snapshot: AnyMachineSnapshot) =>
-    options.abstract?.(snapshot as never) ?? stateText(snapshot);
-  const explored = exploreModel({ model, events, abstract, limit });
+  const explored = exploreModel({ model, events, keyOf: stateKeys(options), limit });
   return cover === 'events'
     ? explored
     : { ...explored, paths: pathsCoveringTransitions(explored.paths) };
+}
+
+/** Returns the function that decides which states count as one. */
+function stateKeys<M extends AnyStateMachine>(
+  options: PathOptions<M>,
+): (state: ModelState) => string {
+  const childText = (child: AnyMachineSnapshot) =>
+    options.abstract === undefined ? stateText(child) : JSON.stringify(child.value);
+  return ({ snapshot, children = [] }) =>
+    [
+      options.abstract?.(snapshot as never) ?? stateText(snapshot),
+      historyText(snapshot),
+      ...children.map((child) => childText(child) + historyText(child)),
+    ].join(' ');
+}
+
+/** Returns a slow version of each path on which a timer is armed. */
+export function slowPaths<M extends AnyStateMachine>(
+  model: Model,
+  quickPaths: readonly ModelPath[],
+  options: PathOptions<M>,
+): readonly Path<M>[] {
+  if (options.timing === false) return [];
+  const timed = quickPaths.filter(({ initial, steps }) => hasTimers([initial, ...steps]));
+  return timed.map((path) => ({
+    description: `${describePath(path)}, slowly`,
+    async test(sut) {
+      const moves = slowMoves(path.steps, stateKeys(options));
+      await replayTimed(model, moves, sut as unknown as Sut<AnyStateMachine>, options);
+    },
+  }));
 }
 
 /** Keeps a path only if it takes a transition that no earlier path takes. */
@@ -105,18 +143,6 @@ export async function replayPath(path: ModelPath, sut: Sut<AnyStateMachine>): Pr
     throw new PathFailed(sentEvents, cause);
   } finally {
     await sut.stop?.();
-  }
-}
-
-/** Thrown if the system under test behaves differently from the machine that specifies it. */
-export class PathFailed extends Error {
-  /** The events that were sent until the system and the machine first differed. */
-  readonly events: readonly EventObject[];
-  constructor(events: readonly EventObject[], cause: unknown) {
-    const after = events.length === 0 ? 'at the beginning' : `after ${eventsText(events)}`;
-    super(`${after}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
-    this.name = 'PathFailed';
-    this.events = events;
   }
 }
 

@@ -2,13 +2,18 @@
 import * as fc from 'fast-check';
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCounter } from './coverage.js';
+import { type ChildrenOptions, createModel } from './createModel.js';
 import type { PathStep } from './explore.js';
 import { eventsText, stateText } from './formatState.js';
-import { canReceive, MachineModel, type ModelState } from './model.js';
-import { PathFailed, replayPath } from './paths.js';
+import type { Model, ModelState } from './model.js';
+import { PathFailed } from './pathFailed.js';
+import { replayPath } from './paths.js';
 import type { Sut } from './systemUnderTest.js';
+import { hasTimers, replayTimed, type TimedMove, type TimingOptions } from './timedPaths.js';
 
-export interface PropertyTestOptions<M extends AnyStateMachine> {
+export interface PropertyTestOptions<M extends AnyStateMachine>
+  extends TimingOptions,
+    ChildrenOptions {
   /** Generates an event, regardless of the current state. */
   readonly event: fc.Arbitrary<EventFromLogic<M>>;
   /** Creates a fresh system under test. */
@@ -27,43 +32,75 @@ export interface PropertyTestOptions<M extends AnyStateMachine> {
 
 /**
  * Runs the random tests and returns their coverage. Transitions that were never taken are not an
- * error. Rejects with {@link PropertyFailed}.
+ * error. If the machine arms timers, a second series of runs lets time pass. Rejects with
+ * {@link PropertyFailed}.
  */
 export async function propertyTest<M extends AnyStateMachine>(
   machine: M,
   options: PropertyTestOptions<NoInfer<M>>,
 ): Promise<Coverage> {
   const { event, runs = 100, seed = 1, eventsMax = 30 } = options;
-  const model = new MachineModel(machine, options);
-  const counter = new CoverageCounter(model.lines);
+  const model = createModel(machine, options);
+  const counter = new CoverageCounter();
   const states = new Set<string>();
-  const events = fc.array(event, { maxLength: eventsMax, size: 'max' });
-  const property = fc.asyncProperty(events, async (generated) => {
-    const initial = model.initialState();
-    const steps = stepsOf(model, initial, generated as readonly EventObject[]);
-    await replayPath({ initial, steps }, (await options.sut()) as unknown as Sut<AnyStateMachine>);
-    counter.addPath([initial, ...steps]);
-    for (const { snapshot } of [initial, ...steps]) states.add(stateText(snapshot));
-  });
-  const report = await fc.check(property, { numRuns: runs, seed });
-  if (report.failed) {
+  let isTimed = false;
+  const newSut = async () => (await options.sut()) as unknown as Sut<AnyStateMachine>;
+  const count = (path: readonly ModelState[]): void => {
+    isTimed ||= hasTimers(path);
+    counter.addPath(path);
+    for (const { snapshot } of path) states.add(stateText(snapshot));
+  };
+  const search = async <T>(
+    step: fc.Arbitrary<T>,
+    eventsOf: (steps: readonly T[]) => readonly EventObject[],
+    run: (steps: readonly T[]) => Promise<readonly ModelState[]>,
+  ): Promise<void> => {
+    const lists = fc.array(step, { maxLength: eventsMax, size: 'max' });
+    const property = fc.asyncProperty(lists, async (steps) => count(await run(steps)));
+    const report = await fc.check(property, { numRuns: runs, seed });
+    if (!report.failed) return;
     const { counterexample, errorInstance, numShrinks } = report;
-    const shrunkEvents = (counterexample?.[0] ?? []) as readonly EventObject[];
-    throw new PropertyFailed(shrunkEvents, errorInstance, seed, numShrinks);
+    throw new PropertyFailed(eventsOf(counterexample?.[0] ?? []), errorInstance, seed, numShrinks);
+  };
+  const anyEvent = event as fc.Arbitrary<EventObject>;
+  await search(
+    anyEvent,
+    (events) => events,
+    async (events) => {
+      const initial = model.initialState();
+      const steps = stepsOf(model, initial, events);
+      await replayPath({ initial, steps }, await newSut());
+      return [initial, ...steps];
+    },
+  );
+  if (isTimed && options.timing !== false) {
+    await search(
+      timedMoves(anyEvent),
+      (moves) => moves.flatMap((move) => move.event ?? []),
+      async (moves) => replayTimed(model, moves, await newSut(), options),
+    );
   }
-  return counter.result(states.size, true);
+  return counter.result(model.lines, states.size, true);
+}
+
+/** Generates events that come at once or after a wait, and steps in which the next timer fires. */
+function timedMoves(event: fc.Arbitrary<EventObject>): fc.Arbitrary<TimedMove> {
+  return fc.record({
+    event: fc.option(event, { nil: undefined, freq: 3 }),
+    wait: fc.constantFrom(0, 0.5, 1),
+  });
 }
 
 /** Steps the model through `events`. Skips impossible events, and stops at a final state. */
-function stepsOf(model: MachineModel, initial: ModelState, events: readonly EventObject[]) {
+function stepsOf(model: Model, initial: ModelState, events: readonly EventObject[]) {
   const steps: PathStep[] = [];
   for (const event of events) {
     const last = steps.at(-1) ?? initial;
     if (last.snapshot.status !== 'active') break;
     // A timer event is possible only if that timer is the next one due.
     const isNextTimer = last.clock.timers[0]?.event.type === event.type;
-    if (isNextTimer) steps.push({ event, ...model.fireNextTimer(last) });
-    else if (canReceive(event, last.snapshot)) steps.push({ event, ...model.step(last, event) });
+    if (isNextTimer) steps.push({ ...model.fireNextTimer(last), event });
+    else if (model.canReceive(last, event)) steps.push({ ...model.step(last, event), event });
   }
   return steps;
 }

@@ -10,6 +10,8 @@
  *
  * They share these parts:
  * - model.ts steps the machine without side effects, on a model clock.
+ * - actorTreeModel.ts does the same for a machine with its child machines.
+ * - timedPaths.ts repeats paths with waits, to find deadlines that are early, late or missing.
  * - explore.ts searches the states breadth first, so that paths are short.
  * - coverage.ts counts transitions, which the public API calls "lines".
  * - systemUnderTest.ts is the interface that the user implements.
@@ -21,19 +23,19 @@
  *   both.
  *
  * Limits: exploration stops at `limit` states, so a machine with an unbounded context needs
- * `abstract`. Only the first state with a given abstraction is explored further. Invoked actors do
- * not run: the test supplies their done and error events. Events are sent one at a time, so races
- * inside the SUT are not explored.
+ * `abstract`. Only the first state with a given abstraction is explored further. Invoked actors
+ * other than machines do not run: the test supplies their results. Events are sent one at a time, so
+ * races inside the SUT are not explored.
  *
  * This folder also holds `createTestCluster`, a deterministic cluster that can serve as the SUT,
  * and the contract suites for the pluggable interfaces (contracts/).
  */
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
 import { type Coverage, CoverageCounter, coverageText } from './coverage.js';
+import { createModel } from './createModel.js';
 import type { ModelPath } from './explore.js';
 import { eventsText } from './formatState.js';
-import { MachineModel } from './model.js';
-import { type PathOptions, replayPath, selectPaths } from './paths.js';
+import { type PathOptions, replayPath, selectPaths, slowPaths } from './paths.js';
 import type { Sut } from './systemUnderTest.js';
 
 export interface TestPathsOptions<
@@ -56,15 +58,16 @@ export async function testPaths<
   M extends AnyStateMachine,
   const E extends readonly EventFromLogic<M>[],
 >(machine: M, options: TestPathsOptions<NoInfer<M>, E>): Promise<Coverage> {
-  const model = new MachineModel(machine, options);
+  const model = createModel(machine, options);
   const { paths, states, isTruncated } = selectPaths(model, options);
   assertInvariant(paths, (snapshot) => options.invariant?.(snapshot as never) !== false);
-  const counter = new CoverageCounter(model.lines);
+  const counter = new CoverageCounter();
   for (const path of paths) {
     await replayPath(path, (await options.sut()) as unknown as Sut<AnyStateMachine>);
     counter.addPath([path.initial, ...path.steps]);
   }
-  const coverage = counter.result(states, !isTruncated);
+  for (const { test } of slowPaths(model, paths, options)) await test(await options.sut());
+  const coverage = counter.result(model.lines, states, !isTruncated);
   assertCoverage(coverage, options.unreachable ?? {});
   return coverage;
 }

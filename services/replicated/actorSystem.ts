@@ -314,10 +314,10 @@ export class ActorSystem implements SystemHost {
     return member;
   }
 
-  onMicrostep(actor: AnyActorRef, event: EventObject, transitionCount: number): void {
+  onMicrostep(actor: AnyActorRef, event: EventObject, taken: readonly unknown[]): void {
     if (actor !== this.#receiver) return;
     // The first microstep is the event's own. Eventless transitions carry the same event.
-    this.#isHandled = event === this.#delivered && transitionCount > 0;
+    this.#isHandled = event === this.#delivered && taken.length > 0;
     this.#receiver = undefined;
   }
 
