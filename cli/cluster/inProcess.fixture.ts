@@ -8,6 +8,7 @@ import { type Actions, program } from '../program.js';
 import { init } from './init.js';
 import { getKey, setKey } from './keyCommands.js';
 import { changeMembers, listMembers } from './members/member.js';
+import { repairShards } from './shards/repair.js';
 import { changeShards, showShards } from './shards/shards.js';
 import { takeSnapshots } from './snapshot.js';
 import { showStatus } from './status.js';
@@ -26,6 +27,7 @@ const inProcessActions = {
   get: getKey,
   init,
   listMembers,
+  repairShards,
   set: setKey,
   showShards,
   snapshot: takeSnapshots,
