@@ -66,7 +66,8 @@ export class TransactionClients {
     this.#groups = groups;
     const routingTable = new RoutingTable({
       defaultGroup: () => names[0]!,
-      onOwnerUnknown(shard) {
+      onMoved(shard, to) {
+        if (to !== '') return;
         const next = names.indexOf(routingTable.groupOf(shard)) + 1;
         routingTable.learnOwner(shard, names[next % names.length]!);
       },

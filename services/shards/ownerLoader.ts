@@ -1,13 +1,16 @@
-/** Fills the routing table of a client that hosts no group, by asking every group for its shards. */
+/**
+ * Fills a routing table by asking the remote groups for their shards. A redirect names only one
+ * shard, although shards move in ranges, so each redirect to a remote group starts a new load.
+ */
 import type { Clock } from '../../actors/time/clock.js';
-import { RoutingTable } from './routingTable.js';
+import { RoutingTable, type RoutingTableOptions } from './routingTable.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /** Once one group has answered, a load waits this long for the others, in ms. */
 const stragglerWaitMs = 500;
 
-export interface OwnerLoaderOptions {
-  /** Returns the names of the groups. A shard whose owner is unknown is tried at the first. */
+export interface OwnerLoaderOptions extends Pick<RoutingTableOptions, 'hosted' | 'shardCount'> {
+  /** Returns the names of the remote groups. */
   readonly groups: () => readonly string[];
   /** Queries a group's status, and calls `done` once: with undefined if that fails. */
   readonly queryStatus: (group: string, done: (status: ShardStatus | undefined) => void) => void;
@@ -25,9 +28,14 @@ export class OwnerLoader {
 
   constructor(options: OwnerLoaderOptions) {
     this.#options = options;
+    const { hosted = [], shardCount = 0 } = options;
     this.routingTable = new RoutingTable({
-      defaultGroup: () => options.groups()[0]!,
-      onOwnerUnknown: () => this.reload(),
+      hosted,
+      shardCount,
+      defaultGroup: () => hosted[0]?.name ?? options.groups()[0]!,
+      onMoved: (_, to) => {
+        if (!hosted.some(({ name }) => name === to)) this.reload();
+      },
     });
   }
 

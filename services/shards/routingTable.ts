@@ -31,8 +31,11 @@ export interface RoutingTableOptions {
   readonly shardCount?: number;
   /** Returns the group to try for a shard whose owner is unknown. */
   readonly defaultGroup: () => string;
-  /** Called when a group neither owns a shard nor knows its owner. */
-  readonly onOwnerUnknown?: (shard: number) => void;
+  /**
+   * Called when a redirect shows the table to be stale. `to` is empty if the group does not know
+   * the shard's owner.
+   */
+  readonly onMoved?: (shard: number, to: string) => void;
 }
 
 export class RoutingTable {
@@ -114,8 +117,8 @@ export class RoutingTable {
   /** Records what a redirect says about the owner of its shard. */
   learnRedirect({ why, shard, to }: ShardObjection): void {
     if (why !== 'moved') return;
-    if (to === '') this.#options.onOwnerUnknown?.(shard);
-    else this.learnOwner(shard, to);
+    if (to !== '') this.learnOwner(shard, to);
+    this.#options.onMoved?.(shard, to);
   }
 
   learnOwner(shard: number, group: string): void {

@@ -23,10 +23,12 @@
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
-import { RoutingTable } from '../../shards/routingTable.js';
+import { OwnerLoader } from '../../shards/ownerLoader.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
+import { slotCodec } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { runRoleOf } from './keyspaceRuns.js';
@@ -52,9 +54,6 @@ export interface GroupsPortOptions {
   readonly timeoutMs?: number;
 }
 
-/** Minimum time between two searches for a slot's unknown owner, in ms. */
-const fetchIntervalMs = 250;
-
 export class GroupsPort implements CommandPort {
   readonly slots: SlotMap;
   readonly #options: GroupsPortOptions;
@@ -64,18 +63,23 @@ export class GroupsPort implements CommandPort {
     roleOf: runRoleOf,
     execute: (commands, done) => this.#executeRun(commands, done),
   };
-  #nextFetchMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, clock, timeoutMs = 5_000 } = options;
-    const routingTable = new RoutingTable({
-      hosted,
-      shardCount: slotCount,
-      defaultGroup: () => hosted[0]!.name,
-      onOwnerUnknown: () => this.#fetchOwners(),
-    });
     const access = (name: string) =>
       hosted.find((group) => group.name === name)?.port ?? remote(name);
+    const { routingTable } = new OwnerLoader({
+      hosted,
+      shardCount: slotCount,
+      groups(): readonly string[] {
+        const { groups, leaving } = routingTable.plan;
+        const names = Object.keys({ ...groups, ...leaving });
+        return names.filter((name) => !hosted.some((group) => group.name === name));
+      },
+      queryStatus: (name, done) =>
+        access(name).query(slotCodec.statusQuery, (outcome) => done(statusOf(outcome))),
+      clock,
+    });
     this.#routing = new RoutingSupervisor(
       { clock, access },
       (environment) => new SlotRouting({ ...environment, routingTable, hosted, timeoutMs }),
@@ -158,14 +162,11 @@ export class GroupsPort implements CommandPort {
       },
     );
   }
+}
 
-  /** Fetches the remote groups' slots into the routing table, as building the slot map does. */
-  #fetchOwners(): void {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs < this.#nextFetchMs) return;
-    this.#nextFetchMs = nowMs + fetchIntervalMs;
-    this.slots.groups(() => {});
-  }
+function statusOf(outcome: PortOutcome): ShardStatus | undefined {
+  const status = outcome.type === 'done' ? slotCodec.readAnswer(outcome.value) : undefined;
+  return status !== undefined && 'owned' in status ? status : undefined;
 }
 
 type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
@@ -222,11 +223,12 @@ class SingleGroupPath {
     }
     this.#inFlightCount++;
     this.#hosted[0]!.port.execute(command, (outcome) => {
-      this.#inFlightCount--;
       if (isRedirect(outcome)) {
         this.#hasOtherGroups = true;
         this.#redirected.push([command, done]);
       } else done(outcome);
+      // Only now, so that a command that `done` submits cannot overtake the waiting ones.
+      this.#inFlightCount--;
       if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drainToFallback();
     });
   }

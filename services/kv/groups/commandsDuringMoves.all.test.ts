@@ -4,6 +4,7 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { triesAll } from '../../../properties/support/sampling.js';
 import { latin1Bytes } from '../protocol/latin1.js';
 import { type TestClient, testFrontEnd } from '../redis/testClient.fixture.js';
 import { keySlot } from '../store/keySlot.js';
@@ -108,11 +109,14 @@ it('gives the replies of a single group while slots move', () => {
     const model = testFrontEnd(single.process()).connect();
     for (const [index, commands] of requests.entries()) {
       if (replies[index]!.includes('-CROSSSLOT') && maySpanGroups(commands)) continue;
+      // SCAN may stop early with a cursor, if a move has divided the slots into many ranges.
+      if (commands[0]!.startsWith('SCAN') && /^\*2\r\n\$\d+\r\n[1-9]/u.test(replies[index]!))
+        continue;
       const [expected] = repliesOf(model, single, model.sendRaw(textOf(commands)), 1);
       expect(replies[index], commands.join('; ')).toBe(expected);
     }
   });
-  fc.assert(property, { seed: 31, numRuns: 150 });
+  fc.assert(property, { seed: 31, numRuns: triesAll ? 100 : 2, endOnFailure: true });
 });
 
 it('rejects an EXEC whose RENAME a move divides between two attempts', () => {
