@@ -104,6 +104,11 @@ export function isForeignPlan(theirs: ShardConfiguration, ours: ShardConfigurati
   return theirs.epoch !== ours.epoch || !theirIds.some((id) => ourIds.includes(id));
 }
 
+/** Replaces the id. It stays the first field, so that all servers encode the identity alike. */
+export function withId({ id: _, ...rest }: GroupIdentity, id: string | undefined): GroupIdentity {
+  return { id, ...rest };
+}
+
 /** Applies a server's report. A server at its recorded site confirms the servers that have moved. */
 export function withSite(identity: GroupIdentity, report: SiteReport): GroupIdentity {
   const { server, site, isExpected } = report;

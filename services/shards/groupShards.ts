@@ -212,8 +212,9 @@ export class GroupShards {
     const { status } = this.#table;
     const previous = this.#status;
     const fields = Object.keys(status) as (keyof typeof status)[];
+    // The fields keep the constructor's order, so that all servers encode a status alike.
     if (fields.some((field) => status[field] !== previous[field]))
-      this.#status = { ...previous, ...status };
+      this.#status = { ...status, fronts: previous.fronts, leader: previous.leader };
     return verdict === 'followed' ? ({ verdict, status: this.#status } as const) : verdict;
   }
 

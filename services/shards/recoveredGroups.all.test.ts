@@ -121,6 +121,23 @@ describe('a recovered group', () => {
   });
 });
 
+it.each([
+  ['a', 'c'],
+  ['b', 'a'],
+])('recovered group %s resumes when %s is given up, although one is the planner', (name, lost) => {
+  const { cluster } = setUp();
+  const recovered = cluster.group(name);
+  const length = recovered.logLength;
+  moveAndWait(cluster, 0, 'b');
+  cluster.group(lost).stop();
+  recovered.recoverTo(length);
+  cluster.run(2_000);
+  recovered.control({ order: 'plan', event: { type: 'lose', groups: [lost] } });
+  cluster.run(4_000);
+  expectSettled(cluster);
+  expect(sumsOf(cluster).slice(3, 6)).toEqual([1, 1, 1]);
+});
+
 describe('a transaction', () => {
   const parts = ['a', 'b', 'c'].map((group, i) => ({
     group,

@@ -160,9 +160,13 @@ export class RollbackGroup {
   /** Restarts the group from a snapshot of its state. */
   restart(): void {
     this.stop();
+    const statusText = JSON.stringify(this.status);
     const snapshot = [...this.#machine.snapshot()];
     this.#machine = this.#createMachine();
     this.#machine.restore(snapshot);
+    const textOf = ({ transactions: _, ...status }: ShardStatus) => JSON.stringify(status);
+    if (textOf(this.status) !== textOf(JSON.parse(statusText)))
+      throw new Error(`the snapshot of ${this.name} has changed its status`);
     const { clock, notices } = this.#cluster;
     const term = ++this.#term;
     const propose = (command: unknown, onSettled?: (isApplied: boolean) => void) =>

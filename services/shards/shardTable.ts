@@ -32,6 +32,7 @@ import {
   incarnationOf,
   isRecovering,
   plannedIdOf,
+  withId,
   withSite,
 } from './groupIdentity.js';
 import { type PackedArrivals, ShardArrivals } from './incomingMoves.js';
@@ -186,7 +187,7 @@ export class ShardTable {
   applyIdentity(command: IdentityCommand, at: number): ShardVerdict {
     const identity = this.#identity;
     if (command.order === 'identify') {
-      this.#identity = { ...identity, id: identity?.id ?? command.id };
+      this.#identity = withId(identity ?? {}, identity?.id ?? command.id);
     } else if (command.order === 'recovered') {
       this.#beginRecovery(command.id, at);
     } else if (identity === undefined) {
@@ -253,7 +254,7 @@ export class ShardTable {
     if (this.#plan.epoch !== previousPlan.epoch) this.#identity = { id: identity.id };
     if (this.#recovery === undefined) return;
     // The lost entries may include the one that chose the id.
-    this.#identity = { ...this.#identity, id: plannedIdOf(this.#plan, this.#group) ?? identity.id };
+    this.#identity = withId(this.#identity!, plannedIdOf(this.#plan, this.#group) ?? identity.id);
     if (previousPlan.number === 0) this.updateRecovery({ isSettled: false });
   }
 

@@ -116,8 +116,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     if (cached?.[0].plan === plan && cached[0].identity === identity) return cached[1];
     const report = isMember(plan, group.name) ? siteReportOf(group) : undefined;
     const result =
-      report !== undefined &&
-      (isDisplaced(status) || isDisplaced({ identity: withSite(identity ?? {}, report) }));
+      report !== undefined && isDisplaced({ identity: withSite(identity ?? {}, report) });
     this.#displacements.set(group, [status, result]);
     return result;
   }
@@ -222,11 +221,14 @@ function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
   return { server, site: siteOf(advertised, startup.listen), isExpected, epoch: plan.epoch };
 }
 
-/** Returns the address on which a server listens, with its advertised host in place of a wildcard. */
-function siteOf(advertised: string, listen: string | undefined): string {
-  const bound = parseAddress(listen ?? advertised);
-  if (bound === undefined) return advertised;
+/**
+ * Returns the address on which a server listens. The advertised host replaces a wildcard, and also
+ * counts if it is a name, because the IP address behind a name may change with every start.
+ */
+export function siteOf(advertised: string, listen: string | undefined): string {
+  const [named, bound] = [parseAddress(advertised), parseAddress(listen ?? advertised)];
+  if (named === undefined || bound === undefined) return advertised;
   const isWildcard = bound.host === '0.0.0.0' || bound.host === '::';
-  const { host } = (isWildcard ? parseAddress(advertised) : undefined) ?? bound;
-  return formatAddress({ host, port: bound.port });
+  const isName = !/^[\d.]+$|:/u.test(named.host);
+  return formatAddress({ host: isWildcard || isName ? named.host : bound.host, port: bound.port });
 }
