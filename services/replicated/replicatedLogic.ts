@@ -33,7 +33,7 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
-import { historyStateIds, observersOf } from '../../machines/xstateInternals.js';
+import { historyStateIds } from '../../machines/xstateInternals.js';
 import type { OperatorCommand } from './activities/systemCommand.js';
 import {
   type ActorConnection,
@@ -53,6 +53,14 @@ import {
   unpackError,
   withChildViews,
 } from './packing/packedState.js';
+import {
+  type ActorSelf,
+  failureUpdate,
+  ProxyActors,
+  type ProxyUpdate,
+  reportRejection,
+  withoutError,
+} from './proxyLogic.js';
 import { type EventBatch, rejectionOf, SendQueue } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
 import {
@@ -149,29 +157,12 @@ export interface ReplicatedLogicOptions {
   readonly clock?: Clock;
 }
 
-/**
- * Events that the proxy sends to its own actor. The `xstate.` prefix keeps them from clashing with
- * the user's event types.
- */
-type InternalEvent =
-  | { readonly type: 'xstate.replicated.updated'; readonly update: InstanceUpdate }
-  | {
-      readonly type: 'xstate.replicated.refused';
-      readonly event: EventObject;
-      readonly error: Error;
-    }
-  | { readonly type: 'xstate.replicated.lost'; readonly error: Error }
-  | { readonly type: 'xstate.replicated.ended'; readonly snapshot: AnyMachineSnapshot }
-  | { readonly type: 'xstate.stop' };
-
 /** Creates the actor logic for one instance. Any number of actors may share it. */
 export function replicatedLogic<M extends AnyStateMachine>(
   options: ReplicatedLogicOptions,
 ): ReplicatedLogic<M> {
   return new InstanceProxy(options).logic() as unknown as ReplicatedLogic<M>;
 }
-
-type ActorSelf = AnyActorScope['self'];
 
 /**
  * How long a command waits for feature level 4, and how often it is retried meanwhile, in ms. A new
@@ -183,11 +174,6 @@ const featureLevelRetryMs = 250;
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
-  /**
-   * The subscription of each actor. They are kept per actor because several actors may share this
-   * logic, and React restarts an actor when its component remounts.
-   */
-  readonly #subscriptions = new WeakMap<ActorSelf, Unsubscribe>();
   readonly #sendQueues = new WeakMap<ActorSelf, SendQueue>();
   /** How far the log's time was ahead of this process's clock at the latest result, in ms. */
   #clockOffsetMs = 0;
@@ -201,15 +187,19 @@ class InstanceProxy {
 
   logic() {
     const { machine } = this.#options;
+    const actors = new ProxyActors({
+      follow: (self, onUpdate) => this.#follow(self, onUpdate),
+      send: (self, event) => this.#sendQueueOf(self).send(event),
+      drain: (self, last, done) => this.#drain(self, last, done),
+    });
     return {
       config: machine.config,
       implementations: machine.implementations,
-      transition: (snapshot: AnyMachineSnapshot, event: EventObject, scope: AnyActorScope) =>
-        this.#transition(snapshot, event as InternalEvent | EventObject, scope),
+      transition: actors.transition.bind(actors),
       getInitialSnapshot: (_: unknown, input: unknown) => this.#initialSnapshot(input),
       // XState calls `start` with a snapshot and a scope. Users call it with options.
       start: (options?: object, scope?: AnyActorScope) =>
-        scope?.self === undefined ? this.#begin(options) : this.#startActor(scope.self),
+        scope?.self === undefined ? this.#begin(options) : actors.start(scope.self),
       getPersistedSnapshot: (snapshot: AnyMachineSnapshot) => toPersistedSnapshot(snapshot),
       // A snapshot from `read` is already resolved; a persisted one must be unpacked.
       restoreSnapshot: (state: object) =>
@@ -268,65 +258,29 @@ class InstanceProxy {
     return this.#resolveServerState(result.snapshot, result);
   }
 
-  #transition(
-    snapshot: AnyMachineSnapshot,
-    event: InternalEvent | EventObject,
-    scope: AnyActorScope,
-  ): AnyMachineSnapshot {
-    const internalEvent = event as InternalEvent;
-    switch (internalEvent.type) {
-      case 'xstate.replicated.updated':
-        return this.#applyUpdate(snapshot, internalEvent.update, scope);
-      case 'xstate.replicated.refused':
-        emitLater(scope, { ...internalEvent, type: '@rejected' });
-        return snapshot;
-      case 'xstate.replicated.lost': {
-        const failed = { ...snapshot, status: 'error', error: internalEvent.error };
-        return this.#end(snapshot, failed as never, scope);
-      }
-      case 'xstate.replicated.ended':
-        if (internalEvent.snapshot.status === 'error') suppressUnhandledError(scope.self);
-        return internalEvent.snapshot;
-      case 'xstate.stop':
-        this.#unsubscribe(scope.self);
-        return { ...snapshot, status: 'stopped' } as never;
-      default:
-        this.#send(event, scope.self);
-        return snapshot;
-    }
-  }
-
-  #applyUpdate(
-    before: AnyMachineSnapshot,
-    update: InstanceUpdate,
-    scope: AnyActorScope,
-  ): AnyMachineSnapshot {
+  #toProxyUpdate(update: InstanceUpdate): ProxyUpdate {
     const { state, emitted, rejected, isCompacted } = update;
-    if (isCompacted === true) emitLater(scope, { type: '@compacted' });
-    for (const event of emitted) emitLater(scope, event);
-    if (rejected !== undefined) emitLater(scope, { ...rejected, type: '@rejected' });
-    const after =
-      state === undefined ? this.#removedSnapshot(before) : this.#resolveServerState(state, update);
-    return after.status === 'active' ? after : this.#end(before, after, scope);
+    return {
+      emitted: [
+        ...(isCompacted === true ? [{ type: '@compacted' }] : []),
+        ...emitted,
+        ...(rejected === undefined ? [] : [{ ...rejected, type: '@rejected' }]),
+      ],
+      snapshot: (before) =>
+        state === undefined
+          ? this.#removedSnapshot(before)
+          : this.#resolveServerState(state, update),
+    };
   }
 
-  /**
-   * Ends the actor with the snapshot `last` once its events have their outcomes. It cannot end
-   * sooner, because XState removes the listeners for `@rejected` from an actor that has ended.
-   */
-  #end(before: AnyMachineSnapshot, last: AnyMachineSnapshot, { self }: AnyActorScope) {
-    this.#unsubscribe(self);
+  /** Rejects the queued events of an actor that ends, and waits for those in flight. */
+  #drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean {
     const queue = this.#sendQueues.get(self);
-    if (queue === undefined || queue.isIdle) {
-      if (last.status === 'error') suppressUnhandledError(self);
-      return last;
-    }
+    if (queue === undefined || queue.isIdle) return false;
     const { hosted, key } = this.#options;
     const { error = rejectionOf({ error: finalMessage(addressOf(hosted.name, key)) }) } = last;
-    queue.close(error as Error, () =>
-      sendIfActive(self, { type: 'xstate.replicated.ended', snapshot: last }),
-    );
-    return before;
+    queue.close(error as Error, done);
+    return true;
   }
 
   /**
@@ -338,14 +292,6 @@ class InstanceProxy {
       `${hosted.name}/${key} was removed before this actor saw its final state`,
     );
     return { ...before, status: 'error', error } as never;
-  }
-
-  #send(event: EventObject, self: ActorSelf): void {
-    try {
-      this.#sendQueueOf(self).send(event);
-    } catch (error) {
-      reportRejection(self, event, error);
-    }
   }
 
   #sendQueueOf(self: ActorSelf): SendQueue {
@@ -419,34 +365,25 @@ class InstanceProxy {
     return result;
   }
 
-  #startActor(self: ActorSelf): void {
-    this.#unsubscribe(self);
+  #follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void): Unsubscribe {
     const { connection } = this.#options;
     const subscriber: Subscriber = {
       onUpdate: (update) => {
         // Ignore older updates: a lagging server may still report a failure that `retry` or
         // `forget` has already resolved.
-        if (update.version < this.#versionMin) return;
-        self.send({ type: 'xstate.replicated.updated', update } as never);
+        if (update.version >= this.#versionMin) onUpdate(this.#toProxyUpdate(update));
       },
-      onStopped: (error) => self.send({ type: 'xstate.replicated.lost', error } as never),
+      onStopped: (error) => onUpdate(failureUpdate(error)),
     };
-    this.#subscriptions.set(
-      self,
-      subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber),
-    );
+    const cancel = subscribeToInstance(connection, this.#instanceQuery(), this.#clock, subscriber);
     const { input } = (self as AnyActor).options;
-    if (input === undefined) return;
+    if (input === undefined) return cancel;
     try {
       this.#sendQueueOf(self).start(JSON.parse(JSON.stringify(pack(input, 'input'))) as Packed);
     } catch (error) {
       subscriber.onStopped(error as RaftError);
     }
-  }
-
-  #unsubscribe(self: ActorSelf): void {
-    this.#subscriptions.get(self)?.();
-    this.#subscriptions.delete(self);
+    return cancel;
   }
 
   #instanceQuery() {
@@ -507,10 +444,6 @@ class InstanceProxy {
   }
 }
 
-function emitLater(scope: AnyActorScope, event: EventObject): void {
-  scope.defer(() => scope.emit(event as never));
-}
-
 /**
  * Emitted when the actor has missed some changes and has skipped ahead to the instance's latest
  * state.
@@ -527,34 +460,6 @@ export interface RejectedEvent {
   readonly type: '@rejected';
   readonly event: EventObject;
   readonly error: Error;
-}
-
-/** Sends an internal event, unless the actor has stopped or ended and so has no listeners. */
-function sendIfActive(self: ActorSelf, event: InternalEvent): void {
-  if (self.getSnapshot().status === 'active') self.send(event as never);
-}
-
-function reportRejection(self: ActorSelf, event: EventObject, error: unknown): void {
-  sendIfActive(self, { type: 'xstate.replicated.refused', event, error: error as Error });
-}
-
-/**
- * Gives every observer a no-op error handler. XState rethrows unobserved errors globally, so a
- * deliberately stopped connection or a failed instance would crash every process that watches it.
- */
-function suppressUnhandledError(self: AnyActorScope['self']): void {
-  self.subscribe({ error: () => {} });
-  for (const observer of observersOf(self)) observer.error ??= () => {};
-}
-
-/**
- * Turns an error snapshot into an active snapshot, because the instance may have been retried since
- * the snapshot was taken. If the instance is still failed, the subscription reports the failure
- * once the actor's observers are attached.
- */
-function withoutError<S extends object>(snapshot: S): S {
-  const { status } = snapshot as { readonly status?: string };
-  return status === 'error' ? { ...snapshot, status: 'active', error: undefined } : snapshot;
 }
 
 /** The shape of XState's persisted snapshots. */
