@@ -80,8 +80,23 @@ export function withStampCheck<M extends GroupStateMachine>(
       [own, ownStamp] = [{ id, epoch }, stampOf(id, epoch)];
     return ownStamp.every((byte, offset) => byte === request[offset]);
   };
+  /** Returns the request without its stamp, or undefined if the stamp is wrong. */
+  const unstamped = (request: Uint8Array): Uint8Array | undefined => {
+    if (request[0] !== stampOpcode) return request;
+    return isAddressedHere(request) ? request.subarray(stampBytes) : undefined;
+  };
+  const { slicing } = stateMachine;
   return {
     ...stateMachine,
+    slicing:
+      slicing &&
+      ({
+        prepare: (command, index, at) => slicing.prepare(command && unstamped(command), index, at),
+        read(request, entry) {
+          const read = unstamped(request);
+          return read && slicing.read(read, entry);
+        },
+      } satisfies GroupStateMachine['slicing']),
     apply(command: Uint8Array, entry: AppliedEntry): Reply {
       if (command[0] !== stampOpcode) return stateMachine.apply(command, entry);
       if (isAddressedHere(command)) return stateMachine.apply(command.subarray(stampBytes), entry);
