@@ -28,7 +28,7 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
-import { slotCodec } from '../store/slots.js';
+import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { runRoleOf } from './keyspaceRuns.js';
@@ -63,6 +63,7 @@ export class GroupsPort implements CommandPort {
     roleOf: runRoleOf,
     execute: (commands, done) => this.#executeRun(commands, done),
   };
+  readonly #routingTable: RoutingTable;
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, clock, timeoutMs = 5_000 } = options;
@@ -85,6 +86,7 @@ export class GroupsPort implements CommandPort {
       (environment) => new SlotRouting({ ...environment, routingTable, hosted, timeoutMs }),
     );
     this.#options = options;
+    this.#routingTable = routingTable;
     this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
       this.routeCommand(command, done),
     );
@@ -102,6 +104,13 @@ export class GroupsPort implements CommandPort {
       else done(outcome);
     };
     this.#options.hosted[0]!.port.query(query, onOutcome, whenRoom);
+  }
+
+  peek(query: Uint8Array): Uint8Array | undefined {
+    const slots = slotsOf(query);
+    const ownsSlots = ({ name }: HostedGroup) =>
+      slots !== 'all' && slots.every((slot) => this.#routingTable.groupOf(slot) === name);
+    return this.#options.hosted.find(ownsSlots)?.port.peek?.(query).value;
   }
 
   status(): Readonly<Record<string, string | number>> {

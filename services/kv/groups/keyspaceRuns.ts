@@ -1,6 +1,6 @@
 /**
  * Runs a part of a pipeline in which writes alternate with reads of the whole keyspace (DBSIZE,
- * RANDOMKEY, SCAN), in one round trip.
+ * RANDOMKEY, SCAN, KEYS), in one round trip.
  *
  * Such a read must see the writes before it and none after it, in every group. So each group gets
  * one batch with its share of the commands in order, and a read has a part in each batch. If a
@@ -106,6 +106,7 @@ const keyspaceReadOpcodes = new Set<number>([
   operation.count,
   operation.countSlots,
   operation.randomKey,
+  operation.keys,
   operation.scan,
 ]);
 

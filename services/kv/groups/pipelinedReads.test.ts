@@ -1,5 +1,6 @@
 /** Round trips of pipelines that alternate between writes and reads. */
 import { describe, expect, it } from 'vitest';
+import { redisCommands } from '../redis/commands/commandTable.js';
 import { testFrontEnd } from '../redis/testClient.fixture.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
@@ -20,30 +21,40 @@ function runPairs(groupCount: number, read: string) {
   return { roundTrips, replies };
 }
 
-const readsOfKeys = ['GET', 'MGET', 'STRLEN', 'EXISTS', 'TOUCH', 'TYPE', 'TTL', 'GETEX']
-  .map((name) => `${name} k`)
-  .concat('GETRANGE k 0 -1', 'SUBSTR k 1 2');
-const readsOfAllKeys = ['DBSIZE', 'RANDOMKEY', 'SCAN 0', 'CLUSTER COUNTKEYSINSLOT 1'];
+const sampleArguments: Readonly<Record<string, string>> = {
+  getrange: 'k 0 -1',
+  substr: 'k 1 2',
+  keys: '*',
+  scan: '0',
+  'cluster|countkeysinslot': '1',
+  'cluster|getkeysinslot': '1 10',
+};
+
+/** Every command of the table that only reads keys, and further cases. */
+const reads = redisCommands
+  .flatMap((command) => [command, ...(command.subcommands ?? [])])
+  .filter(({ flags, name }) => flags.includes('readonly') || name === 'watch')
+  .map(({ name, arity }) => {
+    const words = name.replace('|', ' ');
+    return arity === 1 ? words : `${words} ${sampleArguments[name] ?? 'k'}`;
+  })
+  .concat('scan 0 count 50000', `get ${'long'.repeat(100)}`);
 
 describe('a read behind a write', () => {
-  it.each([...readsOfKeys, ...readsOfAllKeys])('joins it in the log of one group: %s', (read) => {
+  it('is tried for all commands that read', () => {
+    expect(reads).toEqual(expect.arrayContaining(['get k', 'keys *', 'watch k', 'dbsize']));
+  });
+
+  it.each(reads)('joins it in the log of one group: %s', (read) => {
     expect(runPairs(1, read).roundTrips).toBeLessThan(10);
   });
 
-  it.each([...readsOfKeys, ...readsOfAllKeys])('joins it with several groups: %s', (read) => {
+  it.each(reads)('joins it with several groups: %s', (read) => {
     expect(runPairs(2, read).roundTrips).toBeLessThan(10);
   });
 
   it.each([1, 2])('sees that write and no later one, with %d groups', (groupCount) => {
     const values = runPairs(groupCount, 'GETRANGE k 1 -1').replies.match(/^\d+/gm);
     expect(values).toEqual(Array.from({ length: pairCount }, (_, n) => String(n)));
-  });
-
-  it.each([
-    [1, 'KEYS *'],
-    [1, 'SCAN 0 COUNT 5000'],
-    [2, 'KEYS *'],
-  ])('waits if it is costly: %d, %s', (groupCount, read) => {
-    expect(runPairs(groupCount, read).roundTrips).toBeGreaterThanOrEqual(pairCount);
   });
 });
