@@ -1,6 +1,7 @@
 /** The contract that a state machine implements so that its state can be sharded across groups. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Shards } from './shardRanges.js';
+import type { ShardSlicing } from './shardSlicing.js';
 
 /** A redirect: the reason why this group cannot serve a command or query now. */
 export interface ShardObjection {
@@ -99,6 +100,8 @@ export interface Shardable<C, R, Q = never, A = never>
    * ShardElsewhere} is thrown.
    */
   refusal?(objection: ShardObjection): R & A;
+  /** @internal Only the key-value store provides it. */
+  readonly shardSlicing?: ShardSlicing<C, R>;
 }
 
 /**

@@ -22,6 +22,7 @@
  * - `shardController.ts`, `nextConfiguration.ts`: the plan and its transitions.
  * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
  * - `destinations.ts`, `moveRateLimit.ts`, `moveWindow.ts`: when a move may start, and its size.
+ * - `shardedSlicing.ts`: predicts the work of a long entry, so that it can run in slices.
  * - `shardedWatches.ts`: ends the watches of shards that leave.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
  * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
@@ -54,6 +55,7 @@ import {
   type ShardObjection,
 } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
+import type { ShardSlicing } from '../shardable/shardSlicing.js';
 import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
@@ -65,6 +67,7 @@ import { PlanExchange, type ShardNeighbours } from './planExchange.js';
 import { Rebalancer } from './rebalancer.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
+import { ShardedSlicing } from './shardedSlicing.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 import { ShardedWatches } from './shardedWatches.js';
 import { ShardMover } from './shardMover.js';
@@ -251,10 +254,8 @@ class Sharded<C, R, Q, A> {
       apply: (command, entry) => this.#apply(command, entry),
       query: (query) => this.#query(query),
       ...(machine.watch && { watch: (query, answer, fail) => this.#watch(query, answer, fail) }),
-      tick: (at, index) => {
-        if (index !== undefined) this.#shardChanges?.beginEntry(index);
-        machine.tick?.(at, index);
-      },
+      tick: (at, index) => this.#tick(at, index),
+      ...(machine.shardSlicing && { slicing: this.#createSlicing(machine.shardSlicing) }),
       snapshot: () => withMetadata(this.#packMetadata(), machine.snapshot()),
       restore: (chunks) => {
         const restoring = this.#beginRestore();
@@ -288,6 +289,25 @@ class Sharded<C, R, Q, A> {
       },
       shardStatus: () => this.#metadata.status,
     };
+  }
+
+  #tick(at: number, index: number | undefined): void {
+    if (index !== undefined) this.#shardChanges?.beginEntry(index);
+    this.#machine.tick?.(at, index);
+  }
+
+  #createSlicing(machine: ShardSlicing<C, R>): ShardedSlicing<C, R> {
+    return new ShardedSlicing({
+      machine,
+      codec: this.#codec,
+      isRedirected: (request, isQuery) =>
+        !this.#servesAllShards &&
+        this.#redirectFor(this.#machine.shardsOf(request), isQuery) !== undefined,
+      tick: (at, index) => this.#tick(at, index),
+      arrivals: () => this.#metadata.pack().sources,
+      hasLocks: () => this.#transactions.locks.size > 0,
+      transactions: () => this.#transactions.pack(),
+    });
   }
 
   #createMetadata(packed?: ConstructorParameters<typeof GroupShards>[2]): GroupShards {

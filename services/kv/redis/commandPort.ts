@@ -22,6 +22,11 @@ export interface CommandPort {
     whenRoom?: (run: () => void) => void,
   ): void;
   /**
+   * Evaluates a query on this process's state, which may be stale. Returns undefined unless one
+   * hosted group has all its keys.
+   */
+  peek?(query: Uint8Array): Uint8Array | undefined;
+  /**
    * Fields for INFO: id, role, leader, term, commit index and so on. `keys` and `expires`, if
    * present, also fill its Keyspace section.
    */

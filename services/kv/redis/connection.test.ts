@@ -68,7 +68,7 @@ function setUp(limits: Partial<RedisLimits> = {}) {
 
 const get = encodeWords(['GET', 'a']);
 /** A read too long to go through the log, so it waits for earlier writes. */
-const longGet = encodeWords(['GET', 'x'.repeat(300)]);
+const longGet = encodeWords(['GET', 'x'.repeat(5_000)]);
 const set = (value: string) => encodeWords(['SET', 'a', value]);
 const kinds = (calls: readonly Call[]) =>
   calls.map((call) => (call.isWrite ? 'write' : 'read')).join(' ');

@@ -110,7 +110,11 @@ describe('commands whose replies may be long', () => {
     const pending: ((outcome: PortOutcome) => void)[] = [];
     const execute = (_command: Uint8Array, done: (outcome: PortOutcome) => void) =>
       pending.push(done);
-    const pipeline = new Pipeline({ execute } as unknown as CommandPort, () => {}, bytesMax);
+    const pipeline = new Pipeline(
+      { execute, wallMs: () => 0 } as unknown as CommandPort,
+      () => {},
+      bytesMax,
+    );
     const command = encodeCommand(operation.getAndRemove, 0, latin1Bytes('key'));
     for (let i = 0; i < count; i++)
       pipeline.enqueueCommand(true, command, { protocol: 2, isSilent: false });
@@ -149,7 +153,7 @@ it('submits FLUSHALL alone, and DBSIZE of several groups only after earlier requ
   const submit = (command: Uint8Array, done: (outcome: PortOutcome) => void) =>
     pending.push([Object.entries(operation).find(([, code]) => code === command[0])![0], done]);
   const pipeline = new Pipeline(
-    { execute: submit, query: submit, isSharded: true } as unknown as CommandPort,
+    { execute: submit, query: submit, wallMs: () => 0, isSharded: true } as unknown as CommandPort,
     () => {},
   );
   const { set, clear, count, get } = operation;

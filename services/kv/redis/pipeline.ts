@@ -13,12 +13,19 @@
 
 import { clusterDown } from '../protocol/errors.js';
 import type { Reply } from '../protocol/reply.js';
-import { isExclusive, mayBeLogged } from '../store/kvCommand.js';
+import {
+  examinesManyKeys,
+  isExclusive,
+  loggedQueryBytesMax,
+  mayBeLogged,
+  operation,
+} from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter, RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
+import { WatchPlacement } from './watchPlacement.js';
 
 /**
  * Maximum number of consecutive reads that are sent through the log to keep them in order behind a
@@ -28,6 +35,12 @@ const loggedReadsMax = 16;
 
 /** Maximum number of commands in a run. */
 const runLengthMax = 128;
+
+/**
+ * KEYS and a long SCAN join a run while this process has at most this many keys. Every server
+ * executes a run, and beyond that size such a read costs more than the round trip that it saves.
+ */
+const runKeysMax = 4_096;
 
 export class Pipeline {
   readonly #port: CommandPort;
@@ -72,6 +85,9 @@ export class Pipeline {
     },
   });
   readonly #replyWindow: ReplyWindow;
+  readonly #watchPlacement: WatchPlacement;
+  /** The number of WATCH commands in flight that go through the log. */
+  #loggedWatchCount = 0;
 
   /**
    * `onReady` is called when `isReady` may have become true. While the queue holds `bytesMax` bytes
@@ -89,6 +105,7 @@ export class Pipeline {
     this.#onReady = onReady;
     this.#bytesMax = bytesMax;
     this.#replyWindow = new ReplyWindow(bytesMax);
+    this.#watchPlacement = new WatchPlacement(port);
   }
 
   /** Number of requests whose replies have not been written. */
@@ -190,6 +207,7 @@ export class Pipeline {
       isOutcomeUnknown: false,
       produceReply: undefined,
       mayHaveLongReply: false,
+      isLoggedWatch: false,
       size: (command ?? reply)!.length,
       version: format.protocol,
       isSilent: format.isSilent,
@@ -233,9 +251,13 @@ export class Pipeline {
       return true;
     if (this.#inFlightCount === 0) return false;
     if (this.#isExclusive || isExclusive(command)) return true;
+    // EXEC needs the versions that WATCH returns.
+    if (this.#loggedWatchCount > 0 && request.hooks?.beforeSubmit !== undefined) return true;
     if (isWrite === this.#isWriting) return false;
     if (isWrite || this.#loggedReadCount >= loggedReadsMax) return true;
-    return !mayBeLogged(command, this.#port.isSharded !== true);
+    if (command[0] !== operation.versions)
+      return !mayBeLogged(command, this.#port.isSharded !== true);
+    return command.length > loggedQueryBytesMax || !this.#watchPlacement.mayBeLogged(command);
   }
 
   #submit(request: PendingRequest, command: Uint8Array): void {
@@ -249,6 +271,9 @@ export class Pipeline {
       request.query = command;
       return this.#readOrder.add(request);
     }
+    if (request.isWrite) this.#watchPlacement.onWrite(command);
+    request.isLoggedWatch = command[0] === operation.versions;
+    if (request.isLoggedWatch) this.#loggedWatchCount++;
     request.mayHaveLongReply = mayHaveLongReply(command);
     if (request.mayHaveLongReply) this.#replyWindow.onSubmit();
     this.#port.execute(command, (outcome) => {
@@ -267,17 +292,23 @@ export class Pipeline {
       return false;
     const run: PendingRequest[] = [];
     let readCount = 0;
+    let keyCount: number | undefined;
     for (let next: PendingRequest | undefined = first; next !== undefined; next = next.next) {
       const { command, isWrite, hooks }: PendingRequest = next;
       if (command === undefined) continue;
       readCount = isWrite ? 0 : readCount + 1;
       if (readCount > loggedReadsMax || run.length === runLengthMax) break;
       if (hooks?.beforeSubmit !== undefined || runs.roleOf(command) === 'none') break;
+      if (examinesManyKeys(command)) keyCount ??= Number(this.#port.status().keys ?? 0);
+      if (keyCount !== undefined && keyCount > runKeysMax) break;
       run.push(next);
     }
     if (!run.some(({ isWrite }) => isWrite)) return false;
     const commands = run.map(({ command }) => command!);
-    for (const request of run) request.command = undefined;
+    for (const request of run) {
+      if (request.isWrite) this.#watchPlacement.onWrite(request.command!);
+      request.command = undefined;
+    }
     this.#nextToSubmit = run.at(-1)!.next;
     this.#inFlightCount = run.length;
     this.#isExclusive = true;
@@ -320,7 +351,8 @@ export class Pipeline {
   }
 
   #settle(request: PendingRequest, outcome: PortOutcome): void {
-    this.#inFlightCount--;
+    if (--this.#inFlightCount === 0) this.#watchPlacement.onIdle();
+    if (request.isLoggedWatch) this.#loggedWatchCount--;
     if (outcome.type === 'done') {
       request.reply = outcome.value;
     } else if (outcome.error !== undefined) {
@@ -334,14 +366,15 @@ export class Pipeline {
       if (request.next !== undefined) this.#truncateFrom(request.next);
     }
     if (request.hooks !== undefined && request.reply !== undefined) {
-      request.reply = request.hooks.transformReply(request.reply);
+      request.reply = request.hooks.transformReply(request.reply, request.isLoggedWatch);
     }
     const replyBytes = request.reply?.length ?? 0;
     if (request.mayHaveLongReply) this.#replyWindow.onReply(replyBytes);
     request.size += replyBytes;
     this.#byteCount += replyBytes;
     if (request === this.#head) this.#onReady();
-    if (this.#inFlightCount === 0 || request.mayHaveLongReply) this.#submitQueued();
+    if (this.#inFlightCount === 0 || request.mayHaveLongReply || request.isLoggedWatch)
+      this.#submitQueued();
   }
 
   /** Drops `first` and all requests after it. */
@@ -381,6 +414,7 @@ interface PendingRequest extends OrderedRead<PendingRequest> {
   produceReply: (() => void) | undefined;
   /** Whether the request went through the log and may have a long reply. */
   mayHaveLongReply: boolean;
+  isLoggedWatch: boolean;
   /** Bytes held by the command and its reply. */
   size: number;
   readonly version: RespVersion;

@@ -42,6 +42,7 @@ export function mayHaveLongReply(command: Uint8Array): boolean {
     case operation.getAll:
     case operation.getRange:
     case operation.scan:
+    case operation.keys:
     case operation.randomKey:
       return true;
     default:

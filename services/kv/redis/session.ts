@@ -21,7 +21,7 @@ export interface CommandHooks {
    * Converts the cluster's reply into the client's reply. If the cluster did not reply, this
    * function receives an error reply instead.
    */
-  readonly transformReply: (reply: Reply) => Reply;
+  readonly transformReply: (reply: Reply, isLoggedWatch?: boolean) => Reply;
 }
 
 /** A connection, as seen by the running command. */

@@ -114,6 +114,8 @@ export class QueuedTransaction {
  * changed.
  */
 const unknownVersion = Number.MAX_SAFE_INTEGER;
+/** Like `unknownVersion`, but no later WATCH replaces it. */
+const changedVersion = unknownVersion - 1;
 
 /** The keys that a client watches. */
 export class WatchedKeys {
@@ -131,15 +133,17 @@ export class WatchedKeys {
 
   /** Marks every key as changed. Called when too many keys are watched. */
   invalidateAll(): void {
-    for (const watched of this.#keys.values()) watched.version = unknownVersion;
+    for (const watched of this.#keys.values()) watched.version = changedVersion;
   }
 
   /**
    * Starts watching the keys of a request. Returns a callback, which must receive the store's reply
-   * with the versions of those keys. A key that is already watched keeps its first version.
+   * with the versions of those keys. A key that is already watched keeps its first version. If the
+   * WATCH went through the log, a missing key without a version counts as changed, because its
+   * creation would go unnoticed.
    */
-  add(request: Request): (versions: Reply) => void {
-    const keysAwaitingVersion: (WatchedKey | undefined)[] = [];
+  add(request: Request): (versions: Reply, isLogged?: boolean) => void {
+    const keysAwaitingVersion: WatchedKey[] = [];
     for (let index = 1; index < request.count; index++) {
       const name = latin1(request.bytes, request.starts[index], request.ends[index]);
       const existing = this.#keys.get(name);
@@ -147,18 +151,19 @@ export class WatchedKeys {
         key: argument(request, index).slice(),
         version: unknownVersion,
       };
-      keysAwaitingVersion.push(watched.version === unknownVersion ? watched : undefined);
+      keysAwaitingVersion.push(watched);
       if (existing !== undefined) continue;
       this.#keys.set(name, watched);
       this.length += watchedBytes(watched.key);
     }
-    return (versions) => {
+    return (versions, isLogged = false) => {
       if (versions[0] !== replyType.array) return;
       const reader = new FieldReader(versions, 1);
       for (const watched of keysAwaitingVersion) {
         reader.next();
         const version = Number(latin1(versions, reader.start + 1, reader.end));
-        if (watched !== undefined) watched.version = version;
+        if (watched.version !== unknownVersion) continue;
+        watched.version = isLogged && version === 0 ? changedVersion : version;
       }
     };
   }

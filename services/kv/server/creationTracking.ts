@@ -9,19 +9,23 @@
  * prevents a downgrade.
  */
 import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { Slicing } from '../../../actors/applying/slicing.js';
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import { creationTrackingLevel } from '../../../actors/transport/handshake.js';
 import { type ProposedEntry, proposal } from '../../../machines/entry.js';
 import type { Reply } from '../protocol/reply.js';
-import { encodeCommand, operation } from '../store/kvCommand.js';
+import { watchOutlook } from '../redis/watchPlacement.js';
+import { encodeCommand, operation, versionsFlag } from '../store/kvCommand.js';
 import type { KvStateMachine } from '../store/kvStore.js';
 import { encodeRedirect, slotsOf } from '../store/slots.js';
 
-export type GroupStateMachine = StateMachine<Uint8Array, Reply, Uint8Array, Reply>;
+export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8Array, Reply> {
+  readonly slicing?: Slicing<Uint8Array, Reply> | undefined;
+}
 
 export interface CreationTrackingOptions {
   readonly group: string;
-  readonly store: Pick<KvStateMachine, 'needsCreationTracking'>;
+  readonly store: Pick<KvStateMachine, 'needsCreationTracking' | 'recordsCreations'>;
   /**
    * Appends an entry to the log and returns true, or returns false if the entry is rejected. Calls
    * `onSettled` only for an appended entry.
@@ -51,6 +55,12 @@ export function withCreationTracking<M extends GroupStateMachine>(
       };
     },
     query(query: Uint8Array) {
+      if (query[0] === operation.versions && query[1] === versionsFlag.outlook) {
+        if (store.recordsCreations()) return watchOutlook.creationsRecorded;
+        return store.needsCreationTracking(query)
+          ? watchOutlook.keyMissing
+          : watchOutlook.keysExist;
+      }
       if (!store.needsCreationTracking(query) || hasOlderServer())
         return stateMachine.query!(query);
       if (leaderContext !== undefined && !isProposed) {

@@ -20,6 +20,14 @@ export class ExpiryQueue<T extends Expiring> {
     return this.#heap[0];
   }
 
+  /** Counts the members that have expired by `now`, but stops at `countMax`. */
+  countExpired(now: number, countMax: number, index = 0): number {
+    const member = this.#heap[index];
+    if (countMax <= 0 || member === undefined || member.expiresAt > now) return 0;
+    const count = 1 + this.countExpired(now, countMax - 1, 2 * index + 1);
+    return count + this.countExpired(now, countMax - count, 2 * index + 2);
+  }
+
   add(member: T): void {
     this.#heap.push(member);
     this.#siftUp(member, this.#heap.length - 1);

@@ -22,7 +22,7 @@ export class Keyspace {
    * `trackCreations` has been applied.
    */
   creations: KeyCreations | undefined;
-  #regions = emptyRegions();
+  #regions: (Region | undefined)[];
   #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
   #nowMs = 0;
@@ -35,6 +35,12 @@ export class Keyspace {
    */
   #viewBytes = 0;
   #readerCount = 0;
+  /** In a keyspace that `view` returned: `dueMs`, since a view has no expiry queue. */
+  #viewDueMs: number | undefined;
+
+  constructor(regions = emptyRegions()) {
+    this.#regions = regions;
+  }
 
   /** The current log time, in ms. */
   get now(): number {
@@ -62,7 +68,13 @@ export class Keyspace {
 
   /** The earliest expiry time of any key, in ms, or undefined if no key expires. */
   get dueMs(): number | undefined {
-    return this.#expiringLeaves.first()?.earliestExpiry;
+    return this.#viewDueMs ?? this.#expiringLeaves.first()?.earliestExpiry;
+  }
+
+  /** Whether keys of at least `count` leaves may expire by `timeMs`. */
+  hasDueLeaves(timeMs: number, count: number): boolean {
+    const leaves = this.#expiringLeaves;
+    return leaves.mayBeDue(timeMs) && leaves.countDue(timeMs, count) >= count;
   }
 
   get(key: ByteSpan): StoredValue | undefined {
@@ -198,20 +210,51 @@ export class Keyspace {
   }
 
   /**
-   * Advances log time to `timeMs` and removes expired keys. `onExpired` receives each hash range
-   * that lost keys. Log time never goes back.
+   * Advances log time, which never goes back, and removes expired keys. `onExpired` receives each
+   * hash range that lost keys. Returns false if it has stopped after `leavesMax` leaves, and must
+   * be called again.
    */
-  advance(timeMs: number, onExpired?: (begin: number, end: number) => void): void {
+  advance(
+    timeMs: number,
+    onExpired?: (begin: number, end: number) => void,
+    leavesMax = Number.POSITIVE_INFINITY,
+  ): boolean {
     if (timeMs > this.#nowMs) this.#nowMs = timeMs;
-    while (this.#expiringLeaves.mayBeDue(this.#nowMs)) {
+    for (let leafCount = 0; this.#expiringLeaves.mayBeDue(this.#nowMs); leafCount++) {
+      if (leafCount >= leavesMax) return false;
       const leaf = this.#expiringLeaves.first();
-      if (leaf === undefined || leaf.expiresAt > this.#nowMs) return;
+      if (leaf === undefined || leaf.expiresAt > this.#nowMs) break;
       const leafIndex = this.#regions[leaf.regionIndex]!.leaves.indexOf(leaf);
       this.removeFromLeaf(leaf.regionIndex, leafIndex, (writable) =>
         writable.removeExpired(this.#nowMs),
       );
       onExpired?.(regionFirstHash(leaf.regionIndex), regionFirstHash(leaf.regionIndex + 1));
     }
+    return true;
+  }
+
+  /**
+   * Returns the current keys as a keyspace that must only be read. Later writes do not affect it,
+   * except that it shares `creations`. Takes constant time.
+   */
+  view(): Keyspace {
+    this.#generation++;
+    const view = new Keyspace(this.#regions.slice());
+    view.#copyTotals(this);
+    view.#viewDueMs = this.dueMs;
+    return view;
+  }
+
+  /** Undoes all changes since `view` was taken. Views taken after it become invalid. */
+  revertTo(view: Keyspace): void {
+    this.#generation++;
+    this.#regions = view.#regions.slice();
+    this.#copyTotals(view);
+    this.#expiringLeaves = new ExpiringLeaves();
+    this.visitLeaves(0, (leaf) => {
+      leaf.expiresAt = noExpiry;
+      this.#expiringLeaves.update(leaf);
+    });
   }
 
   /**
@@ -237,10 +280,14 @@ export class Keyspace {
   /** Takes over the contents of `other`, which must not be used again. Takes constant time. */
   replaceWith(other: Keyspace): void {
     this.countReleasedBytes(this.#leafBytes);
-    this.#leafBytes = other.#leafBytes;
     this.#regions = other.#regions;
     this.#expiringLeaves = other.#expiringLeaves;
     this.#generation = other.#generation;
+    this.#copyTotals(other);
+  }
+
+  #copyTotals(other: Keyspace): void {
+    this.#leafBytes = other.#leafBytes;
     this.#nowMs = other.#nowMs;
     this.#size = other.#size;
     this.#expiringCount = other.#expiringCount;
@@ -360,6 +407,10 @@ class ExpiringLeaves {
   /** Whether a key may have expired by `now`, in ms. */
   mayBeDue(now: number): boolean {
     return (this.#queue.earliest?.expiresAt ?? noExpiry) <= now;
+  }
+
+  countDue(now: number, countMax: number): number {
+    return this.#queue.countExpired(now, countMax);
   }
 
   /** The leaf with the earliest expiry. */

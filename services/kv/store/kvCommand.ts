@@ -92,39 +92,38 @@ export function isNewerCommand(command: Uint8Array): boolean {
   return command[0]! > operation.clear && command[0]! < firstQueryOpcode;
 }
 
-/**
- * The maximum size of a query that goes through the log, in bytes. A longer query names many keys,
- * and every server would needlessly collect their values.
- */
-const loggedQueryBytesMax = 256;
-/** The highest COUNT of a SCAN that goes through the log. Every server examines that many keys. */
-const loggedScanCountMax = 1000;
+/** The maximum size of a query that goes through the log, and so to every disk, in bytes. */
+export const loggedQueryBytesMax = 4 * 1024;
+/** The highest COUNT of a SCAN that is cheap enough for every server to run. */
+const cheapScanCountMax = 1000;
 
 /**
- * Whether a query may go through the log as a no-op entry. The log then orders the query relative
- * to the surrounding writes. Every server runs a logged query, so the query must be short and
- * cheap. If a server's release does not know the opcode, that server computes an error and changes
- * nothing. `hasOneLog` says whether one group holds all keys.
+ * Whether a query may go through the log as an entry that changes nothing. The log then orders the
+ * query relative to the surrounding writes. If the query takes long, only the servers that respond
+ * evaluate it (`storeSlicing.ts`). `hasOneLog` says whether one group holds all keys.
  */
 export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
   if (query.length > loggedQueryBytesMax) return false;
   switch (query[0]) {
-    // KEYS never goes through the log, because its cost has no bound.
-    case operation.keys:
-    // The query for WATCH gains nothing from the log, because EXEC cannot be submitted until the
-    // query's result has arrived.
+    // For WATCH, it depends on the keys; see `../redis/watchPlacement.ts`.
     case operation.versions:
       return false;
     // With several groups, no single log could order these queries relative to all writes.
     case operation.count:
     case operation.countSlots:
     case operation.randomKey:
-      return hasOneLog;
+    case operation.keys:
     case operation.scan:
-      return hasOneLog && scanCountOf(query) <= loggedScanCountMax;
+      return hasOneLog;
     default:
       return true;
   }
+}
+
+/** Whether a query's cost grows with the number of keys. */
+export function examinesManyKeys(query: Uint8Array): boolean {
+  if (query[0] === operation.keys) return true;
+  return query[0] === operation.scan && scanCountOf(query) > cheapScanCountMax;
 }
 
 function scanCountOf(query: Uint8Array): number | bigint {
@@ -159,6 +158,9 @@ export const setFlag = {
  * single group scans one contiguous range of its slots.
  */
 export const scanFlag = { ranges: 1 } as const;
+
+/** Flag of `versions`: the local server says whether WATCH could go through the log. */
+export const versionsFlag = { outlook: 1 } as const;
 
 /** Flags of `expire`. */
 export const expireFlag = {

@@ -14,6 +14,9 @@
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
  *
+ * Long work runs in slices (`storeSlicing.ts`): a read on a frozen view, and a log entry in advance
+ * of its application (`preparedKeyspace.ts`).
+ *
  * Sharding: a shard is a slot. `slots.ts` finds the slots of a command, and exports, imports and
  * drops slot ranges when they migrate between groups.
  *
@@ -35,16 +38,18 @@ import type { Shardable } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { slotCount } from './keySlot.js';
-import { Keyspace } from './keyspace.js';
+import type { Keyspace } from './keyspace.js';
 import { isNewerCommand } from './kvCommand.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
 import { shiftExpiries } from './migratedRecords.js';
 import { versionsPerGroup } from './operations/operation.js';
-import { onlyReads, runOperation, runQuery } from './operations/runOperation.js';
+import { onlyReads, runQuery } from './operations/runOperation.js';
 import { failedPrecondition, needsCreationTracking } from './operations/transaction.js';
+import { PreparedKeyspace } from './preparedKeyspace.js';
 import { slotOfHash } from './slotRanges.js';
 import { measureSlots } from './slotSizes.js';
-import { dropSlots, encodeRedirect, exportSlots, fitSlots, importSlots, slotsOf } from './slots.js';
+import { encodeRedirect, exportSlots, fitSlots, slotsOf } from './slots.js';
+import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
  * The key-value state machine. Commands are encoded by `kvCommand.ts` and results by `reply.ts`.
@@ -63,74 +68,71 @@ export interface KvStateMachine
   heldBytes(): number;
   /** Whether a query is a WATCH of a missing key, while the store does not track key creations. */
   needsCreationTracking(query: Uint8Array): boolean;
+  recordsCreations(): boolean;
 }
 
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
 export function kvStateMachine(_id?: ServerId): KvStateMachine {
-  return createStateMachine(new Keyspace());
+  return createStateMachine(new PreparedKeyspace());
 }
 
-/** Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. */
+/**
+ * Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. Work on
+ * at least `longWorkMin` keys runs in slices; a simulation lowers it so that short runs slice too.
+ */
 export function shardableKvStateMachine(
   group = 1,
+  longWorkMin = longWorkMinDefault,
 ): KvStateMachine & Shardable<Uint8Array, Reply, Uint8Array, Reply> {
-  const keyspace = new Keyspace();
   const versionBase = (group - 1) * versionsPerGroup;
   let onSlotsExpired: ((slots: Shards) => void) | undefined;
-  const onExpired = (begin: number, end: number) =>
-    onSlotsExpired?.({ first: slotOfHash(begin), last: slotOfHash(end - 1) });
+  const keyspace = new PreparedKeyspace((begin, end) =>
+    onSlotsExpired?.({ first: slotOfHash(begin), last: slotOfHash(end - 1) }),
+  );
   return {
-    ...createStateMachine(keyspace, versionBase, onExpired),
+    ...createStateMachine(keyspace, versionBase),
     whenAged: (listener) => void (onSlotsExpired = listener),
     shardCount: slotCount,
     shardsOf: slotsOf,
     give(shards, from, bytesMax, clockOffsetMs = 0) {
-      const exported = exportSlots(keyspace, shards, from, bytesMax);
+      const exported = exportSlots(keyspace.visible, shards, from, bytesMax);
       if (clockOffsetMs === 0) return exported;
       return { ...exported, piece: shiftExpiries(exported.piece, clockOffsetMs) };
     },
-    bytesOf: (shards) => measureSlots(keyspace, shards).bytes,
-    fit: (shards, bytesMax) => fitSlots(keyspace, shards, bytesMax),
+    bytesOf: (shards) => measureSlots(keyspace.visible, shards).bytes,
+    fit: (shards, bytesMax) => fitSlots(keyspace.visible, shards, bytesMax),
     onlyReads,
-    refuses: (command) => failedPrecondition(keyspace, command),
-    take: (chunk, index) => importSlots(keyspace, chunk, versionBase + index),
-    drop(shards) {
-      keyspace.creations?.recordSlots(shards);
-      dropSlots(keyspace, shards);
-    },
+    refuses: (command) => failedPrecondition(keyspace.visible, command),
+    take: (chunk, index) => keyspace.take(chunk, versionBase + index),
+    drop: (shards) => keyspace.drop(shards),
     refusal: ({ why: reason, shard, to }) => encodeRedirect(reason, shard, to),
+    shardSlicing: storeSlicing(keyspace, versionBase, longWorkMin),
   };
 }
 
-/**
- * Creates the state machine over `keyspace`. Keys written by the log entry at `index` get the
- * version `versionBase + index`. For `onExpired`, see `Keyspace.advance`.
- */
-function createStateMachine(
-  keyspace: Keyspace,
-  versionBase = 0,
-  onExpired?: Parameters<Keyspace['advance']>[1],
-): KvStateMachine {
+/** Keys written by the log entry at `index` get the version `versionBase + index`. */
+function createStateMachine(keyspace: PreparedKeyspace, versionBase = 0): KvStateMachine {
   const beginRestore = () => new KvSnapshotReader((restored) => keyspace.replaceWith(restored));
   return {
     apply(command, entry: Pick<AppliedEntry, 'index' | 'at'>) {
-      keyspace.advance(Math.floor(entry.at), onExpired);
-      return runOperation(keyspace, command, versionBase + entry.index);
+      keyspace.advance(Math.floor(entry.at));
+      return keyspace.run(command, versionBase + entry.index);
     },
-    query: (query) => runQuery(keyspace, query),
+    query: (query) => runQuery(keyspace.visible, query),
     isNewer: isNewerCommand,
-    tick: (timeMs) => keyspace.advance(Math.floor(timeMs), onExpired),
-    dueMs: () => keyspace.dueMs,
-    snapshot: () => withReadTracking(keyspace, writeKvSnapshot(keyspace.freeze())),
+    tick: (timeMs) => keyspace.advance(Math.floor(timeMs)),
+    dueMs: () => keyspace.visible.dueMs,
+    snapshot: () => withReadTracking(keyspace.latest, writeKvSnapshot(keyspace.visible.freeze())),
     restore(chunks) {
       const restoring = beginRestore();
       for (const chunk of chunks) restoring.push(chunk);
       restoring.finish();
     },
     beginRestore,
-    counts: () => ({ keys: keyspace.size, expires: keyspace.expiringCount }),
-    heldBytes: () => keyspace.heldBytes,
-    needsCreationTracking: (query) => needsCreationTracking(keyspace, query),
+    counts: () => ({ keys: keyspace.visible.size, expires: keyspace.visible.expiringCount }),
+    heldBytes: () => keyspace.latest.heldBytes,
+    recordsCreations: () => keyspace.visible.creations !== undefined,
+    needsCreationTracking: (query) => needsCreationTracking(keyspace.visible, query),
   };
 }
 

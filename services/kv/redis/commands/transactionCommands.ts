@@ -31,6 +31,9 @@ const nestedMulti = errorReply('ERR MULTI calls can not be nested');
 const watchInsideMulti = errorReply('ERR WATCH inside MULTI is not allowed');
 const tooManyWatched = errorReply('ERR too many keys are watched: UNWATCH, and begin again');
 
+/** The most keys that a connection may watch. Comparing their versions cannot be sliced. */
+const watchedKeysMax = 50_000;
+
 /** Commands that run immediately even inside MULTI. */
 const immediateCommands = new Set(['multi', 'exec', 'discard', 'watch', 'quit', 'reset']);
 
@@ -166,13 +169,14 @@ const watch: CommandHandler = (request, session) => {
   const { client, frontEnd } = session;
   if (client.transaction !== undefined) return session.reply(watchInsideMulti);
   const watchedKeys = (client.watchedKeys ??= new WatchedKeys());
-  if (watchedKeys.length > frontEnd.limits.commandBytesMax / 2) {
+  const isTooLong = watchedKeys.length > frontEnd.limits.commandBytesMax / 2;
+  if (isTooLong || watchedKeys.count + request.count - 1 > watchedKeysMax) {
     watchedKeys.invalidateAll();
     return session.reply(tooManyWatched);
   }
   const recordVersions = watchedKeys.add(request);
-  const transformReply = (reply: Reply) => {
-    recordVersions(reply);
+  const transformReply = (reply: Reply, isLogged = false) => {
+    recordVersions(reply, isLogged);
     return reply[0] === replyType.array ? ok : reply;
   };
   session.query(commandFromRequest(operation.versions, 0, request), { transformReply });

@@ -1,10 +1,13 @@
 /** Operations on keys, independent of their values. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { noSuchKey } from '../../protocol/errors.js';
-import { array, integer, ok, statusReply } from '../../protocol/reply.js';
-import { copyFlag, expireFlag, expiryFlag, renameFlag } from '../kvCommand.js';
-import { noExpiry } from '../record.js';
+import { array, integer, ok, type Reply, statusReply } from '../../protocol/reply.js';
+import { type CommandReader, copyFlag, expireFlag, expiryFlag, renameFlag } from '../kvCommand.js';
+import { type ByteSpan, noExpiry } from '../record.js';
 import {
+  countArguments,
   type KvOperation,
+  keysPerStep,
   oneReply,
   readArgument,
   readArguments,
@@ -15,11 +18,18 @@ import {
 const stringTypeReply = statusReply('string');
 const noneTypeReply = statusReply('none');
 
-export const remove: KvOperation = (keyspace, command) => {
+export const remove: KvOperation = (keyspace, command) =>
+  countKeys(command, (key) => keyspace.remove(key));
+
+/** Calls `isCounted` for each argument, and replies with how often it returned true. */
+function* countKeys(command: CommandReader, isCounted: (key: ByteSpan) => boolean): Steps<Reply> {
   let count = 0;
-  for (const key of readArguments(command)) if (keyspace.remove(key)) count++;
+  for (let remaining = countArguments(command); remaining > 0; remaining--) {
+    if (isCounted(readArgument(command))) count++;
+    if (remaining % keysPerStep === 0) yield;
+  }
   return integer(count);
-};
+}
 
 export const expire: KvOperation = (keyspace, command, version) => {
   const key = readArgument(command);
@@ -73,11 +83,8 @@ export const copy: KvOperation = (keyspace, command, version) => {
   return oneReply;
 };
 
-export const exists: KvOperation = (keyspace, command) => {
-  let count = 0;
-  for (const key of readArguments(command)) if (keyspace.get(key) !== undefined) count++;
-  return integer(count);
-};
+export const exists: KvOperation = (keyspace, command) =>
+  countKeys(command, (key) => keyspace.get(key) !== undefined);
 
 /**
  * Implements TTL and related commands. The remaining time is measured from log time or from the

@@ -1,22 +1,22 @@
 /** Operations on the whole keyspace or on slot ranges. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import { globFilter } from '../../protocol/globMatch.js';
 import { latin1 } from '../../protocol/latin1.js';
-import {
-  array,
-  bulk,
-  bulkText,
-  errorReply,
-  integer,
-  nil,
-  ok,
-  type Reply,
-} from '../../protocol/reply.js';
+import { array, bulk, bulkText, errorReply, integer, nil, ok } from '../../protocol/reply.js';
 import { KeyCreations } from '../keyCreations.js';
 import { slotCount } from '../keySlot.js';
+import type { Keyspace } from '../keyspace.js';
 import type { ByteSpan } from '../record.js';
 import { countKeysIn, hashRangeOf, keyAtRank, readRanges } from '../slotRanges.js';
 import { dropSlots } from '../slots.js';
-import { type KvOperation, readArgument, replyBytesMax, versionsPerGroup } from './operation.js';
+import {
+  type KvOperation,
+  keysPerStep,
+  readArgument,
+  replyBytesMax,
+  versionsPerGroup,
+} from './operation.js';
 
 /**
  * Maximum number of keys that one SCAN examines, whatever its COUNT, so that it does not hold up
@@ -64,38 +64,39 @@ export const countSlots: KvOperation = (keyspace, command) =>
  * So a key that exists throughout a scan is returned, even if different servers answer the calls.
  * Keys with equal hashes are returned together.
  */
-export const scan: KvOperation = (keyspace, command) => {
+export const scan: KvOperation = function* (keyspace, command) {
   const from = Number(command.integer());
   const countMax = Math.min(Number(command.integer()), scanKeysMax);
   const isMatch = globFilter(spanText(readArgument(command)));
   const lastSlot = command.hasMore ? Number(command.integer()) : slotCount - 1;
   const { end } = hashRangeOf({ first: lastSlot, last: lastSlot });
-  const matches: Reply[] = [];
+  const matches = new ArrayBuilder();
   let replyByteCount = 0;
   let examinedCount = 0;
   let previousHash = -1;
-  const nextCursor = keyspace.visit(from, (key, hash) => {
+  const nextCursor = yield* visitInSteps(keyspace, from, (key, hash) => {
     if (hash >= end) return false;
     if (hash !== previousHash && (examinedCount >= countMax || replyByteCount > scanBytesMax))
       return false;
     previousHash = hash;
     examinedCount++;
-    if (isMatch(spanText(key)))
-      replyByteCount += matches.push(keyReply(key)) && key.end - key.start;
+    if (!isMatch(spanText(key))) return true;
+    matches.push(keyReply(key));
+    replyByteCount += key.end - key.start;
     return true;
   });
   const isFinished = nextCursor === undefined || nextCursor >= end;
-  return array([bulkText(isFinished ? '0' : String(nextCursor)), array(matches)]);
+  return array([bulkText(isFinished ? '0' : String(nextCursor)), matches.finish()]);
 };
 
 /** KEYS: returns all keys that match a pattern. */
-export const keys: KvOperation = (keyspace, command) => {
+export const keys: KvOperation = function* (keyspace, command) {
   const isMatch = globFilter(spanText(readArgument(command)));
   const ranges = readRanges(command) ?? [allSlots];
-  const matches: Reply[] = [];
+  const matches = new ArrayBuilder();
   let replyByteCount = 0;
   for (const { begin, end } of ranges.map(hashRangeOf)) {
-    keyspace.visit(begin, (key, hash) => {
+    yield* visitInSteps(keyspace, begin, (key, hash) => {
       if (hash >= end) return false;
       if (isMatch(spanText(key))) {
         matches.push(keyReply(key));
@@ -103,9 +104,27 @@ export const keys: KvOperation = (keyspace, command) => {
       }
       return replyByteCount <= replyBytesMax;
     });
+    if (replyByteCount > replyBytesMax) return tooManyKeysError;
   }
-  return replyByteCount <= replyBytesMax ? array(matches) : tooManyKeysError;
+  return matches.finish();
 };
+
+/** Like `Keyspace.visit`, but pauses between two hashes after every `keysPerStep` keys or so. */
+function* visitInSteps(
+  keyspace: Keyspace,
+  from: number,
+  visitor: (key: ByteSpan, hash: number) => boolean,
+): Steps<number | undefined> {
+  for (let cursor: number | undefined = from; ; yield) {
+    let [count, previousHash, isPaused] = [0, -1, false];
+    cursor = keyspace.visit(cursor, (key, hash) => {
+      isPaused = count++ >= keysPerStep && hash !== previousHash;
+      previousHash = hash;
+      return !isPaused && visitor(key, hash);
+    });
+    if (!isPaused || cursor === undefined) return cursor;
+  }
+}
 
 /**
  * Implements RANDOMKEY. The argument divided by 2^32 gives the relative position, between 0 and 1,

@@ -1,4 +1,5 @@
 /** Defines the `KvOperation` type, and the limits and helpers that operations share. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
 import { errorReply, integer, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CommandReader } from '../kvCommand.js';
@@ -20,9 +21,17 @@ export const versionsPerGroup = 2 ** 45;
 
 /**
  * Executes a command on a keyspace. It must be deterministic, and must read all its arguments
- * before it changes anything. `version` is the version for written keys; queries get 0.
+ * before it changes anything. `version` is the version for written keys; queries get 0. An
+ * operation whose work has no small bound returns steps, and the keyspace is its own until they end.
  */
-export type KvOperation = (keyspace: Keyspace, command: CommandReader, version: number) => Reply;
+export type KvOperation = (
+  keyspace: Keyspace,
+  command: CommandReader,
+  version: number,
+) => Reply | Steps<Reply>;
+
+/** An operation on many keys pauses after this many. */
+export const keysPerStep = 256;
 
 export const zeroReply = integer(0);
 export const oneReply = integer(1);
@@ -34,6 +43,18 @@ export const replyTooLong = errorReply(
 export function readArgument(command: CommandReader): ByteSpan {
   command.next();
   return { bytes: command.bytes, start: command.start, end: command.end };
+}
+
+/**
+ * Counts the remaining arguments without consuming them. Call it before the first change: it throws
+ * if one of them is malformed.
+ */
+export function countArguments(command: CommandReader): number {
+  const { offset } = command;
+  let count = 0;
+  for (; command.hasMore; count++) command.next();
+  command.offset = offset;
+  return count;
 }
 
 /** Reads all remaining arguments. */

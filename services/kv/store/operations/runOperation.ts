@@ -3,6 +3,7 @@
  * the same name in one of the operation modules.
  */
 
+import { finishSteps, type Steps } from '../../../../actors/applying/slicing.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
@@ -16,15 +17,38 @@ import { batch, transaction } from './transaction.js';
 
 /** Executes a command. A malformed command returns an error and changes nothing. */
 export function runOperation(keyspace: Keyspace, command: Uint8Array, version: number): Reply {
+  const started = startOperation(keyspace, command, version);
+  return started instanceof Uint8Array ? started : finishSteps(started);
+}
+
+/** Like `runOperation`, but returns the steps of an operation that may take long. */
+export function startOperation(
+  keyspace: Keyspace,
+  command: Uint8Array,
+  version: number,
+): Reply | Steps<Reply> {
   const opcode = command[0] ?? 0;
   const run = operationsByOpcode[opcode];
   if (run === undefined) return unknownOperation(opcode);
   try {
-    return run(keyspace, new CommandReader(command), version);
+    const started = run(keyspace, new CommandReader(command), version);
+    return started instanceof Uint8Array ? started : catchMalformed(started);
   } catch (error) {
-    if (!(error instanceof MalformedDataError)) throw error;
-    return errorReply(`ERR malformed command: ${error.message}`);
+    return malformedReply(error);
   }
+}
+
+function* catchMalformed(steps: Steps<Reply>): Steps<Reply> {
+  try {
+    return yield* steps;
+  } catch (error) {
+    return malformedReply(error);
+  }
+}
+
+function malformedReply(error: unknown): Reply {
+  if (!(error instanceof MalformedDataError)) throw error;
+  return errorReply(`ERR malformed command: ${error.message}`);
 }
 
 /** Executes a read-only command. Any other command returns an error. */
@@ -40,7 +64,10 @@ export function onlyReads(command: Uint8Array): boolean {
     const reader = new CommandReader(command);
     // A transaction with watched keys counts as a write: its log entry checks the versions.
     let isReadOnly = reader.varint() === 0;
-    while (isReadOnly && reader.hasMore) isReadOnly = reader.field()[0]! >= firstQueryOpcode;
+    while (isReadOnly && reader.hasMore) {
+      reader.next();
+      isReadOnly = reader.start < reader.end && command[reader.start]! >= firstQueryOpcode;
+    }
     return isReadOnly;
   } catch (error) {
     if (error instanceof MalformedDataError) return false;
@@ -58,8 +85,8 @@ const operationsByOpcode: readonly (KvOperation | undefined)[] = (() => {
     ...keyOperations,
     ...keyspaceOperations,
     slotSizes,
-    transaction: transaction(runOperation),
-    batch: batch(runOperation),
+    transaction: transaction(startOperation),
+    batch: batch(startOperation),
   };
   for (const [name, opcode] of Object.entries(operation)) {
     byOpcode[opcode] = byName[name as keyof typeof operation];

@@ -1,4 +1,7 @@
 /** Operations on strings. */
+
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import {
   notAFloat,
   notAnInteger,
@@ -7,10 +10,12 @@ import {
   wouldBeInfinite,
   wouldOverflow,
 } from '../../protocol/errors.js';
+import { MalformedDataError } from '../../protocol/fields.js';
 import { addIntegers, parseInteger } from '../../protocol/integer.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
-import { array, bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
-import { setFlag } from '../kvCommand.js';
+import { bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
+import type { Keyspace } from '../keyspace.js';
+import { type CommandReader, setFlag } from '../kvCommand.js';
 import {
   type ByteSpan,
   noExpiry,
@@ -21,10 +26,11 @@ import {
 } from '../record.js';
 import { addDecimals, parseDecimal } from './decimal.js';
 import {
+  countArguments,
   type KvOperation,
+  keysPerStep,
   oneReply,
   readArgument,
-  readArguments,
   readExpiry,
   replyBytesMax,
   replyTooLong,
@@ -116,25 +122,38 @@ export const incrementDecimal: KvOperation = (keyspace, command, version) => {
   return bulk(text);
 };
 
-export const setAll: KvOperation = (keyspace, command, version) => {
-  const pairs: [ByteSpan, Value][] = [];
-  while (command.hasMore)
-    pairs.push([readArgument(command), valueFromCommand(readArgument(command))]);
-  for (const [key, value] of pairs) keyspace.put(key, value, version);
+export const setAll: KvOperation = function* (keyspace, command, version) {
+  const count = countArguments(command);
+  if (count % 2 !== 0) throw new MalformedDataError('a number is truncated or too large');
+  yield* putPairs(keyspace, command, count / 2, version);
   return ok;
 };
 
 /** MSETNX: sets all keys, or none if any of them exists. */
-export const setAllIfAbsent: KvOperation = (keyspace, command, version) => {
-  const args = readArguments(command);
-  for (let index = 0; index < args.length; index += 2) {
-    if (keyspace.get(args[index]!) !== undefined) return zeroReply;
+export const setAllIfAbsent: KvOperation = function* (keyspace, command, version) {
+  const count = countArguments(command);
+  const { offset } = command;
+  for (let index = 0; index < count; index++) {
+    const argument = readArgument(command);
+    if (index % 2 === 0 && keyspace.get(argument) !== undefined) return zeroReply;
+    if (index % keysPerStep === keysPerStep - 1) yield;
   }
-  for (let index = 0; index + 1 < args.length; index += 2) {
-    keyspace.put(args[index]!, valueFromCommand(args[index + 1]!), version);
-  }
+  command.offset = offset;
+  yield* putPairs(keyspace, command, Math.floor(count / 2), version);
   return oneReply;
 };
+
+function* putPairs(
+  keyspace: Keyspace,
+  command: CommandReader,
+  count: number,
+  version: number,
+): Steps<void> {
+  for (let remaining = count; remaining > 0; remaining--) {
+    keyspace.put(readArgument(command), valueFromCommand(readArgument(command)), version);
+    if (remaining % keysPerStep === 0) yield;
+  }
+}
 
 /** SETRANGE: overwrites part of a string, padding with zero bytes if necessary. */
 export const setRange: KvOperation = (keyspace, command, version) => {
@@ -194,11 +213,17 @@ export const getRange: KvOperation = (keyspace, command) => {
   return from > to ? emptyString : bulk(item.bytes, item.start + from, item.start + to + 1);
 };
 
-export const getAll: KvOperation = (keyspace, command) => {
-  const values = readArguments(command).map((key) => keyspace.get(key)?.value ?? nil);
+export const getAll: KvOperation = function* (keyspace, command) {
+  const values = new ArrayBuilder();
   let replyByteCount = 0;
-  for (const value of values) replyByteCount += value.length;
-  return replyByteCount > replyBytesMax ? replyTooLong : array(values);
+  for (let remaining = countArguments(command); remaining > 0; remaining--) {
+    const value = keyspace.get(readArgument(command))?.value ?? nil;
+    replyByteCount += value.length;
+    if (replyByteCount > replyBytesMax) return replyTooLong;
+    values.push(value);
+    if (remaining % keysPerStep === 0) yield;
+  }
+  return values.finish();
 };
 
 const zeroText = latin1Bytes('0');

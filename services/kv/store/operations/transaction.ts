@@ -5,12 +5,15 @@
  * failing command yields an error reply and does not roll back the others.
  */
 
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import { fieldSize, MalformedDataError } from '../../protocol/fields.js';
-import { array, errorReply, nilArray, type Reply } from '../../protocol/reply.js';
+import { errorReply, nilArray, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation, setFlag } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 import {
+  countArguments,
   type KvOperation,
   readArgument,
   readArguments,
@@ -18,64 +21,71 @@ import {
   zeroReply,
 } from './operation.js';
 
-type RunOperation = (keyspace: Keyspace, command: Uint8Array, version: number) => Reply;
+type StartOperation = (
+  keyspace: Keyspace,
+  command: Uint8Array,
+  version: number,
+) => Reply | Steps<Reply>;
+
+/** The number of commands after which a transaction or batch pauses. Each may copy megabytes. */
+const commandsPerStep = 8;
 
 const repliesTooLongError = errorReply(
   `ERR the replies of a transaction exceed ${replyBytesMax} bytes; this command was not run`,
 );
 const nestedTransactionError = errorReply('ERR transactions cannot be nested');
 
-/** Creates the EXEC operation, which executes each command with `run`. */
+/** Creates the EXEC operation, which executes each command with `start`. */
 export const transaction =
-  (run: RunOperation): KvOperation =>
-  (keyspace, command, version) => {
-    const commands = readCommandsIfUnchanged(command, keyspace);
-    if (commands === undefined) return nilArray;
-    const runIfReplyFits = limitedRunner(run, keyspace, version);
-    let bytesLeft = replyBytesMax;
-    const replies = commands.map((subcommand) => {
-      const reply = runIfReplyFits(subcommand, bytesLeft);
-      if (reply !== undefined) bytesLeft -= fieldSize(reply.length);
-      return reply ?? repliesTooLongError;
-    });
-    return array(replies);
-  };
+  (start: StartOperation): KvOperation =>
+  (keyspace, command, version) =>
+    areWatchedKeysUnchanged(command, keyspace)
+      ? runCommands(start, keyspace, command, version)
+      : nilArray;
 
 /**
  * Creates the batch operation: independent commands that share one log entry. It stops before the
  * first command whose reply would make the total too long. The caller must resubmit the rest.
  */
 export const batch =
-  (run: RunOperation): KvOperation =>
-  (keyspace, command, version) => {
-    const runIfReplyFits = limitedRunner(run, keyspace, version);
-    const replies: Reply[] = [];
-    let bytesLeft = Number.POSITIVE_INFINITY;
-    for (const subcommand of readRemainingFields(command)) {
-      const reply = runIfReplyFits(subcommand, bytesLeft);
-      if (reply === undefined) break;
-      replies.push(reply);
-      bytesLeft = Math.min(bytesLeft, replyBytesMax) - fieldSize(reply.length);
-    }
-    return array(replies);
-  };
+  (start: StartOperation): KvOperation =>
+  (keyspace, command, version) =>
+    runCommands(start, keyspace, command, version);
 
 /**
- * Creates a function that runs a command only if its reply fits in `bytesLeft`. Otherwise the
- * function returns undefined and changes nothing.
+ * Runs the remaining fields as commands. A command whose reply would make the total too long
+ * changes nothing. It ends a batch, and gets an error in a transaction.
  */
-const limitedRunner =
-  (run: RunOperation, keyspace: Keyspace, version: number) =>
-  (command: Uint8Array, bytesLeft: number): Reply | undefined => {
+function* runCommands(
+  start: StartOperation,
+  keyspace: Keyspace,
+  commands: CommandReader,
+  version: number,
+): Steps<Reply> {
+  const isBatch = commands.opcode === operation.batch;
+  const replies = new ArrayBuilder();
+  let bytesLeft = isBatch ? Number.POSITIVE_INFINITY : replyBytesMax;
+  for (let remaining = countArguments(commands); remaining > 0; remaining--) {
+    const command = commands.field();
     const opcode = command[0] ?? 0;
-    if (opcode === operation.transaction || opcode === operation.batch)
-      return nestedTransactionError;
-    // A write's reply size must be checked before the write runs. A read changes nothing, so its
-    // reply size can be checked afterwards.
-    if (returnedValueBytes(keyspace, command) > bytesLeft) return undefined;
-    const reply = run(keyspace, command, version);
-    return opcode >= firstQueryOpcode && reply.length > bytesLeft ? undefined : reply;
-  };
+    let reply: Reply | undefined;
+    if (opcode === operation.transaction || opcode === operation.batch) {
+      reply = nestedTransactionError;
+    } else if (returnedValueBytes(keyspace, command) <= bytesLeft) {
+      // A write's reply size must be checked before the write runs. A read changes nothing, so its
+      // reply size can be checked afterwards.
+      const started = start(keyspace, command, version);
+      reply = started instanceof Uint8Array ? started : yield* started;
+      if (opcode >= firstQueryOpcode && reply.length > bytesLeft) reply = undefined;
+    }
+    if (reply === undefined && isBatch) break;
+    replies.push(reply ?? repliesTooLongError);
+    if (reply !== undefined)
+      bytesLeft = Math.min(bytesLeft, replyBytesMax) - fieldSize(reply.length);
+    if (remaining % commandsPerStep === 0) yield;
+  }
+  return replies.finish();
+}
 
 /**
  * Checks a command's precondition when a cross-group transaction is prepared. The precondition
@@ -85,24 +95,21 @@ const limitedRunner =
 export function failedPrecondition(keyspace: Keyspace, command: Uint8Array): Reply | undefined {
   const reader = new CommandReader(command);
   if (reader.opcode === operation.transaction) {
-    return readCommandsIfUnchanged(reader, keyspace) === undefined ? nilArray : undefined;
+    return areWatchedKeysUnchanged(reader, keyspace) ? undefined : nilArray;
   }
   if (reader.opcode !== operation.setAllIfAbsent) return undefined;
   const keys = readArguments(reader).filter((_, index) => index % 2 === 0);
   return keys.some((key) => keyspace.get(key) !== undefined) ? zeroReply : undefined;
 }
 
-/** Decodes all commands before any is run. Returns undefined if a watched key has changed. */
-function readCommandsIfUnchanged(
-  command: CommandReader,
-  keyspace: Keyspace,
-): Uint8Array[] | undefined {
+/** Reads the watched keys, and checks that the commands after them can be decoded. */
+function areWatchedKeysUnchanged(command: CommandReader, keyspace: Keyspace): boolean {
   let hasChanged = false;
   for (let remaining = command.varint(); remaining > 0; remaining--) {
     if (!isUnchanged(keyspace, readArgument(command), command.varint())) hasChanged = true;
   }
-  const commands = readRemainingFields(command);
-  return hasChanged ? undefined : commands;
+  countArguments(command);
+  return !hasChanged;
 }
 
 /**
@@ -124,12 +131,6 @@ export function needsCreationTracking(keyspace: Keyspace, query: Uint8Array): bo
     if (error instanceof MalformedDataError) return false;
     throw error;
   }
-}
-
-function readRemainingFields(command: CommandReader): Uint8Array[] {
-  const fields: Uint8Array[] = [];
-  while (command.hasMore) fields.push(command.field());
-  return fields;
 }
 
 /** Length of the old value that a write returns (SET GET, GETDEL, GETEX); 0 for other commands. */

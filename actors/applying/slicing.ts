@@ -1,0 +1,41 @@
+/**
+ * Lets a state machine spread long work over several event-loop ticks, so that its server keeps
+ * sending heartbeats. Slicing changes neither the state nor any result, and a state machine must
+ * work the same if these hooks are never called.
+ */
+
+/** A computation that pauses at each `yield`. One step should take well under a millisecond. */
+export type Steps<T> = Generator<undefined, T, undefined>;
+
+export interface Slicing<C, R> {
+  /**
+   * Called before the entry at `index` is applied. `command` is undefined if the entry only advances
+   * the time to `at`. If applying it would take long, returns steps that compute its effect in
+   * advance. The visible state must stay unchanged until the entry is applied, and the steps are
+   * abandoned if a snapshot is restored.
+   */
+  prepare(command: C | undefined, index: number, at: number): Steps<void> | undefined;
+  /**
+   * If the request only reads and would take long, captures the current state and returns the steps
+   * that compute the result from it. With `entry`, the request is a command, and the call then takes
+   * the place of `apply`. Only a server that has to respond runs the steps.
+   */
+  read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined;
+}
+
+/** The outcome of a logged read whose result has not been computed. */
+export class DeferredResult {
+  readonly steps: Steps<unknown>;
+
+  constructor(steps: Steps<unknown>) {
+    this.steps = steps;
+  }
+}
+
+/** Runs all steps at once, and returns their result. */
+export function finishSteps<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Computes the results of long reads (`../applying/slicing.ts`), for a few milliseconds in each
+ * event-loop tick. It runs one read at a time, so that only one unfinished result takes memory.
+ */
+import type { Steps } from '../applying/slicing.js';
+import type { Clock } from '../time/clock.js';
+
+/** The time budget of one event-loop tick, in ms. */
+const sliceMsMax = 4;
+/** The limit on steps in one tick. It ends a slice on a virtual clock, which stands still. */
+const stepsPerSliceMax = 64;
+
+export type StepsOutcome =
+  | { readonly type: 'done'; readonly value: unknown }
+  | { readonly type: 'threw'; readonly error: unknown }
+  | { readonly type: 'stopped' };
+
+interface Job {
+  readonly steps: Steps<unknown>;
+  readonly done: (outcome: StepsOutcome) => void;
+}
+
+export class StepRunner {
+  readonly #clock: Pick<Clock, 'defer' | 'monotonicMs'>;
+  #job: Job | undefined;
+  readonly #waiters: (() => void)[] = [];
+  /** What remains of this tick's budget. Undefined until the tick has run a step. */
+  #slice: { readonly deadlineMs: number; stepsLeft: number } | undefined;
+  #isRunning = false;
+  #isStopped = false;
+
+  constructor(clock: Pick<Clock, 'defer' | 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  get isBusy(): boolean {
+    return this.#job !== undefined;
+  }
+
+  /** Calls `run` as soon as no read is in progress. Callers take turns. */
+  whenIdle(run: () => void): void {
+    if (this.isBusy) this.#waiters.push(run);
+    else run();
+  }
+
+  /** Runs the steps after those of earlier calls. May call `done` synchronously. */
+  run(steps: Steps<unknown>, done: (outcome: StepsOutcome) => void): void {
+    this.whenIdle(() => {
+      if (this.#isStopped) return done({ type: 'stopped' });
+      this.#job = { steps, done };
+      this.#runSlice();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    if (this.#job !== undefined) this.#finish(this.#job, { type: 'stopped' });
+  }
+
+  #runSlice(): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    try {
+      while (this.#job !== undefined && this.#takeStepFromBudget()) {
+        const job = this.#job;
+        const outcome = runStep(job.steps);
+        if (outcome !== undefined) this.#finish(job, outcome);
+      }
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+
+  #takeStepFromBudget(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#slice === undefined) {
+      this.#slice = { deadlineMs: nowMs + sliceMsMax, stepsLeft: stepsPerSliceMax };
+      this.#clock.defer(() => {
+        this.#slice = undefined;
+        this.#runSlice();
+      });
+    }
+    return this.#slice.stepsLeft-- > 0 && nowMs <= this.#slice.deadlineMs;
+  }
+
+  #finish({ done }: Job, outcome: StepsOutcome): void {
+    this.#job = undefined;
+    done(outcome);
+    while (!this.isBusy && this.#waiters.length > 0) this.#waiters.shift()!();
+  }
+}
+
+function runStep(steps: Steps<unknown>): StepsOutcome | undefined {
+  try {
+    const step = steps.next();
+    return step.done === true ? { type: 'done', value: step.value } : undefined;
+  } catch (error) {
+    return { type: 'threw', error };
+  }
+}

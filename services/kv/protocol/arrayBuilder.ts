@@ -1,0 +1,30 @@
+/** Builds an array reply of any length, in time that is spread evenly over its elements. */
+import { array, type Reply, replyType } from './reply.js';
+
+const elementsPerSegment = 256;
+
+export class ArrayBuilder {
+  /** The encoded elements before `#elements`, without the array's type byte. */
+  readonly #segments: Uint8Array[] = [];
+  #elements: Reply[] = [];
+
+  push(element: Reply): void {
+    if (this.#elements.push(element) < elementsPerSegment) return;
+    this.#segments.push(array(this.#elements).subarray(1));
+    this.#elements = [];
+  }
+
+  finish(): Reply {
+    const last = array(this.#elements);
+    if (this.#segments.length === 0) return last;
+    const segments = [...this.#segments, last.subarray(1)];
+    const reply = new Uint8Array(segments.reduce((sum, { length }) => sum + length, 1));
+    reply[0] = replyType.array;
+    let offset = 1;
+    for (const segment of segments) {
+      reply.set(segment, offset);
+      offset += segment.length;
+    }
+    return reply;
+  }
+}

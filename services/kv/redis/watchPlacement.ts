@@ -1,0 +1,67 @@
+/**
+ * Decides whether a WATCH may join the writes before it in the log.
+ *
+ * Only a query can start a group's record of key creations, which WATCH needs for a missing key
+ * (`../server/creationTracking.ts`). So a WATCH goes through the log if that record is on, or if its
+ * keys will almost certainly exist. If one is missing after all, it counts as changed.
+ */
+import { fieldEnd } from '../protocol/fields.js';
+import { integer } from '../protocol/reply.js';
+import { commandHeaderBytes, operation, setFlag, versionsFlag } from '../store/kvCommand.js';
+import type { CommandPort } from './commandPort.js';
+
+/** The replies to a `versions` query with the flag `outlook`. */
+export const watchOutlook = {
+  keyMissing: integer(0),
+  keysExist: integer(1),
+  creationsRecorded: integer(2),
+} as const;
+
+/** After a write that may remove keys, the local state is not trusted for this long, in ms. */
+const removalLagMs = 1_000;
+
+const writesThatKeepKeys = new Set<number>([
+  operation.append,
+  operation.increment,
+  operation.setAll,
+]);
+
+export class WatchPlacement {
+  readonly #port: Pick<CommandPort, 'peek' | 'wallMs'>;
+  /** The connection's latest write, if that is a SET that certainly creates its key. */
+  #lastSet: Uint8Array | undefined;
+  #lastRemovalMs = Number.NEGATIVE_INFINITY;
+
+  constructor(port: Pick<CommandPort, 'peek' | 'wallMs'>) {
+    this.#port = port;
+  }
+
+  /** Call for each write that the connection submits. */
+  onWrite(command: Uint8Array): void {
+    const isSet = command[0] === operation.set;
+    const isCertain = isSet && (command[1]! & (setFlag.ifPresent | setFlag.expiresAt)) === 0;
+    this.#lastSet = isCertain ? command : undefined;
+    if (!isSet && !writesThatKeepKeys.has(command[0]!)) this.#lastRemovalMs = this.#port.wallMs();
+  }
+
+  /** Call when the connection has no write in flight, to release the latest one. */
+  onIdle(): void {
+    this.#lastSet = undefined;
+  }
+
+  mayBeLogged(watch: Uint8Array): boolean {
+    if (this.#watchesKeyOfLastSet(watch)) return true;
+    const probe = watch.slice();
+    probe[1] = versionsFlag.outlook;
+    const outlook = this.#port.peek?.(probe);
+    if (outlook === watchOutlook.creationsRecorded) return true;
+    const isStateRecent = this.#port.wallMs() - this.#lastRemovalMs >= removalLagMs;
+    return outlook === watchOutlook.keysExist && isStateRecent;
+  }
+
+  #watchesKeyOfLastSet(watch: Uint8Array): boolean {
+    const set = this.#lastSet;
+    if (set === undefined || fieldEnd(set, commandHeaderBytes) !== watch.length) return false;
+    return watch.every((byte, offset) => offset < commandHeaderBytes || byte === set[offset]);
+  }
+}

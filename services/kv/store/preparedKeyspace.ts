@@ -1,0 +1,167 @@
+/**
+ * A keyspace that can compute the effect of a long log entry in advance, in slices. This is
+ * speculative execution on copy-on-write data: the changes go into the real keyspace, and readers
+ * see a frozen view of the state before them.
+ *
+ * When the entry is applied, each call that matches the next prepared change only reveals that
+ * change. Any other write first reverts the prepared changes. So a wrong prediction costs time, but
+ * never changes a state or a result.
+ */
+import type { Steps } from '../../../actors/applying/slicing.js';
+import type { Shards } from '../../shardable/shardRanges.js';
+import { ok, type Reply } from '../protocol/reply.js';
+import { Keyspace } from './keyspace.js';
+import { runOperation, startOperation } from './operations/runOperation.js';
+import { dropSlots, importSlots } from './slots.js';
+
+/** A write: a command, or a chunk of keys from another group. */
+export interface KeyspaceWrite {
+  readonly kind: 'command' | 'chunk';
+  readonly bytes: Uint8Array;
+  readonly version: number;
+}
+
+interface PreparedWrite {
+  readonly write: KeyspaceWrite;
+  readonly before: Keyspace;
+  /** Undefined until the write has been computed. */
+  result: Reply | undefined;
+}
+
+interface PreparedTime {
+  readonly timeMs: number;
+  readonly before: Keyspace;
+  /** The hash ranges in which keys expire. Undefined until they have been computed. */
+  expired: (readonly [begin: number, end: number])[] | undefined;
+}
+
+type OnExpired = (begin: number, end: number) => void;
+
+/** The number of leaves whose expired keys one step removes. */
+const leavesPerStep = 4;
+
+export class PreparedKeyspace {
+  /** The keyspace with all prepared changes. */
+  readonly latest = new Keyspace();
+  readonly #onExpired: OnExpired | undefined;
+  /** The prepared changes that have not been revealed, in order: the time, then the writes. */
+  #time: PreparedTime | undefined;
+  #writes: PreparedWrite[] = [];
+
+  /** For `onExpired`, see `Keyspace.advance`. */
+  constructor(onExpired?: OnExpired) {
+    this.#onExpired = onExpired;
+  }
+
+  /** The state after the entries that have been applied. Callers must not modify it. */
+  get visible(): Keyspace {
+    if (this.#time === undefined && this.#writes.length === 0) return this.latest;
+    return (this.#time ?? this.#writes[0]!).before;
+  }
+
+  /** Computes the passing of time until `timeMs`, and then the writes. */
+  *prepare(timeMs: number, writes: readonly KeyspaceWrite[]): Steps<void> {
+    this.#revert();
+    const preparedWrites = this.#writes;
+    const steps = this.#compute(timeMs, writes);
+    // A revert or a restore replaces the list, and the remaining steps must not run then.
+    while (this.#writes === preparedWrites && steps.next().done !== true) yield;
+  }
+
+  advance(timeMs: number): void {
+    const time = this.#time;
+    if (time?.expired !== undefined && time.timeMs === timeMs) {
+      this.#time = undefined;
+      for (const [begin, end] of time.expired) this.#onExpired?.(begin, end);
+    } else if (this.visible === this.latest || timeMs > this.visible.now) {
+      this.#revert();
+      this.latest.advance(timeMs, this.#onExpired);
+    }
+  }
+
+  run(command: Uint8Array, version: number): Reply {
+    return this.#reveal('command', command, version) ?? runOperation(this.latest, command, version);
+  }
+
+  take(chunk: Uint8Array, version: number): void {
+    if (this.#reveal('chunk', chunk, version) === undefined)
+      importSlots(this.latest, chunk, version);
+  }
+
+  drop(slots: Shards): void {
+    this.#revert();
+    this.latest.creations?.recordSlots(slots);
+    dropSlots(this.latest, slots);
+  }
+
+  replaceWith(restored: Keyspace): void {
+    this.#forgetPrepared();
+    this.latest.replaceWith(restored);
+  }
+
+  *#compute(timeMs: number, writes: readonly KeyspaceWrite[]): Steps<void> {
+    const { latest } = this;
+    const time: PreparedTime = { timeMs, before: latest.view(), expired: undefined };
+    this.#time = time;
+    const expired: PreparedTime['expired'] = [];
+    while (!latest.advance(timeMs, (begin, end) => expired.push([begin, end]), leavesPerStep))
+      yield;
+    time.expired = expired;
+    for (const write of writes) {
+      yield;
+      const prepared: PreparedWrite = { write, before: latest.view(), result: undefined };
+      this.#writes.push(prepared);
+      if (write.kind === 'command') {
+        // Views share the record of creations, which has no copy-on-write of its own.
+        latest.creations = latest.creations?.copy();
+        const started = startOperation(latest, write.bytes, write.version);
+        prepared.result = started instanceof Uint8Array ? started : yield* started;
+      } else {
+        if (!tryImport(latest, write)) return;
+        prepared.result = ok;
+      }
+    }
+  }
+
+  /** Returns the result of the write if it is the next prepared one. Reverts them all otherwise. */
+  #reveal(kind: KeyspaceWrite['kind'], bytes: Uint8Array, version: number): Reply | undefined {
+    if (this.visible === this.latest) return undefined;
+    const next = this.#time === undefined ? this.#writes[0] : undefined;
+    const isPrepared =
+      next?.result !== undefined &&
+      next.write.kind === kind &&
+      next.write.version === version &&
+      hasSameBytes(next.write.bytes, bytes);
+    if (isPrepared) return this.#writes.shift()!.result;
+    this.#revert();
+    return undefined;
+  }
+
+  #revert(): void {
+    if (this.visible === this.latest) return;
+    this.latest.revertTo(this.visible);
+    this.#forgetPrepared();
+  }
+
+  #forgetPrepared(): void {
+    this.#time = undefined;
+    this.#writes = [];
+  }
+}
+
+/** Returns false for an unreadable chunk, whose error belongs to the entry that installs it. */
+function tryImport(keyspace: Keyspace, { bytes, version }: KeyspaceWrite): boolean {
+  try {
+    importSlots(keyspace, bytes, version);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function hasSameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  if (a.buffer === b.buffer && a.byteOffset === b.byteOffset) return true;
+  for (let offset = 0; offset < a.length; offset++) if (a[offset] !== b[offset]) return false;
+  return true;
+}

@@ -1,0 +1,75 @@
+/** Decides which entries and reads of the store run in slices. */
+
+import type { Steps } from '../../../actors/applying/slicing.js';
+import type { ShardSlicing } from '../../shardable/shardSlicing.js';
+import type { Reply } from '../protocol/reply.js';
+import type { Keyspace } from './keyspace.js';
+import { operation } from './kvCommand.js';
+import { onlyReads, startOperation } from './operations/runOperation.js';
+import type { KeyspaceWrite, PreparedKeyspace } from './preparedKeyspace.js';
+import { workOf } from './workEstimate.js';
+
+/**
+ * Work from which a command runs in slices, in keys: about 4 ms. Slicing freezes the keyspace, so
+ * the next write to each leaf has to copy that leaf. That would outweigh a shorter command.
+ */
+export const longWorkMinDefault = 8_192;
+
+/**
+ * A read of the whole keyspace runs in slices from this fraction of that work, because its request
+ * is so short that one tick can receive a thousand of them.
+ */
+const keyspaceReadFraction = 1 / 32;
+const keyspaceReads = new Set<number>([
+  operation.keys,
+  operation.scan,
+  operation.randomKey,
+  operation.countSlots,
+  operation.slotSizes,
+]);
+
+/** The work of removing the expired keys of one leaf. */
+const expiryWorkPerLeaf = 32;
+/** The fewest bytes that a command takes for each unit of work that its arguments cause. */
+const bytesPerWork = 2;
+/** The most commands of one entry that are prepared. Each may copy the record of creations. */
+const preparedCommandsMax = 8;
+
+export function storeSlicing(
+  keyspace: PreparedKeyspace,
+  versionBase: number,
+  longWorkMin: number,
+): ShardSlicing<Uint8Array, Reply> {
+  const isLong = (command: Uint8Array) => workOf(keyspace.visible, command) >= longWorkMin;
+  const writesOf = (kind: KeyspaceWrite['kind'], parts: readonly Uint8Array[], index: number) =>
+    parts.map((bytes) => ({ kind, bytes, version: versionBase + index }));
+  return {
+    isLarge: (command) => command.length >= longWorkMin * bytesPerWork,
+    prepare(commands, index, at) {
+      const timeMs = Math.floor(at);
+      if (commands.some(isLong)) {
+        const firstCommands = commands.slice(0, preparedCommandsMax);
+        return keyspace.prepare(timeMs, writesOf('command', firstCommands, index));
+      }
+      const isMassExpiry = keyspace.latest.hasDueLeaves(timeMs, longWorkMin / expiryWorkPerLeaf);
+      return isMassExpiry ? keyspace.prepare(timeMs, []) : undefined;
+    },
+    prepareTake: (chunks, index, at) =>
+      keyspace.prepare(Math.floor(at), writesOf('chunk', chunks, index)),
+    isLongRead(request) {
+      const opcode = request[0] ?? 0;
+      // WATCH must pass through `query`, which may have to start the record of creations.
+      if (opcode === operation.versions || !onlyReads(request)) return false;
+      const work = workOf(keyspace.visible, request);
+      return (
+        work > 0 && work >= longWorkMin * (keyspaceReads.has(opcode) ? keyspaceReadFraction : 1)
+      );
+    },
+    read: (request) => readFrom(keyspace.visible.view(), request),
+  };
+}
+
+function* readFrom(view: Keyspace, request: Uint8Array): Steps<Reply> {
+  const started = startOperation(view, request, 0);
+  return started instanceof Uint8Array ? started : yield* started;
+}

@@ -1,0 +1,93 @@
+/**
+ * Slicing (`actors/applying/slicing.ts`) for a sharded machine. It predicts what a log entry will
+ * ask of the inner machine: to run a command, to commit its part of a transaction, or to install
+ * the chunks of a move. The inner machine must tolerate a wrong prediction.
+ */
+import type { Slicing, Steps } from '../../actors/applying/slicing.js';
+import type { ShardSlicing } from '../shardable/shardSlicing.js';
+import type { PackedTransactions } from '../transactions/participant.js';
+import type { TransactionCommand } from '../transactions/transactionCommand.js';
+import type { ShardOrderOf } from './controlCommands.js';
+import type { PackedArrivals } from './incomingMoves.js';
+import type { ShardCodec } from './shardCodec.js';
+
+export interface ShardedSlicingOptions<C, R> {
+  readonly machine: ShardSlicing<C, R>;
+  readonly codec: ShardCodec<C, R>;
+  readonly isRedirected: (request: C, isQuery: boolean) => boolean;
+  readonly tick: (at: number, index: number) => void;
+  readonly arrivals: () => readonly PackedArrivals[];
+  readonly hasLocks: () => boolean;
+  readonly transactions: () => PackedTransactions<C, R> | undefined;
+}
+
+export class ShardedSlicing<C, R> implements Slicing<C, R> {
+  readonly #options: ShardedSlicingOptions<C, R>;
+  /** Whether a large transaction may be prepared here. A short entry then commits it. */
+  #mayHoldLargeTransaction = false;
+
+  constructor(options: ShardedSlicingOptions<C, R>) {
+    this.#options = options;
+  }
+
+  prepare(command: C | undefined, index: number, at: number): Steps<void> | undefined {
+    const { machine, codec, isRedirected } = this.#options;
+    if (command === undefined) return machine.prepare([], index, at);
+    const controlCommand = codec.readOrder(command);
+    if (controlCommand !== undefined) {
+      const chunks = controlCommand.order === 'decide' ? this.#chunksOf(controlCommand) : [];
+      if (chunks.length > 1) return machine.prepareTake(chunks, index, at);
+      return machine.prepare([], index, at);
+    }
+    const committed = this.#largeTransactionCommands(command);
+    if (committed !== undefined) return machine.prepare(committed, index, at);
+    const steps = machine.prepare(machine.isLongRead(command) ? [] : [command], index, at);
+    if (steps === undefined || codec.transactions?.readOrder(command) !== undefined) return steps;
+    // A redirected command does not even advance the time.
+    return isRedirected(command, false) ? undefined : steps;
+  }
+
+  read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined {
+    const { machine, isRedirected, tick } = this.#options;
+    if (!machine.isLongRead(request) || isRedirected(request, entry === undefined))
+      return undefined;
+    if (entry !== undefined) tick(entry.at, entry.index);
+    return machine.read(request);
+  }
+
+  /** Returns the chunks that a decision would install; none if some are missing. */
+  #chunksOf({ from, move, attempt, pieces, bytes }: ShardOrderOf<'decide'>): readonly Uint8Array[] {
+    if (pieces === 1) return [bytes];
+    const source = this.#options.arrivals().find(({ group }) => group === from);
+    const staged = source?.staged.find((other) => other.move === move && other.attempt === attempt);
+    if (staged?.pieces.length !== pieces - 1) return [];
+    return [...staged.pieces.map(([, chunk]) => chunk), bytes];
+  }
+
+  /**
+   * Returns the commands that an entry of the transaction protocol applies, if they may be large.
+   * Other entries of the protocol are not decoded here, because that would slow all transactions.
+   */
+  #largeTransactionCommands(command: C): readonly C[] | undefined {
+    const { machine, codec, hasLocks } = this.#options;
+    this.#mayHoldLargeTransaction &&= hasLocks();
+    if (!this.#mayHoldLargeTransaction && !machine.isLarge(command)) return undefined;
+    const protocolCommand = codec.transactions?.readOrder(command);
+    if (protocolCommand === undefined) return undefined;
+    this.#mayHoldLargeTransaction ||= ['begin', 'hold'].includes(protocolCommand.order);
+    return this.#committedBy(protocolCommand) ?? [];
+  }
+
+  #committedBy(command: TransactionCommand<C, R>): readonly C[] | undefined {
+    if (command.order === 'run') return command.commands;
+    if (command.order === 'decide') return command.isReady ? command.commands : undefined;
+    if (command.order === 'begin' || command.order === 'hold' || !command.isDone) return undefined;
+    const { open = [], sources = [] } = this.#options.transactions() ?? {};
+    if (command.order === 'close')
+      return open.find(({ transaction }) => transaction === command.transaction)?.parts[0]!
+        .commands;
+    const { known = [] } = sources.find(({ group }) => group === command.from) ?? {};
+    const [, record] = known.find(([transaction]) => transaction === command.transaction) ?? [];
+    return record?.state === 'held' ? record.commands : undefined;
+  }
+}
