@@ -81,7 +81,7 @@ export async function startCluster(options: StartOptions): Promise<void> {
     : await bootstrapCluster(fullPlan);
   const plan = lost.length === 0 ? fullPlan : planWithout(fullPlan, lost);
   assertCanAddGroups(plan, groups - existingGroups);
-  const missingDataLines = await bootstrapGroups(plan, groups);
+  const missingDataLines = await bootstrapGroups(plan, groups, options.groups !== undefined);
   if (isStopped) return;
   const display = createDisplay(process.stdout);
   const newClusterText = isNew ? 'a new cluster, ' : '';
