@@ -72,6 +72,7 @@ describe.runIf(inject('triesAll'))('four groups of one process each', () => {
   });
 
   it('are all reached from one address', async () => {
+    await outputAt(0, 'shards', 'limit', '0');
     for (const i of [2, 3]) await outputAt(1, 'shards', 'add', `${names[i]}=${raftAt(i)}`);
     expect((await outputAt(2, 'status')).match(/^main\S* .* leader /gmu)).toHaveLength(4);
     expect((await outputAt(2, 'member', 'list')).match(/^group main/gmu)).toHaveLength(4);

@@ -77,6 +77,7 @@ export class ShardsAdmin {
     this.survey((survey) =>
       this.#validate(request, survey, (event) => {
         if (typeof event === 'string') done(event);
+        else if (event.type === 'join') this.#submitJoin(event, survey, done);
         else this.#submit(event, survey.plan, done);
       }),
     );
@@ -101,6 +102,28 @@ export class ShardsAdmin {
 
   #reportOf({ plan, responses }: ClusterSurvey): ShardsReport {
     return shardsReport(plan, responses, this.#options.clock.wallMs());
+  }
+
+  /**
+   * The first plan lacks the addresses of the first group, which a new group needs from the start.
+   * So they are recorded with the first join, or before it.
+   */
+  #submitJoin(
+    event: Extract<ShardsEvent, { type: 'join' }>,
+    { plan, responses }: ClusterSurvey,
+    done: Callback<ShardConfiguration>,
+  ): void {
+    const { firstGroup } = this.#options;
+    const response = responses.get(firstGroup);
+    const members = response && 'status' in response ? response.members?.members : undefined;
+    if (members === undefined || addressesOf(plan, firstGroup).length > 0)
+      return this.#submit(event, plan, done);
+    const voters = members.filter(({ role }) => role === 'voter');
+    const groups = { [firstGroup]: voters.map(({ address }) => address) };
+    if (plan.number === 0)
+      return this.#submit({ ...event, groups: { ...groups, ...event.groups } }, plan, done);
+    // This fails harmlessly if the first group's leader has just recorded the addresses.
+    this.#submit({ type: 'locate', groups }, plan, () => this.#submit(event, plan, done));
   }
 
   #submit(event: ShardsEvent, plan: ShardConfiguration, done: Callback<ShardConfiguration>): void {
