@@ -10,13 +10,13 @@
  * - The plan's *epoch* is renewed when the operator gives groups new addresses. Requests state it
  *   too, so a relocated copy and its original reject each other.
  * - A server's *site* is the address at which it last ran. A group whose servers have all changed
- *   their sites may be a copy. It is *displaced*, and contacts no other group until it is relocated.
+ *   their sites may be a copy. It is *displaced*, and contacts no other group until a relocation.
  *
  * A group that has lost committed entries is *recovering*: it serves no shard, and neither sends
  * nor accepts a move. Its leader settles its transactions and asks the planner to reconcile
  * (`peerMonitor.ts`). The planner pauses all moves, collects every group's claims, and assigns each
- * shard to one group (`reconcileOwners.ts`). With that plan the group gets a new incarnation number,
- * because its log indexes, which identify its moves and transactions, are used a second time.
+ * shard to one group (`reconcileOwners.ts`). With that plan the group gets a new incarnation
+ * number, because its log indexes, which identify its moves and transactions, are used again.
  *
  * All of this needs feature level 4. A group has an identity record only after an entry that lower
  * levels cannot read, so the record also proves that all its servers apply the rules of level 4.
@@ -109,7 +109,7 @@ export function withId({ id: _, ...rest }: GroupIdentity, id: string | undefined
   return { id, ...rest };
 }
 
-/** Applies a server's report. A server at its recorded site confirms the servers that have moved. */
+/** Applies a server's report. A server at its recorded site confirms those that have moved. */
 export function withSite(identity: GroupIdentity, report: SiteReport): GroupIdentity {
   const { server, site, isExpected } = report;
   const { sites = {}, displaced = {} } = identity;

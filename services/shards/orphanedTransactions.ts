@@ -75,7 +75,7 @@ function finishOrphan(options: OrphansOptions, lock: PlacedLock, done: () => voi
   const holders = laterGroups.filter((name) => holdsLocksOf(statuses.get(name), lock));
   const finish = (isCommitted: boolean) => {
     const outcome = isCommitted ? 'commits' : 'aborts';
-    log(`transaction ${transaction} of ${from} was interrupted; it ${outcome} in ${holders}`);
+    log(`transaction ${transaction} of ${from} was interrupted; it ${outcome} in ${holders.join()}`);
     askGroups(
       holders,
       (name, onEnded) => peers.endTransaction(name, end(isCommitted), onEnded),

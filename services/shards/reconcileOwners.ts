@@ -25,7 +25,7 @@ export interface Reconciliation {
   readonly floors: Readonly<Record<string, number>>;
   /** The shards of which no group had a copy, with the groups in which they restart empty. */
   readonly emptied: readonly ShardRange[];
-  /** The outdated copies that recovered groups have dropped, because another group had newer ones. */
+  /** The outdated copies that recovered groups have dropped in favour of newer ones. */
   readonly discarded: readonly ShardRange[];
 }
 

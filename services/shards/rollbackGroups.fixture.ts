@@ -3,6 +3,7 @@
  * its leader's duties. Requests and responses between groups are delayed, and may be reordered.
  */
 import { ManualClock } from '../../properties/support/manualClock.js';
+import { rangeContaining } from '../shardable/shardRanges.js';
 import type { ParticipantResult, TransactionCommand } from '../transactions/transactionCommand.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
 import { isRecovering } from './groupIdentity.js';
@@ -56,7 +57,7 @@ export class RollbackGroups {
       this.clock.advance(5);
       const disputed = allShards.find((shard) => this.serversOf(shard).length > 1);
       if (disputed !== undefined && !mayHaveTwoOwners)
-        throw new Error(`shard ${disputed} is served by ${this.serversOf(disputed)}`);
+        throw new Error(`shard ${disputed} is served by ${this.serversOf(disputed).join()}`);
     }
   }
 
@@ -111,7 +112,7 @@ export class RollbackGroup {
 
   serves(shard: number): boolean {
     const status = this.#machine.shardStatus();
-    const isServed = servedShards(status).some(({ first, last }) => first <= shard && shard <= last);
+    const isServed = rangeContaining(servedShards(status), shard) !== undefined;
     return this.isUp && isServed && !isRecovering(status);
   }
 

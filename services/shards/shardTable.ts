@@ -361,7 +361,7 @@ export class ShardTable {
 
 /** The error for a command that needs feature level 4 in a group that has no identity yet. */
 export function upgradeAdvice(group: string): string {
-  return `${group} has a server that is down or older than 0.3.0; start and upgrade all its servers`;
+  return `${group} has a server that is down or older than 0.3.0; start and upgrade all of them`;
 }
 
 function isExcludedBy(plan: ShardConfiguration, group: string): boolean {

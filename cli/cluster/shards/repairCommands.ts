@@ -25,7 +25,7 @@ export function addRepairCommands(
     .argument(
       '[name=addresses...]',
       'a group and one or more of its servers: main/2=host:port,...',
-      (text, previous: ShardGroups = {}) => ({ ...previous, ...parseGroup(text) }),
+      (text, previous?: ShardGroups) => ({ ...previous, ...parseGroup(text) }),
     )
     .option('--without <group...>', 'groups that are not running at any address', parseNames)
     .action((given: ShardGroups, options: RepairOptions & { without?: readonly string[] }) => {

@@ -193,10 +193,14 @@ export class HostedIdentities<G extends IdentifiedGroup> {
   }
 }
 
-/** Why a process with a displaced group contacts no remote group. */
+export function displacementCause(group: string): string {
+  return `${group} runs at new addresses and may be a copy, so it contacts no other group`;
+}
+
+/** Why a process with a displaced group contacts no remote group, and the remedy. */
 export function displacementText(group: string): string {
   const remedy = 'give the addresses of all groups with "raftchart shards locate"';
-  return `${group} runs at new addresses and may be a copy, so it contacts no other group; ${remedy}`;
+  return `${displacementCause(group)}; ${remedy}`;
 }
 
 /** The addresses of a group's voters. */

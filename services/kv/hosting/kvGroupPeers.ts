@@ -1,4 +1,4 @@
-/** Implements the requests between groups (`GroupPeers`) over the clients of the key-value store. */
+/** Implements the requests between groups (`GroupPeers`) for the key-value store. */
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import type { GroupPeers } from '../../shards/groupPeers.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';

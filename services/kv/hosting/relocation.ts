@@ -274,7 +274,7 @@ class Relocation {
   }
 }
 
-/** Whether `status` is that of the plan's group `name`. Without an id, it must know itself joined. */
+/** Whether `status` is that of the plan's group `name`. Without an id, it must have joined. */
 export function isSameGroup(plan: ShardConfiguration, name: string, status: ShardStatus): boolean {
   if (plannedIdOf(plan, name) !== undefined) return hasPlannedId(plan, name, status);
   return status.plan.number > 0 || status.recovery !== undefined;

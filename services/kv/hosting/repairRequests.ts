@@ -1,6 +1,8 @@
 /**
- * The requests of RAFTCHART PLAN that are procedures over all groups, and not events of the planner:
- * `{"type":"locate","groups":{"main/2":["host:port"]}}` and `{"type":"repair","groups":["main/2"]}`.
+ * The requests of RAFTCHART PLAN that are procedures over all groups, not events of the planner:
+ * - `{"type":"locate","groups":{"main/2":["host:port"]}}`
+ * - `{"type":"repair","groups":["main/2"]}`
+ *
  * A `join` of a member that does not answer at its planned addresses is a `locate`, too.
  */
 import { validateAddress } from '../../../actors/transport/address.js';

@@ -15,6 +15,7 @@ import { addressesOf, type ShardConfiguration } from '../../shards/shardConfigur
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { upgradeAdvice } from '../../shards/shardTable.js';
 import { withTimeout } from './clusterSurvey.js';
+import { displacementCause } from './hostedIdentities.js';
 import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from './relocation.js';
 
 /** The reply of RAFTCHART CHECK. */
@@ -66,7 +67,7 @@ export function checkShards(
   const displaced = displacedGroup();
   if (displaced !== undefined) {
     const remote = memberNames(plan).filter((name) => hosted(name) === undefined);
-    const text = `${displaced} runs at new addresses and may be a copy, so it contacts no other group`;
+    const text = displacementCause(displaced);
     const repair = ['raftchart shards locate', ...remote.map((name) => `${name}=HOST:PORT`)];
     return finish([
       { type: 'displaced', groups: [displaced], slots: [], text, repair: repair.join(' ') },
