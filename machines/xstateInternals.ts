@@ -120,6 +120,7 @@ export function historyStateIds(snapshot: object): Readonly<Record<string, reado
     readonly historyValue: Readonly<Record<string, readonly { readonly id: string }[]>>;
   };
   const entries = Object.entries(historyValue);
+  if (entries.length === 0) return {};
   return Object.fromEntries(entries.map(([id, nodes]) => [id, nodes.map((node) => node.id)]));
 }
 
@@ -387,6 +388,10 @@ export class HostedSystem {
     return Object.fromEntries(this.#bySystemId);
   }
 
+  clearSystemIds(): void {
+    this.#bySystemId.clear();
+  }
+
   /** Returns the `systemId` under which the actor can be looked up at present. */
   systemIdOf(actor: AnyActorRef): string | undefined {
     const { systemId } = internalsOf(actor);
@@ -459,6 +464,7 @@ export class HostedSystem {
 }
 
 interface ActorInternals {
+  id: string;
   logic: AnyActorLogic;
   _snapshot: unknown;
   _parent: AnyActorRef | undefined;
@@ -488,6 +494,9 @@ export const hostedActor = {
     internalsOf(actor)._processingStatus === processingStatus.running,
   isStopped: (actor: AnyActorRef): boolean =>
     internalsOf(actor)._processingStatus === processingStatus.stopped,
+  setId(actor: AnyActorRef, id: string): void {
+    internalsOf(actor).id = id;
+  },
   setLogic(actor: AnyActorRef, logic: AnyActorLogic): void {
     internalsOf(actor).logic = logic;
   },

@@ -105,12 +105,12 @@ const messageType = 'xstate.replicated.message';
 
 export class ActorSystem implements SystemHost {
   readonly #options: SystemOptions;
-  readonly #key: string;
+  #key: string;
   readonly #system = new HostedSystem(this);
   readonly #members = new Map<number, Member>();
   readonly #references: References;
-  readonly #emitted: EventObject[] = [];
-  readonly #timers: PendingTimer[] = [];
+  #emitted: EventObject[] = [];
+  #timers: PendingTimer[] = [];
   readonly #effects: LeaderAction[] = [];
   readonly #activityEvents: ActivityEvent[] = [];
   #phase: 'restoring' | 'stepping' | 'over' = 'stepping';
@@ -124,17 +124,39 @@ export class ActorSystem implements SystemHost {
   /** The first reason to refuse the step. XState would catch it if it were only thrown. */
   #refusal: Error | undefined;
   /** The actors that the state being packed refers to. */
-  #reached: Set<Member> | undefined;
+  readonly #reached = new Set<Member>();
   /** Where the events go that leader actions send after the step. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
-  /** A system runs one step: call one of `begin`, `deliver` and `invoke`, once. */
+  /** A system runs one step, by `begin`, `deliver` or `invoke`, and another after `recycle`. */
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
     const referenceTo = (number: number) => this.#referenceTo(number);
     const extension = withActors((value) => this.#reach(value), referenceTo);
     this.#references = { extension, referenceTo };
+  }
+
+  /**
+   * Prepares the system for a `deliver` to any instance of its machine, because creating the root
+   * actor costs about as much as a step. Returns false if the last step may still use the system.
+   */
+  recycle(key: string): boolean {
+    const root = this.#members.get(0)!;
+    if (this.#effects.length > 0 || !hostedActor.isRunning(root.actor)) return false;
+    if (this.#members.size > 1) {
+      this.#members.clear();
+      this.#members.set(0, root);
+      this.#system.clearSystemIds();
+    }
+    this.#key = key;
+    this.#emitted = [];
+    this.#timers = [];
+    this.#nextNumber = 0;
+    this.#sendCount = 0;
+    this.#isHandled = false;
+    hostedActor.setId(root.actor, key);
+    return true;
   }
 
   begin(input: unknown): StepResult {
@@ -186,17 +208,21 @@ export class ActorSystem implements SystemHost {
     const { state, activities } = withActivityActors(base);
     const { actors = [], lastActor = 0 } = state;
     this.#lastActor = lastActor;
-    const actor = this.#system.createRoot(blankLogic, this.#key, undefined);
-    actor.subscribe(errorObserver);
-    actor.start();
     const { root: logic } = this.#options;
-    const root = this.#add({ number: 0, actor, parent: undefined, src: '', logic });
+    const root = this.#members.get(0) ?? this.#createIdleRoot();
     for (const packed of actors) this.#restoreChild(packed);
     // Contexts may refer to any actor, so the snapshots are resolved once all actors exist.
     this.#setSnapshot(root, resolveMachineState(logic.machine, state, this.#references));
     for (const packed of actors) this.#restoreSnapshot(packed, activities);
     this.#phase = 'stepping';
-    return { ...base, activities };
+    return activities === base.activities ? base : { ...base, activities };
+  }
+
+  #createIdleRoot(): Member {
+    const actor = this.#system.createRoot(blankLogic, this.#key, undefined);
+    actor.subscribe(errorObserver);
+    actor.start();
+    return this.#add({ number: 0, actor, parent: undefined, src: '', logic: this.#options.root });
   }
 
   #restoreChild({ number, parent: parentNumber, id, src, ...flags }: PackedActor): Member {
@@ -430,10 +456,10 @@ export class ActorSystem implements SystemHost {
     if (status === 'error' && !this.#isActivityError(error)) throw error;
     const isChanged = base === undefined || isUpgrade || this.#hasChanges();
     const activities = base?.activities ?? [];
-    const activityEvents = this.#activityEvents;
+    const activityEvents = this.#activityEvents.length === 0 ? none : this.#activityEvents;
     // An event for an activity may hold references, through which the activity sends later.
     if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
-    this.#reached = new Set();
+    if (this.#reached.size > 0) this.#reached.clear();
     const timers = this.#timers.map((timer) => ('type' in timer ? timer : this.#packTimer(timer)));
     return {
       state: isChanged ? this.#packState(root, base?.timers ?? []) : base.state,
@@ -443,7 +469,7 @@ export class ActorSystem implements SystemHost {
       timers,
       kept: activities.every(this.#isRunning) ? activities : activities.filter(this.#isRunning),
       started: this.#startedActivities(),
-      effects: this.#effects,
+      effects: this.#effects.length === 0 ? none : this.#effects,
       activityEvents,
     };
   }
@@ -500,14 +526,14 @@ export class ActorSystem implements SystemHost {
   /** Returns the number of an actor of this instance, and notes that the state refers to it. */
   #reach(value: object): number | undefined {
     const member = this.#memberOf(value);
-    if (member !== undefined) this.#reached!.add(member);
+    if (member !== undefined) this.#reached.add(member);
     return member?.number;
   }
 
   #packState(root: Member, timers: StepBase['timers']): PackedState {
     const state = this.#packMachine(root);
     if (this.#lastActor === 0) return state;
-    const reached = this.#reached!;
+    const reached = this.#reached;
     // The event of a pending timer may hold the last reference to an actor that has ended.
     const { extension } = this.#references;
     for (const { event } of timers) pack(unpack(event, 'event', extension), 'event', extension);
@@ -580,6 +606,8 @@ interface ReportEvent extends EventObject {
   readonly error?: unknown;
   readonly value?: unknown;
 }
+
+const none: readonly never[] = [];
 
 const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
 

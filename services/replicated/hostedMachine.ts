@@ -45,6 +45,7 @@ export class HostedMachine {
   readonly #traps: boolean | undefined;
   readonly #systemOptions: SystemOptions;
   readonly #determinismCheck = new DeterminismCheck();
+  #lastSystem: ActorSystem | undefined;
   #singleActorStepper: SingleActorStepper | undefined;
 
   constructor({ name, machine, input, traps, effects }: HostedMachineOptions) {
@@ -111,9 +112,19 @@ export class HostedMachine {
     const stepper = isSystem ? undefined : this.#singleActor();
     return this.#inSandbox(context, base.key, isSystem, () =>
       stepper === undefined
-        ? this.#system(base.key).deliver(base, delivery)
+        ? this.#deliverInSystem(base, delivery)
         : stepper.deliver(base, unpack(delivery.event, 'event') as EventObject),
     );
+  }
+
+  #deliverInSystem(base: StepBase, delivery: Delivery): StepResult {
+    const { key } = base;
+    const system = this.#lastSystem?.recycle(key) === true ? this.#lastSystem : this.#system(key);
+    // A system whose step throws is in an unknown state.
+    this.#lastSystem = undefined;
+    const result = system.deliver(base, delivery);
+    this.#lastSystem = system;
+    return result;
   }
 
   /** Starts the children that an upgrade has added to active states. */

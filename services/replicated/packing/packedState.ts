@@ -86,19 +86,23 @@ export function resolveMachineState(
   { extension, referenceTo }: References,
 ): AnyMachineSnapshot {
   const template = templateOf(machine, state.value);
-  const nodesOf = (ids: readonly string[]) => ids.map((id) => machine.getStateNodeById(id));
-  const history = Object.entries(state.history ?? {}).map(([id, ids]) => [id, nodesOf(ids)]);
+  const { childIds, history } = state;
   return snapshotLike(template, {
     status: template.status === 'done' ? 'done' : state.status,
     context: unpack(state.context, 'context', extension) || {},
     output: unpack(state.output, 'output', extension),
     error: unpack(state.error, 'error', extension),
-    children: Object.fromEntries(
-      state.childIds?.map(([id, number]) => [id, referenceTo(number)]) ?? [],
-    ),
-    history: Object.fromEntries(history),
+    children: childIds
+      ? Object.fromEntries(childIds.map(([id, number]) => [id, referenceTo(number)]))
+      : {},
+    history: history ? resolveHistory(machine, history) : {},
     nodes: state.order === undefined ? undefined : orderedNodes(template, state.order),
   });
+}
+
+function resolveHistory(machine: AnyStateMachine, history: NonNullable<PackedState['history']>) {
+  const nodesOf = (ids: readonly string[]) => ids.map((id) => machine.getStateNodeById(id));
+  return Object.fromEntries(Object.entries(history).map(([id, ids]) => [id, nodesOf(ids)]));
 }
 
 /** Returns undefined if `order` belongs to another version of the machine. */
@@ -203,14 +207,15 @@ export function packSnapshot(
 ): PackedMachineState {
   const { status, value, context, output, error } = snapshot;
   const history = historyStateIds(snapshot);
-  return {
+  const state: { -readonly [Field in keyof PackedMachineState]: PackedMachineState[Field] } = {
     status,
     value: value as Packed,
     context: pack(context, 'context', extension),
-    ...(output === undefined ? {} : { output: pack(output, 'output', extension) }),
-    ...(error === undefined ? {} : { error: pack(error, 'error', extension) }),
-    ...(Object.keys(history).length === 0 ? {} : { history }),
   };
+  if (output !== undefined) state.output = pack(output, 'output', extension);
+  if (error !== undefined) state.error = pack(error, 'error', extension);
+  if (Object.keys(history).length > 0) state.history = history;
+  return state;
 }
 
 /** Serializes a state. Throws if the result exceeds `stateLengthMax`. */

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import {
   areTrapsEnabled,
   createDate,
   NotDeterministic,
+  withLogTime,
   withTraps,
 } from './nondeterminismGuards.js';
 
@@ -88,5 +89,81 @@ describe('whether traps are enabled', () => {
   ])('$asked, simulated $isSimulated, developed $isDeveloped: $areSet', (row) => {
     const { asked, isSimulated, isDeveloped, areSet } = row;
     expect(areTrapsEnabled(asked, isSimulated, isDeveloped)).toBe(areSet);
+  });
+});
+
+describe('with log time', () => {
+  const at = Date.UTC(2030, 0, 2, 3, 4, 5);
+  const inStep = <T>(run: () => T, seed = 1, salt = '') =>
+    withLogTime({ at, seed, salt }, true, run);
+  afterEach(() => vi.unstubAllEnvs());
+
+  it('every clock stands at the time of the entry', () => {
+    const clocks = () => [
+      Date.now(),
+      new Date().getTime(),
+      Date.parse(Date()),
+      performance.now(),
+      process.uptime() * 1_000,
+      process.hrtime()[0] * 1_000,
+      Number(process.hrtime.bigint() / 1_000_000n),
+    ];
+    expect(new Set(inStep(clocks))).toEqual(new Set([at]));
+    expect(clocks()).not.toContain(at);
+  });
+
+  it('random values follow from the seed and the salt', () => {
+    const draw = () => [
+      Math.random(),
+      crypto.randomUUID(),
+      `${crypto.getRandomValues(new Uint32Array(2))}`,
+    ];
+    expect(inStep(draw)).toEqual(inStep(draw));
+    const draws = [inStep(draw), inStep(draw, 2), inStep(draw, 1, 'other'), draw()];
+    expect(new Set(draws.flat()).size).toBe(12);
+    expect(draws[0]![1]).toMatch(
+      /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/u,
+    );
+    const numbers = inStep(() => Array.from({ length: 2_000 }, Math.random));
+    expect(new Set(numbers.map((number) => Math.floor(number * 10))).size).toBe(10);
+    expect(numbers.every((number) => number >= 0 && number < 1)).toBe(true);
+  });
+
+  it('dates behave as on a server whose time zone is UTC', () => {
+    const describeDates = () => {
+      const date = new Date(at);
+      return [
+        ...[
+          date.getHours(),
+          date.getDay(),
+          date.getTimezoneOffset(),
+          `${date}`,
+          date.toDateString(),
+        ],
+        ...[date.toLocaleString('en-US'), new Intl.DateTimeFormat('en-US').format(date)],
+        ...[new Date(2020, 1, 1).getTime(), new Date('2020-01-01T10:00').getTime()],
+        ...[Date.parse('1 Jan 2020'), Date.parse('1 Jan 2020 10:00 EST'), date.setHours(0)],
+      ];
+    };
+    vi.stubEnv('TZ', 'UTC');
+    const expected = describeDates();
+    vi.stubEnv('TZ', 'America/Los_Angeles');
+    expect(inStep(describeDates)).toEqual(expected);
+    expect(inStep(() => createDate(at).getHours())).toBe(3);
+    expect(inStep(() => new Intl.DateTimeFormat().format())).toBe('1/2/2030');
+  });
+
+  it('the platform is restored afterwards, even after an error or a nested step', () => {
+    const platform = () => [
+      ...[Date, Date.prototype.getHours, Math.random, Intl.DateTimeFormat, process.hrtime],
+      ...[performance, crypto].flatMap(methodsOf),
+    ];
+    const before = platform();
+    const failing = () => {
+      inStep(() => new Date());
+      throw new Error(`${new Date().getHours()}`);
+    };
+    expect(() => inStep(failing)).toThrow('3');
+    expect(platform()).toEqual(before);
   });
 });

@@ -101,8 +101,6 @@ const randomRemedy = 'random() from raftchart';
 
 interface Replacement {
   readonly holder: GlobalObject;
-  /** The holder, or the prototype from which it inherits the property. */
-  readonly owner: GlobalObject;
   readonly name: string;
   readonly standIn: unknown;
 }
@@ -119,7 +117,8 @@ const dateTraps = new DateTraps(RealDate, (name) =>
  * the current or next step.
  */
 export function createDate(ms: number): Date {
-  dateTraps.noteDate();
+  if (current === undefined) dateTraps.noteDate();
+  else switchToUtc();
   return new RealDate(ms);
 }
 
@@ -183,28 +182,26 @@ export function areTrapsEnabled(
 
 export function withTraps<T>(step: () => T): T {
   const endStep = dateTraps.beginStep();
+  const undo = replace(traps);
   try {
-    return withReplacements(traps, step);
+    return step();
   } finally {
+    undo();
     endStep();
   }
 }
 
-function withReplacements<T>(replacements: readonly Replacement[], step: () => T): T {
-  const saved: unknown[] = [];
-  for (const { holder, owner, name, standIn } of replacements) {
-    // Replace an inherited method on its prototype: adding and deleting a property is slow.
-    const target = holder === owner || Object.hasOwn(holder, name) ? holder : owner;
-    saved.push(target, target[name]);
+/** Installs stand-ins, and returns a function that restores the originals. */
+function replace(replacements: readonly Replacement[]): () => void {
+  const originals = replacements.map(({ holder, name, standIn }) => {
+    const target = holderOf(holder, name);
+    const value = target[name];
     target[name] = standIn;
-  }
-  try {
-    return step();
-  } finally {
-    for (let index = 0; index < replacements.length; index++) {
-      (saved[2 * index] as GlobalObject)[replacements[index]!.name] = saved[2 * index + 1];
-    }
-  }
+    return { target, name, value };
+  });
+  return () => {
+    for (const { target, name, value } of originals) target[name] = value;
+  };
 }
 
 function trap(call: string, replacement: string) {
@@ -219,21 +216,23 @@ function throwNondeterministic(call: string, replacement: string): never {
 /** Returns the stand-ins in `byName` whose properties exist on `holder` and are writable. */
 function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
   if (typeof holder !== 'object' || holder === null) return [];
-  return Object.entries(byName).flatMap(([name, standIn]) => {
-    let owner = holder as GlobalObject | null;
-    while (owner !== null && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
-    if (owner === null || Object.getOwnPropertyDescriptor(owner, name)!.writable !== true)
-      return [];
-    return { holder: holder as GlobalObject, owner, name, standIn };
-  });
+  const object = holder as GlobalObject;
+  return Object.entries(byName)
+    .filter(([name]) => Object.getOwnPropertyDescriptor(holderOf(object, name), name)?.writable)
+    .map(([name, standIn]) => ({ holder: object, name, standIn }));
 }
 
 // ---- log time
 
-/** The source of time and randomness of the running step. */
-let current:
-  | { readonly at: number; readonly bits: SeededBits; readonly isUtc: boolean }
-  | undefined;
+/** The time and the randomness of a running step. */
+interface LogTime {
+  readonly at: number;
+  readonly bits: SeededBits;
+  readonly isUtc: boolean;
+  undoUtc: (() => void) | undefined;
+}
+
+let current: LogTime | undefined;
 
 /**
  * Runs `step` with a clock that stands at `source.at`, and with random values that derive from
@@ -241,12 +240,65 @@ let current:
  */
 export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T): T {
   const outer = current;
-  current = { at: source.at, bits: new SeededBits(source), isUtc };
+  const context: LogTime = {
+    at: source.at,
+    bits: new SeededBits(source),
+    isUtc,
+    undoUtc: undefined,
+  };
+  // Each property is named in the code, because a loop over names would cost as much as the step.
+  const { Date: date } = platform;
+  const { random } = Math;
+  const { DateTimeFormat } = Intl;
+  const clock = holderOf(performanceObject, 'now');
+  const generator = holderOf(cryptoObject, 'getRandomValues');
+  const { now } = clock;
+  const { getRandomValues: fill, randomUUID: uuid } = generator;
+  const { hrtime: highResolutionTime, uptime: processTime } = processObject;
+  current = context;
+  platform['Date'] = logDate;
+  Math.random = seededRandom;
+  if (isUtc) Intl.DateTimeFormat = utcDateTimeFormat;
+  clock['now'] = nowMs;
+  generator['getRandomValues'] = getRandomValues;
+  generator['randomUUID'] = randomUUID;
+  processObject['hrtime'] = hrtime;
+  processObject['uptime'] = uptime;
   try {
-    return withReplacements(isUtc ? logTimeInUtc : logTime, step);
+    return step();
   } finally {
     current = outer;
+    context.undoUtc?.();
+    platform['Date'] = date;
+    Math.random = random;
+    Intl.DateTimeFormat = DateTimeFormat;
+    clock['now'] = now;
+    generator['getRandomValues'] = fill;
+    generator['randomUUID'] = uuid;
+    processObject['hrtime'] = highResolutionTime;
+    processObject['uptime'] = processTime;
   }
+}
+
+/** Returns a global object, or a dummy if the platform lacks it or has frozen it. */
+function optionalGlobal(name: string): GlobalObject {
+  const value = platform[name];
+  const isUsable = typeof value === 'object' && value !== null && !Object.isFrozen(value);
+  return isUsable ? (value as GlobalObject) : Object.create({});
+}
+
+const performanceObject = optionalGlobal('performance');
+const cryptoObject = optionalGlobal('crypto');
+const processObject = optionalGlobal('process');
+
+/** Returns the object that has a method: adding and deleting an own property would be slow. */
+function holderOf(object: GlobalObject, name: string): GlobalObject {
+  return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);
+}
+
+/** Makes the local methods of dates use UTC. It waits for a step's first date, as most have none. */
+function switchToUtc(): void {
+  if (current?.isUtc === true) current.undoUtc ??= replace(utcDateMethods);
 }
 
 // A stand-in may be kept beyond its step, for example by a module that loads during the step. It
@@ -256,7 +308,7 @@ const nowMs = (): number => current?.at ?? RealDate.now();
 const randomWord = (): number => current?.bits.next() ?? Math.floor(realRandom() * 2 ** 32);
 
 const logDate: DateConstructor = new Proxy(RealDate, {
-  apply: () => new RealDate(nowMs()).toString(),
+  apply: () => createDate(nowMs()).toString(),
   construct(target, args: unknown[], newTarget): object {
     return Reflect.construct(
       target,
@@ -271,6 +323,7 @@ const logDate: DateConstructor = new Proxy(RealDate, {
 });
 
 function dateArguments(args: readonly unknown[]): readonly unknown[] {
+  switchToUtc();
   if (args.length === 0) return [nowMs()];
   if (current?.isUtc !== true) return args;
   if (args.length > 1) return [Reflect.apply(RealDate.UTC, undefined, args)];
@@ -303,15 +356,8 @@ function randomUUID(): string {
   );
 }
 
-const logTime: readonly Replacement[] = [
-  ...replacementsFor(platform, { Date: logDate }),
-  ...replacementsFor(platform['Math'], {
-    random: () => ((randomWord() >>> 11) * 2 ** 32 + randomWord()) / 2 ** 53,
-  }),
-  ...replacementsFor(platform['performance'], { now: nowMs }),
-  ...replacementsFor(platform['process'], { hrtime, uptime: () => nowMs() / 1_000 }),
-  ...replacementsFor(platform['crypto'], { getRandomValues, randomUUID }),
-];
+const seededRandom = (): number => ((randomWord() >>> 11) * 2 ** 32 + randomWord()) / 2 ** 53;
+const uptime = (): number => nowMs() / 1_000;
 
 type DateMethod = (this: Date, first?: unknown, second?: unknown) => unknown;
 const realDateMethods = RealDate.prototype as unknown as Readonly<Record<string, DateMethod>>;
@@ -352,16 +398,12 @@ function createDateTimeFormat([locales, options]: unknown[]): Intl.DateTimeForma
   return formatter;
 }
 
-const logTimeInUtc: readonly Replacement[] = [
-  ...logTime,
-  ...replacementsFor(
-    RealDate.prototype,
-    Object.fromEntries(localDateMethods.map((name) => [name, inUtc(name)])),
-  ),
-  ...replacementsFor(Intl, {
-    DateTimeFormat: new Proxy(RealDateTimeFormat, {
-      apply: (_, __, args) => createDateTimeFormat(args),
-      construct: (_, args) => createDateTimeFormat(args),
-    }),
-  }),
-];
+const utcDateMethods = replacementsFor(
+  RealDate.prototype,
+  Object.fromEntries(localDateMethods.map((name) => [name, inUtc(name)])),
+);
+
+const utcDateTimeFormat = new Proxy(RealDateTimeFormat, {
+  apply: (_, __, args) => createDateTimeFormat(args),
+  construct: (_, args) => createDateTimeFormat(args),
+});
