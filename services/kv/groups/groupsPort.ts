@@ -24,6 +24,7 @@
 
 import type { Clock } from '../../../actors/time/clock.js';
 import { OwnerLoader } from '../../shards/ownerLoader.js';
+import type { RoutingTable } from '../../shards/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
