@@ -115,7 +115,7 @@ describe('the applier', () => {
       const { applier, heard: reported } = startApplier({ apply }, 0, () => nowMs);
       const log = logOf(commands(1_000));
       for (let slices = 0; applier.lastApplied < 1_000; slices++) {
-        expect(slices).toBeLessThan(100);
+        expect(slices).toBeLessThan(200);
         const before = { nowMs, lastApplied: applier.lastApplied };
         const hasMore = applier.apply(log, log.lastIndex);
         expect(applier.lastApplied).toBeGreaterThan(before.lastApplied);

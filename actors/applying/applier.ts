@@ -20,11 +20,12 @@ import { turnLimits } from '../turnLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
+import { DeferredResult, type Steps } from './slicing.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
 /** Time limit for one call of `apply`, in ms; checked every `entriesPerClockCheck` entries. */
 const sliceMsMax = 4;
-const entriesPerClockCheck = 64;
+const entriesPerClockCheck = 8;
 
 /** Approximate memory use of an entry, excluding its payload. */
 const entryOverheadBytes = entryHeaderBytes + 75;
@@ -45,6 +46,8 @@ export interface ApplierOptions {
   readonly monotonicMs: () => number;
 }
 
+const commandKinds: readonly Entry['kind'][] = ['command', 'newerCommand', 'level4Command'];
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -57,6 +60,8 @@ export class Applier {
   #bytesSinceSnapshot = 0;
   /** Set during the replay at startup, which stops at entry `last` and then calls `end`. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
+  /** The unfinished preparation of the next entry, if the state machine runs that in slices. */
+  #preparation: Steps<void> | undefined;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -108,6 +113,7 @@ export class Applier {
       if (isClockCheck && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
+      if (!this.#prepare(entry, deadlineMs)) return true;
       if (this.#replay !== undefined) this.#endReplayIfPast(entry);
       this.#lastApplied = entry;
       this.#entriesSinceSnapshot++;
@@ -136,10 +142,31 @@ export class Applier {
       'a snapshot is older than the applied state',
     );
     this.#lastApplied = base;
+    this.#preparation = undefined;
     this.#configuration = configuration;
     this.#sessions = new SessionTable(sessions, this.#options.sessionLimits);
     this.#entriesSinceSnapshot = 0;
     this.#bytesSinceSnapshot = 0;
+  }
+
+  /** Lets the state machine prepare a long entry. Returns whether the entry can be applied now. */
+  #prepare(entry: Entry, deadlineMs: number): boolean {
+    const { stateMachine, monotonicMs, entriesPerTurnMax } = this.#options;
+    if (stateMachine.slicing === undefined) return true;
+    try {
+      const command = commandKinds.includes(entry.kind) ? entry.bytes : undefined;
+      const steps =
+        this.#preparation ?? stateMachine.slicing.prepare(command, entry.index, entry.stampMs);
+      if (steps === undefined) return true;
+      this.#preparation = steps;
+      for (let stepCount = 1; steps.next().done !== true; stepCount++) {
+        if (stepCount === entriesPerTurnMax || monotonicMs() > deadlineMs) return false;
+      }
+    } catch {
+      // Applying the entry meets the same error, and reports it in the same way on every server.
+    }
+    this.#preparation = undefined;
+    return true;
   }
 
   /** Ends the startup replay if this entry is newer than the last one recovered from disk. */
@@ -179,7 +206,14 @@ export class Applier {
   #applyCommand(entry: Entry): EntryOutcome {
     const { index } = entry;
     try {
-      const value = this.#options.stateMachine.apply(entry.bytes, new EntryView(entry));
+      const view = new EntryView(entry);
+      // The result of a session's command is replicated state, so every server must compute it.
+      const steps =
+        entry.sessionId === 0
+          ? this.#options.stateMachine.slicing?.read(entry.bytes, view)
+          : undefined;
+      if (steps !== undefined) return { type: 'done', index, value: new DeferredResult(steps) };
+      const value = this.#options.stateMachine.apply(entry.bytes, view);
       return { type: 'done', index, value };
     } catch (error) {
       if (error instanceof CannotApply) throw error;

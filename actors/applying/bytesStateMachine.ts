@@ -1,8 +1,11 @@
 /** Adapts a typed state machine to the byte-level interface that the server uses. */
 import type { Office } from './leaderContext.js';
+import type { Slicing } from './slicing.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
-export type BytesStateMachine = StateMachine<Uint8Array, unknown, Uint8Array, unknown>;
+export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uint8Array, unknown> {
+  readonly slicing?: Slicing<Uint8Array, unknown> | undefined;
+}
 
 /** Wraps a typed state machine so that it accepts encoded commands and queries. */
 export function toBytesStateMachine<C, R, Q, A>(

@@ -1,12 +1,14 @@
 /** Evaluates queries whose read index is confirmed, with backpressure for slow clients. */
 
 import { errorMessageOf } from '../applying/applier.js';
+import type { Steps } from '../applying/slicing.js';
 import type { ReadCallback } from '../pending/readQueue.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { TimeSlicer } from '../timeSlicer.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
+import { StepRunner } from './stepRunner.js';
 
 export interface QueryEvaluatorOptions {
   readonly actor: ServerActor;
@@ -34,16 +36,30 @@ export interface ConfirmedQuery {
 export class QueryEvaluator {
   readonly #options: QueryEvaluatorOptions;
   readonly #timeSlicer: TimeSlicer;
+  readonly #stepRunner: StepRunner;
   #isStopped = false;
 
   constructor(options: QueryEvaluatorOptions) {
     this.#options = options;
     this.#timeSlicer = new TimeSlicer(options.clock);
+    this.#stepRunner = new StepRunner(options.clock);
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#stepRunner.stop();
     this.#timeSlicer.flush();
+  }
+
+  /** Computes the result of a long read, which saw the state at `index`, in slices. */
+  compute(steps: Steps<unknown>, index: number, respond: Respond): void {
+    this.#stepRunner.run(steps, (outcome) => {
+      if (outcome.type === 'done')
+        respond({ type: 'done', index, bytes: this.#options.encodeValue(outcome.value) });
+      else if (outcome.type === 'threw')
+        respond({ type: 'threw', message: errorMessageOf(outcome.error) });
+      else respond({ type: 'notDone', reason: 'the server stopped' });
+    });
   }
 
   /** Evaluates a query once `index` has been applied locally. */
@@ -73,6 +89,13 @@ export class QueryEvaluator {
       let resultByteCount = 0;
       whenRoom(() => {
         const response = this.#runQuery(query);
+        if (!('type' in response)) {
+          // A read that has to wait starts over, because the client may be full by its turn.
+          if (this.#stepRunner.isBusy)
+            this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
+          else this.compute(response, this.#options.actor.lastApplied, respond);
+          return;
+        }
         if (response.type === 'done') resultByteCount = response.bytes.length;
         respond(response);
       });
@@ -80,10 +103,12 @@ export class QueryEvaluator {
     });
   }
 
-  #runQuery(query: Uint8Array): ForwardAnswer {
+  #runQuery(query: Uint8Array): ForwardAnswer | Steps<unknown> {
     const { actor, encodeValue } = this.#options;
     if (this.#isStopped) return { type: 'notDone', reason: 'the server stopped' };
     try {
+      const steps = actor.stateMachine.slicing?.read(query);
+      if (steps !== undefined) return steps;
       const bytes = encodeValue(actor.stateMachine.query?.(query));
       return { type: 'done', index: actor.lastApplied, bytes };
     } catch (error) {

@@ -5,6 +5,7 @@
 import type { Subscription } from 'rxjs';
 import type { Entry, EntryKind, ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
+import { DeferredResult } from '../applying/slicing.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
 import { decodeChange, encodeReport } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
@@ -37,13 +38,19 @@ import {
  */
 export class ForwardedResults {
   /** For each command tag, the encoded results of the entries with that tag, by log index. */
-  readonly #resultsByTag = new SequenceMap<Map<number, Uint8Array>>();
+  readonly #resultsByTag = new SequenceMap<Map<number, Uint8Array | DeferredResult>>();
   readonly #actor: ServerActor;
+  readonly #queries: QueryEvaluator;
   readonly #encodeValue: (value: unknown) => Uint8Array;
   /** The subscription to applied entries, while a forwarded command awaits its result. */
   #subscription: Subscription | undefined;
 
-  constructor(actor: ServerActor, encodeValue: (value: unknown) => Uint8Array) {
+  constructor(
+    actor: ServerActor,
+    encodeValue: (value: unknown) => Uint8Array,
+    queries: QueryEvaluator,
+  ) {
+    this.#queries = queries;
     this.#actor = actor;
     this.#encodeValue = encodeValue;
   }
@@ -70,7 +77,8 @@ export class ForwardedResults {
   ): void {
     whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
       const bytes = this.#resultsByTag.take(tag)?.get(index);
-      if (bytes !== undefined) done({ type: 'done', index, bytes });
+      if (bytes instanceof DeferredResult) this.#queries.compute(bytes.steps, index, done);
+      else if (bytes !== undefined) done({ type: 'done', index, bytes });
       else done({ type: 'unknown', reason: `applied at ${index}, but ${reason}` });
     });
   }
@@ -89,7 +97,8 @@ export class ForwardedResults {
     const results = this.#resultsByTag.get(sequence);
     if (results === undefined) return;
     try {
-      results.set(index, this.#encodeValue(outcome.value));
+      const { value } = outcome;
+      results.set(index, value instanceof DeferredResult ? value : this.#encodeValue(value));
     } catch {
       // Ignore the error: the leader will also fail to encode this result, and will report the
       // failure.
@@ -218,7 +227,9 @@ export class RequestHandler {
     const rejection = checkFeatureLevels(this.#options.transport.featureLevels, kind);
     if (rejection !== undefined) return respond(rejection);
     const position = this.#options.actor.propose(proposed, (outcome) => {
-      respond(this.#toResponse(kind, outcome));
+      if (outcome.type === 'done' && outcome.value instanceof DeferredResult)
+        this.#options.queries.compute(outcome.value.steps, outcome.index, respond);
+      else respond(this.#toResponse(kind, outcome));
     });
     if ('refusal' in position) respond({ type: 'notDone', reason: position.reason });
   }

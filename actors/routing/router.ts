@@ -84,7 +84,7 @@ export class Router {
     const { actor, clock, encodeValue } = options;
     this.#queries = new QueryEvaluator({ actor, clock, encodeValue });
     this.#localHandler = new RequestHandler({ ...options, queries: this.#queries });
-    this.#results = new ForwardedResults(actor, encodeValue);
+    this.#results = new ForwardedResults(actor, encodeValue, this.#queries);
     options.actor.events$.subscribe(({ type }) => type === 'changed' && this.#onLeaderChange());
     options.transport.forwarded$.subscribe((forwarded) => this.#localHandler.serve(forwarded));
     options.transport.clients$.subscribe((clientRequest) => {
