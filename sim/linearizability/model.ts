@@ -24,6 +24,11 @@ export interface Model<S, I, O> {
    */
   footprint?(input: I): readonly unknown[];
   /**
+   * Whether an operation with this result changes nothing that could make another result
+   * impossible. The search places such an operation as early as it fits, and tries no later place.
+   */
+  isReadOnly?(input: I, output: O): boolean;
+  /**
    * Returns a primitive value that identifies a state: two states get the same value exactly if
    * they are equivalent. Not needed if states are primitives. Without this method, objects are
    * compared by identity, which is slow but correct.

@@ -253,7 +253,11 @@ export type SearchResult<S> =
 
 const deadEndsMax = 8;
 
+/** The position from which no alternative is left to try. */
+const exhausted = -1;
+
 export class LinearizationSearch<S, I, O> {
+  readonly #readOnlyOperations = new Set<number>();
   /** The footprint of each operation, if the model has them. */
   readonly #footprints: readonly (readonly unknown[])[] | undefined;
   readonly #completedOperations: readonly CompletedOperation<I, O>[];
@@ -287,6 +291,9 @@ export class LinearizationSearch<S, I, O> {
     this.#unknownOperations = unknown;
     this.#footprints =
       model.footprint && [...completed, ...unknown].map(({ input }) => model.footprint!(input));
+    for (const [operation, { input, output }] of completed.entries())
+      if (output !== undefined && model.isReadOnly?.(input, output))
+        this.#readOnlyOperations.add(operation);
     this.#timeline = new Timeline(completed);
     this.#visited = new VisitedConfigurations(completed.length, unknown.length, statesMax);
     this.#lookAhead = new LookAhead(model, completed, unknown, this.#timeline, this.#visited);
@@ -321,6 +328,9 @@ export class LinearizationSearch<S, I, O> {
    * operation with an unknown outcome.
    */
   #linearizeNext(from: number): boolean {
+    if (from === exhausted) return false;
+    const read = from === this.#timeline.first ? this.#fittingRead() : undefined;
+    if (read !== undefined) return this.#linearizeCompleted(read);
     const urgent = this.#urgentOperations();
     let position = from;
     while (position < this.#timeline.end && !this.#timeline.isReturn(position)) {
@@ -337,6 +347,19 @@ export class LinearizationSearch<S, I, O> {
       if (this.#linearizeUnknown(i)) return true;
     }
     return false;
+  }
+
+  /** Returns a read-only operation that may come next, if there is one. */
+  #fittingRead(): number | undefined {
+    const timeline = this.#timeline;
+    if (this.#readOnlyOperations.size === 0) return undefined;
+    for (let at = timeline.first; !timeline.isReturn(at); at = timeline.next(at)) {
+      const operation = timeline.operationAt(at);
+      if (!this.#readOnlyOperations.has(operation)) continue;
+      const { input, output } = this.#completedOperations[operation]!;
+      if (this.#states.idAfterOperation(this.#state, input, output) >= 0) return operation;
+    }
+    return undefined;
   }
 
   /**
@@ -418,6 +441,7 @@ export class LinearizationSearch<S, I, O> {
     this.#visited.toggleCompleted(operation);
     this.#timeline.relinkOperation(operation);
     this.#completedCount--;
+    if (this.#readOnlyOperations.has(operation)) return exhausted;
     return this.#timeline.next(this.#timeline.positionOfCall(operation));
   }
 
