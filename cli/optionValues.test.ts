@@ -4,6 +4,7 @@ import {
   addressesValue,
   addressText,
   addressValue,
+  announceValue,
   basePortValue,
   clockSeed,
   clusterSizesValue,
@@ -166,4 +167,15 @@ describe('sizes of simulated clusters', () => {
       expect(() => clusterSizesValue(invalid)).toThrow('Give a size from 1 to 7');
     }
   });
+});
+
+it('parses an announced address with or without a port, and rejects wildcards', () => {
+  expect(['db.example', 'db.example:9', '[::1]', '[::1]:9'].map(announceValue)).toEqual([
+    { host: 'db.example' },
+    { host: 'db.example', port: 9 },
+    { host: '::1' },
+    { host: '::1', port: 9 },
+  ]);
+  for (const text of ['0.0.0.0', '[::]:9', 'db.example:0', ''])
+    expect(() => announceValue(text), text).toThrow();
 });

@@ -184,7 +184,7 @@ function findProcess(
   );
 }
 
-/** Treats a process as silent if it belongs to another cluster, which may reuse a dead one's port. */
+/** Treats a process of another cluster as silent. It may have taken a dead process's port. */
 function rejectForeign(process: ProcessResult, { groups, left }: GroupDirectory): ProcessResult {
   const { members, address } = process;
   if (members === undefined || left.includes(members.cluster)) return process;

@@ -141,9 +141,9 @@ export function previewTable({ moves, bytesPerSecond }: MovesPreview): string[] 
     );
   const bytes = moved!.reduce((sum, move) => sum + (move.bytes ?? 0), 0);
   const size = `${moved!.some((move) => move.bytes === null) ? 'at least ' : ''}${sizeText(bytes)}`;
-  const duration = bytesPerSecond
-    ? `, in about ${countText(Math.ceil(bytes / bytesPerSecond), 'second')} at ${sizeText(bytesPerSecond)}/s`
-    : '';
+  const timeAt = (rate: number) =>
+    `, in about ${countText(Math.ceil(bytes / rate), 'second')} at ${sizeText(rate)}/s`;
+  const duration = bytesPerSecond ? timeAt(bytesPerSecond) : '';
   const effects = [
     ...(moved!.length > 0 ? [`${slotsOf(moved!)} with ${size} would move${duration}`] : []),
     ...(lost!.length > 0 ? [`${slotsOf(lost!)} would start empty`] : []),

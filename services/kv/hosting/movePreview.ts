@@ -68,8 +68,12 @@ function planAfter(
   const ranges = [{ first: 0, last: slotCount - 1, group: ownGroup }];
   const implicitPlan = { ...plan, groups: { [ownGroup]: [] }, ranges, planner: ownGroup };
   const latest = plan.number === 0 ? implicitPlan : plan;
+  // A repeated join may spell the addresses differently from the plan.
+  const hasJoined =
+    event?.type === 'join' &&
+    Object.keys(event.groups).every((name) => Object.hasOwn(plan.groups, name));
   try {
-    return event === undefined ? latest : nextConfiguration(latest, event, slotCount);
+    return event === undefined || hasJoined ? latest : nextConfiguration(latest, event, slotCount);
   } catch (error) {
     return (error as Error).message;
   }

@@ -197,8 +197,8 @@ export class ShardsProcedure {
       return isLasting || isStalled ? message : undefined;
     }
     if (!isStalled) return undefined;
-    const seconds = procedureTimeoutsMs.unexplained / 1_000;
-    return `no slot has moved for ${seconds} s; the change continues in the background; ${repeatAdvice}`;
+    const stall = `no slot has moved for ${procedureTimeoutsMs.unexplained / 1_000} s`;
+    return `${stall}; the change continues in the background; ${repeatAdvice}`;
   }
 
   #finish(outcome: ProcedureOutcome): void {

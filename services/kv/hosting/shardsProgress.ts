@@ -80,6 +80,7 @@ export function findObstacle(report: ShardsReport): Obstacle | undefined {
 function silentText({ groups }: ShardsReport, silent: readonly ShardGroupReport[]): string {
   const errors = silent.map(({ error }) => error).join('; ');
   if (silent.length === groups.length) return errors;
-  const command = `raftchart shards remove ${silent.map(({ name }) => name).join(' ')} --accept-loss`;
+  const names = silent.map(({ name }) => name).join(' ');
+  const command = `raftchart shards remove ${names} --accept-loss`;
   return `${errors}; start them, or if they are lost for good, run "${command}"`;
 }
