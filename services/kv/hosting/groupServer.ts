@@ -108,7 +108,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.name = cluster;
     this.serverId = id;
     this.startup = options;
-    this.#store = shardableKvStateMachine(groupNumber(cluster));
+    this.#store = shardableKvStateMachine(groupNumber(cluster), platform.longWorkMin);
     this.memory = this.#createMemoryLimit(id, host);
     this.#shardedStore = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
       group: cluster,

@@ -34,6 +34,8 @@ export interface KvPlatform extends RedisPlatform {
   ): Promise<T>;
   /** Overrides limits of the Redis front end. The simulator lowers them to reach backpressure. */
   readonly redisLimits?: Partial<RedisLimits> | undefined;
+  /** Overrides the amount of work from which the store works in slices. */
+  readonly longWorkMin?: number | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;
   /** Returns how many of the `wanted` Redis clients the limit on open files allows. */
