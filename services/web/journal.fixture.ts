@@ -1,5 +1,5 @@
 /** A machine for the tests of the handler. Every value that contains "secret" is confidential. */
-import { assign, emit, setup } from 'xstate';
+import { assign, createMachine, emit, setup } from 'xstate';
 import { activity } from '../replicated/activities/activity.js';
 import { replicate } from '../replicated/replicate.js';
 import type { WebHandlerOptions } from './webHandler.js';
@@ -7,13 +7,16 @@ import type { WebHandlerOptions } from './webHandler.js';
 export const journal = setup({
   types: {
     input: {} as { owner?: string },
-    context: {} as { owner: string; lines: string[]; pin: string },
+    context: {} as { owner: string; lines: string[]; pin: string; child?: unknown },
     events: {} as
       | { type: 'write'; line: string }
-      | { type: 'throw' | 'close' | 'break' | 'unknown' },
+      | { type: 'throw' | 'spawn' | 'close' | 'break' | 'unknown' },
     emitted: {} as { type: 'written'; line: string } | { type: 'audit'; pin: string },
   },
-  actors: { failing: activity(() => Promise.reject(new Error('secret of an activity'))) },
+  actors: {
+    vault: createMachine({ context: { pin: 'secret of a child' } }),
+    failing: activity(() => Promise.reject(new Error('secret of an activity'))),
+  },
 }).createMachine({
   context: ({ input }) => ({ owner: input.owner ?? '', lines: [], pin: 'secret pin' }),
   initial: 'open',
@@ -34,6 +37,7 @@ export const journal = setup({
             throw new Error('secret of an error');
           }),
         },
+        spawn: { actions: assign({ child: ({ spawn }) => spawn('vault', { id: 'vault' }) }) },
         break: 'breaking',
         close: 'closed',
       },

@@ -10,7 +10,10 @@ const client = createWebClient(query.get('url') ?? '/actors');
 function Journal({ name }) {
   const [snapshot, send, actor] = useActor(client.actor('journal', name));
   const [emitted, setEmitted] = useState(0);
-  useEffect(() => actor.on('written', () => setEmitted((count) => count + 1)).unsubscribe, [actor]);
+  useEffect(() => {
+    const subscription = actor.on('written', () => setEmitted((count) => count + 1));
+    return () => subscription.unsubscribe();
+  }, [actor]);
   if (snapshot.exists === undefined) return null;
   const lines = snapshot.context.lines ?? [];
   return (

@@ -12,6 +12,11 @@ export type Fetch = (
   },
 ) => Promise<{ readonly status: number; text(): Promise<string> }>;
 
+export interface FetchOption {
+  /** Replaces the platform's `fetch`. */
+  readonly fetch?: Fetch;
+}
+
 interface Locks {
   request<T>(
     name: string,

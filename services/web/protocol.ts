@@ -105,6 +105,12 @@ export interface PollResponse {
   readonly results: readonly (CursorResult | null)[];
 }
 
+export type ResponseTo<R extends ClientRequest> = {
+  read: ReadResponse;
+  send: SendResponse;
+  poll: PollResponse;
+}[R['op']];
+
 const statusByPermanentCode: Partial<Record<RaftErrorCode, number>> = {
   RAFT_BAD_REQUEST: 400,
   RAFT_FORBIDDEN: 403,

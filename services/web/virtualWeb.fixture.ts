@@ -11,8 +11,8 @@ import { createEndpoint } from './webHandler.js';
 
 /**
  * What happens to a request. `refused`: it does not arrive. `reset`, `silent`: it is served, and
- * the client gets an error or no response. `late`: the client gets an error, and the request arrives
- * seconds later. `badGateway`: it is served, and a proxy responds in place of the handler.
+ * the client gets an error or no response. `late`: the client gets an error, and the request
+ * arrives later. `badGateway`: it is served, and a proxy responds in place of the handler.
  */
 export type Fate = 'delivered' | 'refused' | 'reset' | 'silent' | 'late' | 'badGateway';
 

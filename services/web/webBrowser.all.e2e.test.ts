@@ -46,7 +46,7 @@ describe.skipIf(isWithoutBrowser || !triesAll)('a React page in StrictMode', () 
       response.once('close', () => requests.open--);
       handler.node(request, response);
     });
-    const stop = () => void server.close().closeAllConnections();
+    const stop = () => server.close().closeAllConnections();
     onTestFinished(stop);
     return { server, host: hostOf(server), requests, stop };
   }

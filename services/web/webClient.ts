@@ -10,16 +10,15 @@ import { Subscriptions, type WebClientStatus } from './client/subscriptions.js';
 import { type WebLogic, WebProxy } from './client/webLogic.js';
 import type { PartialContext } from './client/webSnapshot.js';
 import { parseAddress } from './parseRequest.js';
-import { type Fetch, logError, pageUrl, randomBytes, systemFetch } from './platform.js';
+import { type FetchOption, logError, pageUrl, randomBytes, systemFetch } from './platform.js';
 
-export interface WebClientOptions {
+export interface WebClientOptions extends FetchOption {
   /** Headers for each request, such as `authorization`. A function is called for each request. */
   readonly headers?:
     | Readonly<Record<string, string>>
     | (() => Readonly<Record<string, string>> | PromiseLike<Readonly<Record<string, string>>>);
   /** When the browser sends cookies. Default: `include`, also to servers of other origins. */
   readonly credentials?: 'omit' | 'same-origin' | 'include';
-  readonly fetch?: Fetch;
   readonly clock?: Clock;
   /** The source of ids and of the jitter of retries. Default: the platform's. */
   readonly random?: Random;

@@ -72,7 +72,7 @@ async function run(seed: number) {
   return { faultCount, leaderCount: leaders.size, digest };
 }
 
-describe('under faults, each event is applied once and in order, and each actor sees it once', () => {
+describe('under faults, each event is applied and seen once, in order', () => {
   const seeds = Array.from({ length: 30 }, (_, seed) => seed);
 
   it.each(sampleOf(seeds, 1))('seed %i', async (seed) => {

@@ -109,6 +109,7 @@ describe('a client sees', () => {
     const { cluster, web, logic } = await setUp({ authorize: () => true });
     const { actor, emitted } = observe(logic);
     await cluster.settled(logic.execute(write('secret line')));
+    await cluster.settled(logic.execute({ type: 'spawn' }));
     await expect(cluster.settled(logic.execute({ type: 'throw' }))).rejects.toMatchObject({
       code: 'RAFT_APPLY_THREW',
       message: 'journal/k rejected the event',
@@ -119,6 +120,13 @@ describe('a client sees', () => {
     const { status, context } = await cluster.settled(logic.read());
     expect([status, context, emitted]).toEqual([type === 'close' ? 'done' : 'error', {}, []]);
     expect(web.responses.join()).not.toContain('secret');
+  });
+
+  it('only the id of a child in the context', async () => {
+    const view: JournalOptions['view'] = ({ snapshot }) => ({ context: [snapshot.context.child] });
+    const { cluster, logic } = await setUp({ ...openRules, view });
+    const { snapshot } = await cluster.settled(logic.execute({ type: 'spawn' }));
+    expect(snapshot.context).toEqual([{ id: 'vault' }]);
   });
 
   it('what view, emitted and explain return', async () => {

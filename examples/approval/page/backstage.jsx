@@ -6,7 +6,7 @@ export function Backstage() {
   const [{ servers, payouts }, setDemo] = useState({ servers: [], payouts: [] });
   useEffect(() => {
     const load = async () => setDemo(await (await fetch('/demo')).json());
-    const timer = setInterval(() => load().catch(() => {}), 500);
+    const timer = setInterval(() => void load().catch(() => {}), 500);
     return () => clearInterval(timer);
   }, []);
   const leader = servers.find(({ role }) => role === 'leader');
@@ -17,7 +17,7 @@ export function Backstage() {
         <ul>
           {servers.map(({ id, role }) => (
             <li key={id}>
-              {id} <span className={`badge ${role}`}>{role}</span>
+              {id} <span className={`badge ${String(role)}`}>{role}</span>
             </li>
           ))}
         </ul>

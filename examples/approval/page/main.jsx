@@ -62,7 +62,7 @@ function NewExpense() {
   }
 
   return (
-    <form className="card" onSubmit={submit}>
+    <form className="card" onSubmit={(event) => void submit(event)}>
       <label>
         Purpose
         <input name="title" required maxLength={80} placeholder="Train to Lyon" />

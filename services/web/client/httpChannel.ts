@@ -9,6 +9,7 @@ import {
   type ErrorResponse,
   hostHeader,
   isPermanent,
+  type ResponseTo,
   toRaftError,
 } from '../protocol.js';
 
@@ -72,11 +73,11 @@ export class HttpChannel {
    * Sends a request until it succeeds, fails permanently or times out. `isInDoubt` tells whether an
    * earlier attempt may have been applied. `before` delays the first attempt.
    */
-  async call<T>(
-    request: ClientRequest,
+  async call<R extends ClientRequest>(
+    request: R,
     { signal, timeoutMs }: CallOptions & { readonly timeoutMs: number },
     before?: () => Promise<void>,
-  ): Promise<{ readonly response: T; readonly isInDoubt: boolean }> {
+  ): Promise<{ readonly response: ResponseTo<R>; readonly isInDoubt: boolean }> {
     if (this.#closedError !== undefined) throw this.#closedError;
     const controller = new AbortController();
     const unlink = forwardAbort(signal, controller);
@@ -93,7 +94,7 @@ export class HttpChannel {
         controller.signal.throwIfAborted();
         const { epoch } = this;
         try {
-          return { response: await this.attempt<T>(request, controller.signal), isInDoubt };
+          return { response: await this.attempt(request, controller.signal), isInDoubt };
         } catch (error) {
           const isAborted = controller.signal.aborted;
           const mayBeApplied = isAborted || (error as RaftError).outcome === 'unknown';
@@ -122,7 +123,7 @@ export class HttpChannel {
   }
 
   /** Sends a request once. Rejects with a `RaftError`, or with the reason of the signal. */
-  async attempt<T>(request: ClientRequest, signal: AbortSignal): Promise<T> {
+  async attempt<R extends ClientRequest>(request: R, signal: AbortSignal): Promise<ResponseTo<R>> {
     const { url } = this;
     const controller = new AbortController();
     const unlink = forwardAbort(signal, controller);
@@ -146,7 +147,7 @@ export class HttpChannel {
       cancelTimer();
       unlink();
     }
-    return parseResponse(url, request, status, text) as T;
+    return parseResponse(url, request, status, text) as ResponseTo<R>;
   }
 
   close(error: RaftError): void {

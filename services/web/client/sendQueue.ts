@@ -110,7 +110,7 @@ export class SendQueue {
     };
     const id = submission.id ?? this.#createId();
     const request = { op: 'send', ...address, ...submission, id } as const;
-    const call = this.#channel.call<SendResponse>(request, options, awaitTurn);
+    const call = this.#channel.call(request, options, awaitTurn);
     const settled = call.then(closeBatch, closeBatch);
     queue.tail = settled.then(() => previous);
     queue.openBatch = batch;

@@ -176,7 +176,7 @@ export class Subscriptions {
       signal.throwIfAborted();
       const waits = mayWait && !isRetry;
       const request = { op: 'poll', waitMs: waits ? waitMs : 0, cursors } as const;
-      return { mayWait, ...(await this.#channel.attempt<PollResponse>(request, signal)) };
+      return { mayWait, ...(await this.#channel.attempt(request, signal)) };
     };
     withPollSlot(url.host, poll).then(
       ({ mayWait, results }) => {

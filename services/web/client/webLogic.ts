@@ -23,13 +23,7 @@ import {
   withoutError,
 } from '../../replicated/proxyLogic.js';
 import type { CompactedEvent, RejectedEvent } from '../../replicated/replicatedLogic.js';
-import {
-  type Address,
-  idOf,
-  type ReadResponse,
-  type VisibleChange,
-  type VisibleState,
-} from '../protocol.js';
+import { type Address, idOf, type VisibleChange, type VisibleState } from '../protocol.js';
 import type { HttpChannel } from './httpChannel.js';
 import { type SendQueue, timeoutMsMax } from './sendQueue.js';
 import type { Subscriptions } from './subscriptions.js';
@@ -58,12 +52,15 @@ export interface WebExecuteOptions extends WebCallOptions {
 
 /** Actor logic for `createActor` and `@xstate/react`. Its methods reject with a `RaftError`. */
 export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>>
-  extends ActorLogic<
-    WebSnapshot<M, Context>,
-    EventFromLogic<M>,
-    InputFrom<M> | undefined,
-    any,
-    EmittedFrom<M> | RejectedEvent | CompactedEvent
+  extends Omit<
+    ActorLogic<
+      WebSnapshot<M, Context>,
+      EventFromLogic<M>,
+      InputFrom<M> | undefined,
+      any,
+      EmittedFrom<M> | RejectedEvent | CompactedEvent
+    >,
+    'start'
   > {
   /** Begins the instance with this input, unless it exists. */
   start(
@@ -133,7 +130,7 @@ export class WebProxy {
       execute: (event: EventObject, options?: WebExecuteOptions) => this.#execute(event, options),
       read: async (options: WebCallOptions = {}) => {
         const request = { op: 'read', ...this.#address } as const;
-        const call = this.#parts.channel.call<ReadResponse>(request, withTimeout(options));
+        const call = this.#parts.channel.call(request, withTimeout(options));
         return this.#snapshotOr((await call).response.state, false);
       },
     };

@@ -10,7 +10,7 @@ import type {
   InputFrom,
   SnapshotFrom,
 } from 'xstate';
-import { type Packed, pack } from '../../replicated/packing/pack.js';
+import { type Extension, type Packed, pack } from '../../replicated/packing/pack.js';
 import type { MachinesByName } from '../../replicated/replicate.js';
 import type { Address, VisibleState } from '../protocol.js';
 import { Refusal } from '../refusal.js';
@@ -117,7 +117,7 @@ export class InstanceAccess {
   }
 
   /** Throws RAFT_FORBIDDEN unless the app allows the action on the present instance. */
-  async require(action: Action): Promise<void> {
+  async assertAllowed(action: Action): Promise<void> {
     if (!(await this.#allows(action, this.#find))) throw this.refusal(action);
   }
 
@@ -162,8 +162,10 @@ export class InstanceAccess {
       status,
       value: value as VisibleState['value'],
       tags: [...tags],
-      context: pack(context, 'the context from view()'),
-      ...(output === undefined ? {} : { output: pack(output, 'the output from view()') }),
+      context: pack(context, 'the context from view()', forClients),
+      ...(output === undefined
+        ? {}
+        : { output: pack(output, 'the output from view()', forClients) }),
       ...(status === 'error' ? { error: this.explain(message(), 'has failed') } : {}),
     };
   }
@@ -184,6 +186,15 @@ export class InstanceAccess {
     return typeof explanation === 'string' ? explanation : `${machine}/${key} ${fallback}`;
   }
 }
+
+/** Reduces the child actors in a view to their ids, and its errors to their names and messages. */
+const forClients: Extension = {
+  pack(value): Packed | undefined {
+    if (value instanceof Error) return { name: value.name, message: value.message };
+    return 'getSnapshot' in value && 'id' in value ? { id: String(value.id) } : undefined;
+  },
+  unpack: () => undefined,
+};
 
 /** Throws for the likely mistakes: returning a bare context, or a promise. */
 function assertView(view: unknown, snapshot: AnyMachineSnapshot): void {

@@ -81,7 +81,7 @@ export class ActorService {
 
   async read(caller: Caller, request: ReadRequest): Promise<ReadResponse> {
     const { access, find } = this.open(caller, request);
-    await access.require({ action: 'read' });
+    await access.assertAllowed({ action: 'read' });
     const snapshot = await find();
     return { state: snapshot && access.visibleState(snapshot) };
   }
@@ -148,7 +148,7 @@ async function authorizeStart(
 ): Promise<SendRequest['start']> {
   if (start === undefined) return undefined;
   const input = decodeValue(start.input, 'input');
-  await access.require({ action: 'start', input });
+  await access.assertAllowed({ action: 'start', input });
   return input === undefined ? {} : { input: pack(input, 'input') };
 }
 
@@ -159,7 +159,7 @@ async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
   for (const packed of request.events) {
     try {
       const event = decodeEvent(packed);
-      await access.require({ action: 'send', event });
+      await access.assertAllowed({ action: 'send', event });
       events.push(pack(event, 'event'));
       refusals.push(undefined);
     } catch (error) {

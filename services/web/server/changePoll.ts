@@ -68,7 +68,7 @@ export class ChangePoll {
   async #readAll(caller: Caller): Promise<void> {
     const read = (index: number) =>
       this.#deliver(caller, index, async ({ access }) => {
-        await access.require({ action: 'read' });
+        await access.assertAllowed({ action: 'read' });
         // The first state is read linearizably, so that a reloaded page never shows an older one.
         return this.#query(index, this.#cursors[index]!.after === undefined);
       });
