@@ -14,7 +14,9 @@
  * transport, `remoteGroup.ts` is the client for a group hosted elsewhere, and
  * `processCommandPort.ts` combines both for the front end. `groupReconciler.ts` joins new groups to
  * the plan and publishes addresses, `leaderBalancer.ts` spreads leaders over processes, and
- * `shardsAdmin.ts` serves RAFTCHART SHARDS and PLAN.
+ * `shardsAdmin.ts` serves RAFTCHART SHARDS and PLAN. `hostedIdentities.ts`, `identityStamp.ts` and
+ * `verifiedRoute.ts` keep requests away from impostors and copies. `relocation.ts` and
+ * `shardsCheck.ts` implement the repairs.
  *
  * Sockets, disks and clocks come from a `KvPlatform`: Node's in `nodeKvServer.ts`, or the
  * simulator's. A simulated run is synchronous, so the process uses callbacks and never `await`.
