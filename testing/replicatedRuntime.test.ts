@@ -86,6 +86,19 @@ describe('the logic of an instance', () => {
     expect(await cluster.settled(logic.exists())).toBe(false);
   });
 
+  it('lets concurrent events share an entry, but never those of one instance', async () => {
+    const { machines, cluster } = start({ order }, { input: { order: () => ({ lines: [] }) } });
+    await cluster.advance(1_000);
+    const add = (key: string, line: number) =>
+      machines.actor(cluster, 'order', key).execute({ type: 'add', line });
+    await cluster.settled(add('a', 0));
+    const sent = [add('a', 1), add('b', 1), add('c', -1).catch(String), add('d', 1), add('d', 2)];
+    const [a, b, c, d1, d2] = (await cluster.settled(Promise.all(sent))) as any[];
+    expect([b, d1, d2].map(({ index }) => index - a.index)).toEqual([1, 1, 2]);
+    expect(c).toContain('a negative line');
+    expect(d2.snapshot.context.lines).toEqual([1, 2]);
+  });
+
   it('batches a burst in order, and reports each rejected event before the actor ends', async () => {
     const { machines, cluster } = start({ order });
     let commands = 0;

@@ -2,6 +2,7 @@
  * Applies events, messages, timers and activity outcomes to the instances of one server. Each step
  * is computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
+import { CannotApply } from '../../actors/applying/stateMachine.js';
 import { findClaimedActivity, replaceActivity, scheduleRetry } from './activities/claims.js';
 import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
 import { markFailed, restoreFailed } from './failure.js';
@@ -22,6 +23,9 @@ import { describeEvent, parseState } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import { type Activity, addressOf, type Instance, type Timer } from './state/instance.js';
 import {
+  type BatchCommand,
+  type BatchResult,
+  commandLimits,
   type EventOutcome,
   type InstanceCommand,
   type InstanceResult,
@@ -89,13 +93,32 @@ export class InstanceSteps extends InstanceViews {
     // timers per log entry.
     this.#fireInstanceTimers(address, logTimeMs);
     const draft = this.#applyEvent(address, command.event as never, seedOf(index, address));
-    const view = this.#viewAfter(draft);
-    if (!this.store.hasLevel4) return { index, ...view };
-    return { index, ...view, at: logTimeMs, handled: draft.handled };
+    const { version, snapshot, release } = this.#viewAfter(draft);
+    const result = this.store.hasLevel4
+      ? { index, version, snapshot, at: logTimeMs, handled: draft.handled }
+      : { index, version, snapshot };
+    return release === undefined ? result : { ...result, release };
   }
 
-  /** Applies a batch of events, unless its id has been seen. Throws only if nothing was applied. */
-  sendBatch(command: SendCommand, index: number, logTimeMs: number): SendResult {
+  /** Applies events for several instances. Each is accepted or rejected on its own. */
+  sendBatch({ commands }: BatchCommand, index: number, logTimeMs: number): BatchResult {
+    const results: BatchResult['results'][number][] = [];
+    let length = 0;
+    for (const command of commands) {
+      if (length >= commandLimits.batchResultLengthMax) break;
+      try {
+        results.push(this.send(command, index, logTimeMs));
+        length += this.store.get(addressOf(command.machine, command.key))!.text.length;
+      } catch (thrown) {
+        if (thrown instanceof CannotApply) throw thrown;
+        results.push({ error: toError(thrown).message });
+      }
+    }
+    return { index, at: logTimeMs, results };
+  }
+
+  /** Applies one instance's events, unless their id has been seen. Has no effect if it throws. */
+  sendAll(command: SendCommand, index: number, logTimeMs: number): SendResult {
     const address = this.#prepare(command, logTimeMs);
     const { store } = this;
     const { id, start, events } = command;
@@ -142,10 +165,11 @@ export class InstanceSteps extends InstanceViews {
     return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
   }
 
+  /** Returns the view of an instance whose draft was the last one stored. */
   #viewAfter({ address, isChanged, state }: Draft): InstanceView {
-    const instance = this.store.get(address)!;
-    if (!isChanged) return this.viewOf(instance);
-    return { version: instance.version, snapshot: state, ...this.releaseTag };
+    const { version, release } = this.store;
+    if (!isChanged) return this.viewOf(this.store.get(address)!);
+    return release > 1 ? { version, snapshot: state, release } : { version, snapshot: state };
   }
 
   #failUpgrade(instance: Instance, error: Error): void {

@@ -119,9 +119,15 @@ export class Instances implements InstancesStateMachine, Watchable {
       if (systemCommand === undefined) {
         return this.#steps.send(command as InstanceCommand, index, logTimeMs);
       }
-      if (systemCommand.duty === 'send') {
-        if (!this.#steps.store.hasLevel4) throw new Error(`send: ${earlierReleaseReason}`);
-        return this.#steps.sendBatch(systemCommand, index, logTimeMs) as InstanceResult;
+      if (systemCommand.duty === 'send' || systemCommand.duty === 'batch') {
+        const steps = this.#steps;
+        if (!steps.store.hasLevel4)
+          throw new Error(`${systemCommand.duty}: ${earlierReleaseReason}`);
+        return (
+          systemCommand.duty === 'send'
+            ? steps.sendAll(systemCommand, index, logTimeMs)
+            : steps.sendBatch(systemCommand, index, logTimeMs)
+        ) as InstanceResult;
       }
       return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceResult;
     } finally {
@@ -310,7 +316,7 @@ export class Instances implements InstancesStateMachine, Watchable {
 
   /** Applies a system command, and returns the fields of its result other than `index`. */
   #applySystemCommand(
-    command: Exclude<SystemCommand, { readonly duty: 'send' }>,
+    command: Exclude<SystemCommand, { readonly duty: 'send' | 'batch' }>,
     entry: AppliedEntry,
   ): Partial<InstanceView> | undefined {
     const { index, term, at: logTimeMs } = entry;

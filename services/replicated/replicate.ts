@@ -2,25 +2,27 @@
  * Replicated actors: state machine replication for XState statecharts.
  *
  * `replicate()` turns a set of machines into one Raft state machine that hosts an instance per
- * machine and key. Each event is a log entry, and every server steps the instance with it. An
+ * machine and key. Events go through the log, and every server steps the instance with them. An
  * instance is stored as JSON and is unpacked for each step, so a step that throws has no effect.
  * Programs use an instance through ordinary XState actor logic, on a server or at a remote client.
  *
  * Parts:
  * - `instances.ts`: the Raft state machine. `instanceSteps.ts` applies events and timers,
- *   `hostedMachine.ts` runs XState, and `instancesSnapshot.ts` defines the snapshot format.
- * - `replicatedLogic.ts`: the actor logic, which sends events and follows changes.
+ *   `hostedMachine.ts` and `actorSystem.ts` run XState, and `instancesSnapshot.ts` defines the
+ *   snapshot format.
+ * - `replicatedLogic.ts`: the actor logic, which sends events and follows changes. `sendQueue.ts`
+ *   and `eventBatcher.ts` let events share log entries.
  * - `changes/`: change feeds. Local actors subscribe directly; remote actors long-poll.
  * - `activities/`: side effects. The leader claims an activity through the log, runs it, and
  *   proposes its outcome. The claim's log index is the fencing token.
  * - `messages/`: messages between instances, through an outbox. `listing/`: lists and counts.
  * - `sharding/`: the data of a shard, which moves between groups with `sharded`.
- * - `machineVersions.ts`, `upgrade.ts`: versions of the user's machines, with lazy migration.
- * `semanticsVersions.ts`: versions of this package's own step semantics.
+ * - `machineVersions.ts`, `upgrade.ts`, `upgrader.ts`: versions of the user's machines.
+ *   `semanticsVersions.ts`: versions of this package's own step semantics.
  * - `failure.ts`: instances that failed and wait for `retry` or `forget`.
  * - `validation/`, `sandbox/`, `divergenceDetection.ts`: three defences against nondeterminism.
- * Machines are checked up front, the platform's clock and randomness throw during a step, and
- * servers compare state digests.
+ *   Machines are checked up front, the platform's clock and randomness give log time and seeded
+ *   values during a step, and servers compare state digests.
  * - `state/`: the instances in memory. `packing/`: the JSON encoding of values.
  *
  * Invariants:
@@ -31,9 +33,8 @@
  * - An actor sees changes in log order and at most once. A gap is reported as `@compacted`.
  * - The log determines the version of the machines. A server that lacks it stops.
  *
- * Limits: machines may not have child actors or plain-function actions. All instances are in
- * memory, and each step copies the state of its instance, which may be up to 1 MiB of JSON.
- * `sandbox/limits.ts` has the other bounds.
+ * Limits: all instances are in memory, and each step copies the state of its instance, which may be
+ * up to 1 MiB of JSON. `sandbox/limits.ts` has the other bounds.
  */
 
 import type { AnyStateMachine, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
@@ -43,6 +44,7 @@ import type { ReadOptions } from '../../actors/server.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Shardable } from '../shardable/shardable.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
+import { reportActionError } from './activities/reportActionError.js';
 import type { ActorConnection } from './changes/followChanges.js';
 import { HostedMachine } from './hostedMachine.js';
 import { Instances } from './instances.js';
@@ -93,7 +95,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
   readonly effects?: 'leader';
   /**
    * Runs the first step of each kind twice and compares the results, to detect nondeterminism.
-   * Default: on in the simulator, and elsewhere unless NODE_ENV is *production*.
+   * Default: true.
    */
   readonly traps?: boolean;
   /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
@@ -110,7 +112,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * from its leader stops with RAFT_DIVERGED. Default: 10,000.
    */
   readonly compareEveryMs?: number;
-  /** Called on the leader when a plain function action throws or rejects. Default: ignore it. */
+  /** Called on the leader when a plain function action throws or rejects. Default: print it. */
   readonly onActionError?: (error: unknown, instance: ActorQuery<Ms>) => void;
 }
 
@@ -201,7 +203,9 @@ export function replicate<Ms extends MachinesByName>(
   const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
   const instancesOptions = { releases, finalKeptMs, compareEveryMs, ...testOptions(options) };
   const onActionError = (error: unknown, address: string) =>
-    options.onActionError?.(error, parseAddress(address));
+    options.onActionError === undefined
+      ? reportActionError(error, address)
+      : options.onActionError(error, parseAddress(address));
   const create = (_?: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
     new Instances({ ...instancesOptions, onActionError, isSimulated });
   const actor: Replicated<Ms>['actor'] = (connection, name, key) => {

@@ -32,7 +32,7 @@ import type {
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
-import { type Clock, systemClock } from '../../actors/time/clock.js';
+import type { Clock } from '../../actors/time/clock.js';
 import { historyStateIds } from '../../machines/xstateInternals.js';
 import type { OperatorCommand } from './activities/systemCommand.js';
 import {
@@ -43,6 +43,7 @@ import {
 } from './changes/followChanges.js';
 import type { InstanceUpdate, Unsubscribe } from './changes/watchable.js';
 import { withClusterTime } from './clusterTime.js';
+import { batcherOf, type EventBatcher } from './eventBatcher.js';
 import type { HostedMachine } from './hostedMachine.js';
 import { type MachineRelease, migrateState } from './machineVersions.js';
 import { type Packed, pack } from './packing/pack.js';
@@ -174,6 +175,7 @@ const featureLevelRetryMs = 250;
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
+  readonly #batcher: EventBatcher;
   readonly #sendQueues = new WeakMap<ActorSelf, SendQueue>();
   /** How far the log's time was ahead of this process's clock at the latest result, in ms. */
   #clockOffsetMs = 0;
@@ -182,7 +184,8 @@ class InstanceProxy {
 
   constructor(options: ReplicatedLogicOptions) {
     this.#options = options;
-    this.#clock = options.clock ?? options.connection.clock ?? systemClock();
+    this.#batcher = batcherOf(options.connection);
+    this.#clock = options.clock ?? this.#batcher.clock;
   }
 
   logic() {
@@ -221,6 +224,7 @@ class InstanceProxy {
   }
 
   #query(options?: ReadOptions) {
+    this.#batcher.flush();
     return this.#options.connection.query(this.#instanceQuery() as never, options);
   }
 
@@ -316,7 +320,8 @@ class InstanceProxy {
 
   #executeEvent(event: Packed, options?: CallOptions): Promise<InstanceResult> {
     const { hosted, key, release } = this.#options;
-    return this.#submit({ machine: hosted.name, key, event, release: release.version }, options);
+    const command = { machine: hosted.name, key, event: event as never, release: release.version };
+    return this.#batcher.executeEvent(command, options).then(this.#noteTime);
   }
 
   #executeBatch(batch: EventBatch, { id, ...options }: ExecuteOptions = {}): Promise<SendResult> {
@@ -327,7 +332,7 @@ class InstanceProxy {
       ...(id === undefined ? {} : { id }),
       release: this.#options.release.version,
     };
-    return this.#submit(command, options);
+    return this.#batcher.executeAlone<SendResult>(command, options).then(this.#noteTime);
   }
 
   async #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
@@ -346,21 +351,17 @@ class InstanceProxy {
     }
   }
 
-  async #submit<R extends InstanceResult | SendResult>(command: object, options?: CallOptions) {
-    const result = (await this.#options.connection.execute(command as never, options)) as R;
+  readonly #noteTime = <R extends { readonly at?: number }>(result: R): R => {
     if (result.at !== undefined) this.#clockOffsetMs = result.at - this.#clock.wallMs();
     return result;
-  }
+  };
 
   async #executeOperatorCommand(
     duty: OperatorCommand['duty'],
     callOptions?: CallOptions,
   ): Promise<InstanceResult> {
-    const { connection } = this.#options;
-    const result = await connection.execute(
-      { duty, ...this.#instanceQuery() } as never,
-      callOptions,
-    );
+    const command = { duty, ...this.#instanceQuery() };
+    const result = await this.#batcher.executeAlone<InstanceResult>(command, callOptions);
     this.#versionMin = result.version;
     return result;
   }

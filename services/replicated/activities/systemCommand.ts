@@ -9,7 +9,7 @@ import {
   type Watermark,
 } from '../messages/outbox.js';
 import type { Packed } from '../packing/pack.js';
-import { commandLimits, type SendCommand } from '../state/instanceCommand.js';
+import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
 import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =
@@ -18,6 +18,7 @@ export type SystemCommand =
   | SettleCommand
   | ReportCommand
   | SendCommand
+  | BatchCommand
   /** Carries an event that a plain function action sent to an actor of its instance. */
   | { readonly duty: 'relay'; readonly address: string; readonly delivery: Delivery }
   /** Carries messages from the outbox of another group. */
@@ -110,6 +111,10 @@ const parsers: {
       ? command
       : undefined,
   send: validateSend,
+  batch: (command) =>
+    Array.isArray(command.commands) && command.commands.length <= commandLimits.eventsMax
+      ? command
+      : undefined,
   relay: (command) =>
     typeof command.address === 'string' && command.delivery ? command : undefined,
   deliver: (command) =>

@@ -71,31 +71,57 @@ export interface StateBucket {
 
 export class InstanceIndex {
   readonly addresses = new SortedAddresses();
-  readonly #buckets = new Map<string, StateBucket>();
+  /** By machine, and then by label. Several versions of the machines may share a label. */
+  readonly #buckets = new Map<string, Map<string, StateBucket[]>>();
+  #created = 0;
+  #keptAtCleanup = 0;
 
-  buckets(): Iterable<Readonly<StateBucket>> {
-    return this.#buckets.values();
+  buckets(): Readonly<StateBucket>[] {
+    const all = [...this.#buckets.values()].flatMap((byLabel) => [...byLabel.values()].flat());
+    return all.filter(({ count }) => count > 0);
   }
 
   change(before: Instance | undefined, after: Instance | undefined): void {
-    if (before === undefined) this.addresses.add(after!.address);
-    else if (after === undefined) this.addresses.remove(before.address);
+    const { address } = (before ?? after)!;
+    if (before === undefined) this.addresses.add(address);
+    else if (after === undefined) this.addresses.remove(address);
     const [labelBefore, labelAfter] = [
       before && labelOf(before.text),
       after && labelOf(after.text),
     ];
     if (labelBefore === labelAfter && before?.release === after?.release) return;
-    if (before !== undefined) this.#count(before, labelBefore!, -1);
-    if (after !== undefined) this.#count(after, labelAfter!, 1);
+    const machine = address.slice(0, address.indexOf('/'));
+    if (before !== undefined) this.#bucketOf(machine, labelBefore!, before.release).count--;
+    if (after !== undefined) this.#bucketOf(machine, labelAfter!, after.release).count++;
   }
 
-  #count({ address, release }: Instance, label: string, difference: number): void {
-    const machine = address.slice(0, address.indexOf('/'));
-    const key = `${release} ${machine}/${label}`;
-    const bucket = this.#buckets.get(key);
-    if (bucket === undefined) this.#buckets.set(key, { machine, release, label, count: 1 });
-    else bucket.count += difference;
-    if (bucket?.count === 0) this.#buckets.delete(key);
+  #bucketOf(machine: string, label: string, release: number): StateBucket {
+    const known = this.#buckets.get(machine)?.get(label);
+    for (const bucket of known ?? []) if (bucket.release === release) return bucket;
+    const byLabel = this.#buckets.get(machine) ?? new Map<string, StateBucket[]>();
+    this.#buckets.set(machine, byLabel);
+    // Empty buckets are usually needed again soon, so they are removed only now and then.
+    if (++this.#created > this.#keptAtCleanup + 1_024) this.#removeEmptyBuckets();
+    // Copy the label, because a slice would keep the whole state in memory.
+    const bucket = {
+      machine,
+      release,
+      label: JSON.parse(JSON.stringify(label)) as string,
+      count: 0,
+    };
+    byLabel.set(bucket.label, [...(known ?? []), bucket]);
+    return bucket;
+  }
+
+  #removeEmptyBuckets(): void {
+    this.#created = 0;
+    this.#keptAtCleanup = 0;
+    for (const byLabel of this.#buckets.values()) {
+      for (const [label, buckets] of byLabel) {
+        if (buckets.every(({ count }) => count === 0)) byLabel.delete(label);
+      }
+      this.#keptAtCleanup += byLabel.size;
+    }
   }
 }
 

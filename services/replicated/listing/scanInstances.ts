@@ -90,9 +90,9 @@ export function scanInstances(source: ScanSource, query: ScanQuery): ScanResult 
   const { machine, prefix = '', after } = query;
   const shards = (query.shards ?? allShards).filter(store.serves);
   const scan = new Scan(source, query, new Set(shards));
-  const buckets = [...store.index.buckets()].filter(
-    (bucket) => machine === undefined || bucket.machine === machine,
-  );
+  const buckets = store.index
+    .buckets()
+    .filter((bucket) => machine === undefined || bucket.machine === machine);
   const areBucketsCurrent = !buckets.some(({ release }) => source.needsMigration(release));
   const matching = buckets.filter(({ label }) => scan.match(label) !== undefined);
   const result = { shards, instances: scan.instances, counts: [], ...releaseTag };

@@ -18,6 +18,10 @@ export function shardsOfRequest(request: unknown): readonly number[] {
   if (command.duty === 'deliver' && Array.isArray(command.messages)) {
     return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
   }
+  if (command.duty === 'batch' && Array.isArray(command.commands)) {
+    const shards = command.commands.map((one) => shardOf(String(one?.machine), String(one?.key)));
+    return [...new Set(shards)];
+  }
   const isGroupWide = !['send', 'retry', 'forget', undefined].includes(command.duty);
   const { machine, key } = command as Partial<InstanceQuery>;
   return isGroupWide || key === undefined ? [] : [shardOf(String(machine), String(key))];

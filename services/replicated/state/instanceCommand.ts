@@ -32,11 +32,26 @@ export interface SendCommand {
   readonly release?: number;
 }
 
+/** Carries events for several instances. It needs feature level 4. */
+export interface BatchCommand {
+  readonly duty: 'batch';
+  readonly commands: readonly InstanceCommand[];
+}
+
+export interface BatchResult {
+  readonly index: number;
+  readonly at: number;
+  /** In the order of the commands. Those without a result were not applied, to bound the size. */
+  readonly results: readonly (InstanceResult | { readonly error: string })[];
+}
+
 export const commandLimits = {
   /** Maximum number of events in one command. */
   eventsMax: 256,
   /** Maximum length of a command's id, in characters. */
   idLengthMax: 256,
+  /** A batch ends once the states in its results are this long, in characters. */
+  batchResultLengthMax: 1024 * 1024,
 } as const;
 
 /** Whether a transition took the event, or why the event was rejected. */

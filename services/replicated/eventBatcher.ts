@@ -1,0 +1,138 @@
+/**
+ * Lets concurrent events for different instances share a log entry. An entry costs a session
+ * record, a frame and a result on every server, which is more than a small step costs.
+ *
+ * An event is sent at once if the connection is idle. Otherwise it joins the batch of the current
+ * event-loop tick. A batch has at most one event for each instance, so the events of one instance
+ * keep their order and have distinct log indexes.
+ */
+import type { CallOptions } from '../../actors/client/asyncClient.js';
+import { RaftError } from '../../actors/raftError.js';
+import { type Clock, systemClock } from '../../actors/time/clock.js';
+import type { ActorConnection } from './changes/followChanges.js';
+import { rejectionOf } from './sendQueue.js';
+import { addressOf } from './state/instance.js';
+import type { BatchResult, InstanceCommand, InstanceResult } from './state/instanceCommand.js';
+
+interface Call {
+  readonly command: InstanceCommand;
+  readonly resolve: (result: InstanceResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+const callsMax = 64;
+/** An event that is longer than this as JSON gets its own entry. */
+const eventLengthMax = 4_096;
+
+const batchers = new WeakMap<ActorConnection, EventBatcher>();
+
+export function batcherOf(connection: ActorConnection): EventBatcher {
+  if (!batchers.has(connection)) batchers.set(connection, new EventBatcher(connection));
+  return batchers.get(connection)!;
+}
+
+export class EventBatcher {
+  /** The connection's clock, or else the system clock. */
+  readonly clock: Clock;
+  readonly #connection: ActorConnection;
+  /**
+   * Whether the connection is a server, cluster or client. A custom connection may inspect commands
+   * to authorize them, and a `ShardedClient` has its own batching.
+   */
+  readonly #isNative: boolean;
+  /** Set once a result has shown that the cluster has feature level 4. */
+  #isSupported = false;
+  #inFlight = 0;
+  #calls: Call[] = [];
+  readonly #addresses = new Set<string>();
+  #timeoutMs: number | undefined;
+  #isScheduled = false;
+
+  constructor(connection: ActorConnection) {
+    this.#connection = connection;
+    this.clock = connection.clock ?? systemClock();
+    this.#isNative = 'events$' in connection || Symbol.asyncDispose in connection;
+  }
+
+  /** Executes any command in its own entry, after the events that wait. */
+  executeAlone<R>(command: object, options?: CallOptions): Promise<R> {
+    this.flush();
+    return this.#connection.execute(command as never, options);
+  }
+
+  executeEvent(command: InstanceCommand, options?: CallOptions): Promise<InstanceResult> {
+    if (!this.#isNative || options?.signal !== undefined)
+      return this.executeAlone(command, options);
+    const json =
+      this.#isSupported && this.#inFlight > 0 ? JSON.stringify(command.event) : undefined;
+    if (json === undefined || json.length > eventLengthMax) {
+      this.flush();
+      return this.#execute(command, options?.timeoutMs);
+    }
+    const address = addressOf(command.machine, command.key);
+    const isFull = this.#calls.length === callsMax || this.#addresses.has(address);
+    if (isFull || options?.timeoutMs !== this.#timeoutMs) this.flush();
+    this.#timeoutMs = options?.timeoutMs;
+    this.#addresses.add(address);
+    this.#scheduleFlush();
+    // Copy the event, because the caller may mutate it while it waits.
+    const copy = { ...command, event: JSON.parse(json) as InstanceCommand['event'] };
+    return new Promise((resolve, reject) => this.#calls.push({ command: copy, resolve, reject }));
+  }
+
+  /** Sends the events that wait. */
+  flush(): void {
+    if (this.#calls.length === 0) return;
+    const calls = this.#calls;
+    this.#calls = [];
+    this.#addresses.clear();
+    if (calls.length === 1) this.#sendEach(calls, this.#timeoutMs);
+    else void this.#sendBatch(calls, this.#timeoutMs);
+  }
+
+  #scheduleFlush(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.clock.defer(() => {
+      this.#isScheduled = false;
+      this.flush();
+    });
+  }
+
+  async #sendBatch(calls: readonly Call[], timeoutMs: number | undefined): Promise<void> {
+    let results: BatchResult['results'] = [];
+    try {
+      const batch = { duty: 'batch', commands: calls.map(({ command }) => command) };
+      ({ results } = await this.#execute<BatchResult>(batch, timeoutMs));
+    } catch (error) {
+      // A batch that is rejected as a whole has no effect, so each event can get its own answer.
+      const { code } = error instanceof RaftError ? error : { code: undefined };
+      if (code !== 'RAFT_APPLY_THREW' && code !== 'RAFT_TOO_LARGE') {
+        for (const { reject } of calls) reject(error);
+        return;
+      }
+    }
+    for (const [position, result] of results.entries()) {
+      if ('error' in result) calls[position]!.reject(rejectionOf(result));
+      else calls[position]!.resolve(result);
+    }
+    this.#sendEach(calls.slice(results.length), timeoutMs);
+  }
+
+  #sendEach(calls: readonly Call[], timeoutMs: number | undefined): void {
+    for (const { command, resolve, reject } of calls) {
+      this.#execute<InstanceResult>(command, timeoutMs).then(resolve, reject);
+    }
+  }
+
+  async #execute<R extends { readonly at?: number }>(command: object, timeoutMs?: number) {
+    this.#inFlight++;
+    try {
+      const result: R = await this.#connection.execute(command as never, { timeoutMs });
+      this.#isSupported ||= result.at !== undefined;
+      return result;
+    } finally {
+      this.#inFlight--;
+    }
+  }
+}
