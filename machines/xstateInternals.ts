@@ -1,6 +1,7 @@
 /**
- * All access to undocumented XState internals is confined to this file. `xstateInternals.test.ts`
- * covers each internal, so an incompatible XState release fails those tests first.
+ * All access to undocumented XState internals is confined to this file. An incompatible XState
+ * release fails `xstateInternals.test.ts`, or the tests in `services/replicated` that compare hosted
+ * actors with XState's.
  */
 import {
   type AnyActorLogic,
@@ -523,3 +524,61 @@ export const hostedActor = {
     scope.emit = emit;
   },
 };
+
+/** An action of a chart, with the implementation that its name refers to. */
+export interface PlannedAction {
+  readonly implementation: unknown;
+  /** The `params` of a named action: a value, or a function that computes it. */
+  readonly params: unknown;
+}
+
+interface BuiltInAction {
+  readonly type: string;
+  resolve(
+    scope: AnyActorScope,
+    snapshot: AnyMachineSnapshot,
+    info: object,
+    params: unknown,
+    action: BuiltInAction,
+    extra: object,
+  ): readonly [next: AnyMachineSnapshot, params: unknown];
+  execute?(scope: AnyActorScope, params: unknown): void;
+}
+
+/**
+ * Runs a built-in action as a microstep would, and returns the next snapshot. The action must
+ * neither raise an event without a delay, nor enqueue actions, nor address a child by its id.
+ */
+export function runBuiltInAction(
+  { implementation, params }: PlannedAction,
+  snapshot: AnyMachineSnapshot,
+  event: EventObject,
+  scope: AnyActorScope,
+): AnyMachineSnapshot {
+  const action = implementation as BuiltInAction;
+  const { context } = snapshot;
+  const info = { context, event, self: scope.self, system: scope.system };
+  const given: unknown = typeof params === 'function' ? params({ context, event }) : params;
+  const [next, resolved] = action.resolve(scope, snapshot, info, given, action, {});
+  if (action.execute === undefined) return next;
+  const exec = () => action.execute!(scope, resolved);
+  scope.actionExecutor({ type: action.type, info, params: resolved, exec } as never);
+  return next;
+}
+
+/** Evaluates guards, and returns the transitions that an event selects. */
+export function selectTransitions(
+  snapshot: AnyMachineSnapshot,
+  event: EventObject,
+): readonly AnyTransitionDefinition[] {
+  return snapshot.machine.getTransitionData(snapshot, event);
+}
+
+/** Returns `snapshot` in the states of `template`. */
+export function inStatesOf(
+  template: AnyMachineSnapshot,
+  { status, context, output, error, children, historyValue: history }: AnyMachineSnapshot,
+): AnyMachineSnapshot {
+  const parts = { status, context, output, error, children, history, nodes: undefined };
+  return snapshotLike(template, parts);
+}

@@ -32,6 +32,7 @@ import {
   type SystemHost,
 } from '../../machines/xstateInternals.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
+import { messageType } from './messages/sendToInstance.js';
 import { childLogicsOf } from './packing/childLogic.js';
 import { asData, withActors } from './packing/extensions.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
@@ -99,9 +100,6 @@ interface Member {
 }
 
 type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
-
-/** The type of the emitted events that are messages to other instances. */
-const messageType = 'xstate.replicated.message';
 
 export class ActorSystem implements SystemHost {
   readonly #options: SystemOptions;
@@ -290,7 +288,7 @@ export class ActorSystem implements SystemHost {
     const { actor, logic, number } = member;
     this.#members.set(number, member);
     if (logic === undefined) return member;
-    if (logic.kind === 'machine') hostedActor.setLogic(actor, logic.machine);
+    if (logic.kind === 'machine') hostedActor.setLogic(actor, logic.logic);
     else if (logic.kind === 'reducer') hostedActor.setLogic(actor, isolatedReducer(logic.original));
     else hostedActor.setLogic(actor, this.#activityStandIn(number));
     hostedActor.intercept(

@@ -4,6 +4,7 @@ import { reconfigured } from '../../machines/xstateInternals.js';
 import { childLogicsOf, isMachine } from './packing/childLogic.js';
 import { withErrors } from './packing/extensions.js';
 import { pack, unpack } from './packing/pack.js';
+import { withPlannedTransitions } from './plannedTransitions.js';
 import { limits } from './sandbox/limits.js';
 import { logicKindOf } from './validation/validateMachine.js';
 
@@ -13,6 +14,8 @@ export type HostedLogic =
       readonly original: AnyStateMachine;
       /** The copy that runs. */
       readonly machine: AnyStateMachine;
+      /** The logic of an actor that runs `machine`. */
+      readonly logic: AnyActorLogic;
       /** Whether the order in which states were entered can affect a later step. */
       readonly isOrderSensitive: boolean;
     }
@@ -29,15 +32,17 @@ export function hostLogic(original: AnyActorLogic): HostedLogic {
   let hosted = hostedByOriginal.get(original);
   if (hosted !== undefined) return hosted;
   hosted = isMachine(original)
-    ? {
-        kind: 'machine',
-        original,
-        machine: isolatedCopy(original),
-        isOrderSensitive: hasEventlessRegion(original.root, false),
-      }
+    ? hostMachine(original)
     : { kind: logicKindOf(original) as 'reducer', original };
   hostedByOriginal.set(original, hosted);
   return hosted;
+}
+
+function hostMachine(original: AnyStateMachine): HostedChart {
+  const machine = isolatedCopy(original);
+  const isOrderSensitive = hasEventlessRegion(original.root, false);
+  const logic = withPlannedTransitions(machine);
+  return { kind: 'machine', original, machine, logic, isOrderSensitive };
 }
 
 /** Returns the logic that a parent has under this name. */

@@ -13,14 +13,19 @@ import type { Draft, DraftOptions } from './instanceDraft.js';
 import { MissingState, upgradeDraft } from './instanceUpgrade.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
 import { parseState } from './packing/packedState.js';
-import { limits } from './sandbox/limits.js';
 import { actorSystemRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import { ObstacleList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
 
-/** About how many instances one log entry adapts. Whole pages of the table are adapted together. */
-const adaptedPerEntry = 256;
+/** About how many instances one query checks or one entry adapts. Both take whole pages. */
+const instancesPerBatch = 256;
+
+/**
+ * How many changed instances the upgrade's entry checks fully. Of the others it checks only the
+ * state, so that it does not block the servers. If one of those cannot be adapted, it fails.
+ */
+const recheckedMax = 1_000;
 
 export interface UpgraderHost {
   readonly releases: Releases;
@@ -66,7 +71,7 @@ export class Upgrader {
       const reason = `the leader has version ${releases.newest.version} of the machines`;
       throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
     }
-    const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
+    const { instances, next } = table.pagesFrom(page, instancesPerBatch);
     const target = releases.get(upgrade);
     const { unfit, keys } = obstaclesOf(instances, (instance) =>
       this.#tryAdapting(instance, target),
@@ -85,8 +90,10 @@ export class Upgrader {
     if (since !== undefined && rules > 1) {
       const target = this.#host.releases.get(version);
       const changed = [...table.instances()].filter((instance) => instance.version > since);
-      const tryInstance = rules >= actorSystemRules ? this.#tryAdapting : this.#tryMigrating;
-      const obstacles = obstaclesOf(changed, (instance) => tryInstance(instance, target));
+      let budget = rules >= actorSystemRules ? recheckedMax : 0;
+      const obstacles = obstaclesOf(changed, (instance) =>
+        (budget-- > 0 ? this.#tryAdapting : this.#tryMigrating)(instance, target),
+      );
       const problem = obstacles.describe(version);
       if (problem !== undefined) throw new Error(problem);
     }
@@ -103,7 +110,7 @@ export class Upgrader {
       const { instances, next } = store.table.pagesFrom(this.#page, 1);
       const outdated = instances.filter((instance) => this.#isOutdated(instance));
       const served = outdated.filter(({ address }) => store.isServed(address));
-      if (served.length > 0 && count >= adaptedPerEntry) return;
+      if (served.length > 0 && count >= instancesPerBatch) return;
       for (const { address } of served) this.adapt(address);
       count += served.length;
       this.#hasSkipped ||= served.length < outdated.length;
@@ -154,7 +161,7 @@ export class Upgrader {
     throw new Error(`its timers or invocations must change, but ${olderServerReason}`);
   };
 
-  /** The check of rules 2. */
+  /** Checks only the state, as rules 2 do. */
   readonly #tryMigrating = (instance: Instance, release: MachineRelease): void => {
     const { stepContext, rules } = this.#host.draftOptions();
     const hosted = release.machines.get(parseAddress(instance.address).machine)!;

@@ -1,0 +1,145 @@
+/**
+ * A fast path for a machine's `transition`. XState works out the exited and entered states anew for
+ * every event, which is half the cost of a step. For simple transitions this file does so once.
+ *
+ * A transition is simple if no parallel state is active, it leads to an atomic state, and it
+ * involves no history, invocation, eventless transition or immediate `raise`. Whether an event takes
+ * the fast path is decided before any guard runs, so no user code runs twice.
+ */
+import type {
+  AnyActorLogic,
+  AnyActorScope,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  AnyTransitionDefinition,
+  EventObject,
+} from 'xstate';
+import {
+  type BuiltInFunction,
+  builtInActionTypes,
+  type HostedSystem,
+  implementationsOf,
+  innermostNode,
+  inStatesOf,
+  type PlannedAction,
+  parseBuiltInEvent,
+  runBuiltInAction,
+  selectTransitions,
+} from '../../machines/xstateInternals.js';
+import type { Packed } from './packing/pack.js';
+import { templateOf } from './packing/packedState.js';
+
+interface Plan {
+  /** The exit actions, the transition's own actions and the entry actions, in that order. */
+  readonly actions: readonly PlannedAction[];
+  /** A snapshot in the target state. Undefined if the active states stay the same. */
+  readonly target: AnyMachineSnapshot | undefined;
+}
+
+/** For each event type whose candidates are all simple, the plan of each candidate. */
+type PlansByType = ReadonlyMap<string, ReadonlyMap<AnyTransitionDefinition, Plan>>;
+
+/** Returns logic that behaves like `machine`, for an actor of a `HostedSystem`. */
+export function withPlannedTransitions(machine: AnyStateMachine): AnyActorLogic {
+  const plansByState = new Map<AnyStateNode, PlansByType>();
+  const plansFor = (state: AnyStateNode, type: string) => {
+    if (!plansByState.has(state)) plansByState.set(state, planState(state));
+    return plansByState.get(state)!.get(type);
+  };
+  const transition = (snapshot: AnyMachineSnapshot, event: EventObject, scope: AnyActorScope) => {
+    const state = innermostNode(snapshot);
+    const plans = state && plansFor(state, event.type);
+    if (plans === undefined) return machine.transition(snapshot, event, scope);
+    const transitions = selectTransitions(snapshot, event);
+    (scope.system as unknown as HostedSystem).host.onMicrostep(scope.self, event, transitions);
+    if (transitions.length === 0) return snapshot;
+    const { actions, target } = plans.get(transitions[0]!)!;
+    let next = snapshot;
+    for (const action of actions) next = runBuiltInAction(action, next, event, scope);
+    return target === undefined ? next : inStatesOf(target, next);
+  };
+  const { getInitialSnapshot, getPersistedSnapshot, start } = machine;
+  return { transition, getInitialSnapshot, getPersistedSnapshot, start } as AnyActorLogic;
+}
+
+function planState(state: AnyStateNode): PlansByType {
+  const active = lineageOf(state);
+  const candidates = active.flatMap((node) => [...node.transitions]);
+  const plansByType = new Map<string, Map<AnyTransitionDefinition, Plan>>();
+  if (!isPlain(active) || candidates.some(([type]) => type.endsWith('*'))) return plansByType;
+  const complexTypes = new Set<string>();
+  for (const [type, transitions] of candidates) {
+    // XState treats an error event that no transition takes, and its own events, specially.
+    const kind = parseBuiltInEvent(type)?.kind;
+    if (type.startsWith('xstate.') && (kind === undefined || kind === 'error')) continue;
+    const plans = plansByType.get(type) ?? new Map<AnyTransitionDefinition, Plan>();
+    plansByType.set(type, plans);
+    for (const transition of transitions) {
+      const plan = planTransition(active, transition);
+      if (plan === undefined) complexTypes.add(type);
+      else plans.set(transition, plan);
+    }
+  }
+  for (const type of complexTypes) plansByType.delete(type);
+  return plansByType;
+}
+
+/** `active` lists the active states from the innermost to the root. */
+function planTransition(
+  active: readonly AnyStateNode[],
+  { source, target: targets = [], reenter, actions }: AnyTransitionDefinition,
+): Plan | undefined {
+  const { machine } = source;
+  const [target] = targets;
+  if (target === undefined) return planOf(machine, actions, undefined);
+  const lineage = lineageOf(target);
+  if (targets.length > 1 || target.type !== 'atomic' || !isPlain(lineage)) return undefined;
+  // The transition's domain, as SCXML defines it: the innermost state that it does not exit.
+  const domain =
+    !reenter && lineage.includes(source)
+      ? source
+      : lineage.slice(1).find((node) => node !== source && lineageOf(source).includes(node));
+  if (domain === undefined) return undefined;
+  const exited = active.slice(0, active.indexOf(domain));
+  const entered = lineage.slice(0, lineage.indexOf(domain)).toReversed();
+  const hasHistory = ({ states }: AnyStateNode) =>
+    Object.values(states).some(({ type }) => type === 'history');
+  if (exited.some(hasHistory) || [...exited, ...entered].some(({ invoke }) => invoke.length > 0)) {
+    return undefined;
+  }
+  const all = [exited.flatMap(({ exit }) => exit), actions, entered.flatMap(({ entry }) => entry)];
+  const value = target.path.reduceRight<Packed>(
+    (inner, key) => (inner ? { [key]: inner } : key),
+    '',
+  );
+  return planOf(machine, all.flat(), target === active[0] ? undefined : templateOf(machine, value));
+}
+
+function planOf(machine: AnyStateMachine, actions: readonly unknown[], target: Plan['target']) {
+  const implementations = implementationsOf(machine);
+  const planned = actions.map((action): PlannedAction => {
+    if (typeof action === 'function') return { implementation: action, params: undefined };
+    const { type, params } = (typeof action === 'string' ? { type: action } : action) as {
+      readonly type: string;
+      readonly params?: unknown;
+    };
+    return { implementation: implementations.actions[type], params };
+  });
+  const isSimple = ({ implementation }: PlannedAction) => {
+    const { type, delay } = Object(implementation) as BuiltInFunction;
+    const { assign, cancel, emit, raise } = builtInActionTypes;
+    if (type !== raise) return type === assign || type === cancel || type === emit;
+    return typeof (typeof delay === 'string' ? implementations.delays[delay] : delay) === 'number';
+  };
+  return planned.every(isSimple) ? { actions: planned, target } : undefined;
+}
+
+function isPlain(nodes: readonly AnyStateNode[]): boolean {
+  return nodes.every(({ type, always }) => type !== 'parallel' && always === undefined);
+}
+
+/** Returns a state and its ancestors, innermost first. */
+function lineageOf(node: AnyStateNode): readonly AnyStateNode[] {
+  return node.parent === undefined ? [node] : [node, ...lineageOf(node.parent)];
+}
