@@ -83,7 +83,28 @@ const multiKeyOpcodes = new Set<number>([
  * to. Returns `'all'` for a command that clears the store.
  */
 export function slotsOf(command: Uint8Array): readonly number[] | 'all' {
-  return slotsOfSpan(command, 0, command.length);
+  if (command.length < cachedBytesMin) return slotsOfSpan(command, 0, command.length);
+  const slots = slotsOfLargeCommands.get(command) ?? slotsOfSpan(command, 0, command.length);
+  slotsOfLargeCommands.set(command, slots);
+  return slots;
+}
+
+/** Routing, locking and applying each ask for a command's slots, which is slow for a large one. */
+const slotsOfLargeCommands = new WeakMap<Uint8Array, readonly number[] | 'all'>();
+const cachedBytesMin = 64 * 1024;
+
+/** Marks slots during a call of `distinctSlots`. */
+const isSlotSeen = new Uint8Array(slotCount);
+
+/** Returns each slot once, in the order of first occurrence. */
+function distinctSlots(slots: readonly number[]): readonly number[] {
+  const distinct: number[] = [];
+  for (const slot of slots) {
+    if (isSlotSeen[slot] !== 1) distinct.push(slot);
+    isSlotSeen[slot] = 1;
+  }
+  for (const slot of distinct) isSlotSeen[slot] = 0;
+  return distinct;
 }
 
 function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
@@ -94,7 +115,7 @@ function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly nu
     const slots = slotsOfMultiKeyCommand(
       end - start === bytes.length ? bytes : bytes.subarray(start, end),
     );
-    return slots.length > 1 ? [...new Set(slots)] : slots;
+    return slots.length > 1 ? distinctSlots(slots) : slots;
   } catch (error) {
     // Report no slots for a malformed command. It gets an error reply when it is executed.
     if (error instanceof MalformedDataError) return [];
@@ -167,10 +188,11 @@ function slotsOfKeys(command: Uint8Array): readonly number[] {
   const reader = new CommandReader(command);
   const { opcode: code } = reader;
   const keysMax = keysInFirstTwoArguments.has(code) ? 2 : Infinity;
+  const hasValues = keysInEverySecondArgument.has(code);
   for (let keys = 0; keys < keysMax && reader.hasMore; keys++) {
     reader.next();
     slots.push(keySlot(reader.bytes, reader.start, reader.end));
-    if (keysInEverySecondArgument.has(code) && reader.hasMore) reader.next();
+    if (hasValues && reader.hasMore) reader.next();
   }
   return slots;
 }

@@ -1,14 +1,15 @@
 /** MULTI, EXEC and WATCH, with replies worded as in Redis 7. */
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
-import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
+import { encodeWords, type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 
 function clients(options: FrontEndOptions = {}) {
   const port = localPort();
   const { connect } = testFrontEnd(port, options);
   const client = () => {
     const testClient = connect();
-    const send = (line: string) => testClient.send(...line.split(' ')).replace(/\r\n$/, '');
+    const send = (line: string) =>
+      testClient.sendRaw(encodeWords(line.split(' '))).replace(/\r\n$/, '');
     return { testClient, send };
   };
   return { port, client };
@@ -339,4 +340,12 @@ describe('a transaction without a leader', () => {
     const replies = testClient.sendRaw('MULTI\r\nPING\r\nSET a 1\r\nEXEC\r\nEXEC\r\nPING\r\n');
     expect(replies).toMatch(/QUEUED\r\n-CLUSTERDOWN .*\r\n-ERR EXEC without MULTI\r\n\+PONG\r\n$/);
   });
+});
+
+it('refuses to watch more than 50,000 keys, and then fails EXEC', () => {
+  const { send } = clients().client();
+  const keys = Array.from({ length: 50_000 }, (_, index) => index);
+  expect(send('WATCH a')).toBe('+OK');
+  expect(send(`WATCH ${keys.join(' ')}`)).toMatch(/^-ERR too many keys are watched/u);
+  expect([send('MULTI'), send('EXEC')]).toEqual(['+OK', '*-1']);
 });

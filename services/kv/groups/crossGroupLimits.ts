@@ -1,0 +1,50 @@
+/** Limits on a command whose keys are in several groups. Splitting it cannot run in slices. */
+import { errorReply, type Reply } from '../protocol/reply.js';
+import { CommandReader, operation } from '../store/kvCommand.js';
+import { countArguments } from '../store/operations/operation.js';
+
+const keysMax = 200_000;
+/** The most commands and watched keys of an EXEC. Each costs as much as several keys. */
+const transactionCommandsMax = 50_000;
+
+/** Returns the error for a command beyond the limits, and undefined for any other. */
+export function crossGroupLimitError(command: Uint8Array): Reply | undefined {
+  if (command.length <= transactionCommandsMax) return undefined;
+  if (command[0] !== operation.transaction)
+    return errorIfAbove(countKeys(command), keysMax, 'keys');
+  const reader = new CommandReader(command);
+  let commandCount = reader.varint();
+  for (let remaining = commandCount; remaining > 0; remaining--) {
+    reader.next();
+    reader.varint();
+  }
+  let keyCount = 0;
+  for (; reader.hasMore && commandCount <= transactionCommandsMax; commandCount++)
+    keyCount += countKeys(reader.field());
+  return (
+    errorIfAbove(commandCount, transactionCommandsMax, 'commands and watched keys') ??
+    errorIfAbove(keyCount, keysMax, 'keys')
+  );
+}
+
+function countKeys(command: Uint8Array): number {
+  const reader = new CommandReader(command);
+  switch (reader.opcode) {
+    case operation.setAll:
+    case operation.setAllIfAbsent:
+      return countArguments(reader) / 2;
+    case operation.remove:
+    case operation.exists:
+    case operation.getAll:
+      return countArguments(reader);
+    default:
+      return 1;
+  }
+}
+
+function errorIfAbove(count: number, max: number, unit: string): Reply | undefined {
+  if (count <= max) return undefined;
+  return errorReply(
+    `ERR a command across groups may have at most ${max} ${unit}; nothing was done`,
+  );
+}
