@@ -15,8 +15,6 @@ export const limits = {
   /** Maximum number of instances. A JavaScript Map holds at most 16 million entries. */
   instancesMax: 8_000_000,
   timersMax: 8_000_000,
-  /** Approximate number of instances that one query checks before an upgrade. */
-  upgradeCheckBatchSize: 1_000,
   /**
    * Maximum number of timers that one tick entry fires. The leader keeps proposing tick entries
    * until no timer is due.
