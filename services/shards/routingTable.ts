@@ -46,6 +46,7 @@ export class RoutingTable {
   /** The statuses of the hosted groups at the last refresh. */
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
+  #hasMoves = false;
   /**
    * The cached owner of each shard. An entry is valid only if it was written in the current
    * generation of the cache.
@@ -77,10 +78,11 @@ export class RoutingTable {
 
   groupOf(shard: number): string {
     this.#refresh();
-    return this.#groupOf(shard);
+    return this.cachedGroupOf(shard);
   }
 
-  #groupOf(shard: number): string {
+  /** Like `groupOf`, but as of the latest lookup: it does not check the hosted groups again. */
+  cachedGroupOf(shard: number): string {
     if (this.#generations[shard] === this.#generation) return this.#owners[shard]!;
     const owner = this.#findOwner(shard);
     this.#cacheOwner(shard, owner);
@@ -99,9 +101,9 @@ export class RoutingTable {
     return false;
   }
 
-  /** Whether a shard is known to be migrating away from a hosted group. */
+  /** Whether, as of the latest lookup, a shard is migrating away from a hosted group. */
   isMoving(shard: number): boolean {
-    return this.moveOf(shard) !== undefined;
+    return this.#hasMoves && this.moveOf(shard) !== undefined;
   }
 
   /** Returns the migration that is moving a shard away from a hosted group, if there is one. */
@@ -146,7 +148,7 @@ export class RoutingTable {
     this.#refresh();
     const byGroup = new Map<string, Shards[]>();
     for (let shard = 0; shard < this.shardCount; shard++) {
-      const group = this.#groupOf(shard);
+      const group = this.cachedGroupOf(shard);
       const ranges = byGroup.get(group) ?? [];
       byGroup.set(group, ranges);
       const isAdjacent = ranges.at(-1)?.last === shard - 1;
@@ -164,6 +166,7 @@ export class RoutingTable {
     }
     if (isUnchanged) return;
     this.#statuses = hosted.map((group) => group.shardStatus());
+    this.#hasMoves = this.#statuses.some(({ open }) => open.length > 0);
     const plans = this.#statuses.map(({ plan }) => plan);
     this.#plan = plans.reduce(
       (best, plan) => (supersedes(plan, best) ? plan : best),

@@ -99,7 +99,10 @@ export class ShardRouter<M, O> {
     this.#options = options;
     this.#sequencer = new ShardSequencer({
       route: (request) => this.route(request),
-      groupOf: (shard) => (routingTable.isMoving(shard) ? undefined : routingTable.groupOf(shard)),
+      groupOf: (shard) => {
+        const group = routingTable.groupOf(shard);
+        return routingTable.isMoving(shard) ? undefined : group;
+      },
       shardCount: routingTable.shardCount,
       batching,
       flush,
@@ -128,13 +131,13 @@ export class ShardRouter<M, O> {
   }
 
   #sendToOwner(routed: RoutedRequest<M, O>): void {
-    if (this.#tryDestination(routed)) return;
     const { request } = routed;
     const { shards } = request;
     const { routingTable, runAcrossGroups, send } = this.#options;
     const group = routingTable.groupOf(shards[0]!);
+    if (routingTable.isMoving(shards[0]!) && this.#tryDestination(routed)) return;
     for (let index = 1; index < shards.length; index++) {
-      if (routingTable.groupOf(shards[index]!) === group) continue;
+      if (routingTable.cachedGroupOf(shards[index]!) === group) continue;
       if (request.onRedirect !== undefined) return request.onRedirect();
       if (runAcrossGroups !== undefined) return runAcrossGroups(request, routed.tableVersion);
     }

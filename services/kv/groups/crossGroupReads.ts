@@ -110,11 +110,12 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     this.states = [];
     this.#split ??= splitCommand(this.#command, this.#options.groupOf);
     if (this.#split === undefined) return undefined;
-    return [...this.#split.parts].map(([group, [query]]) => ({
-      group,
-      query: query!,
-      shards: slotsOf(query!) as readonly number[],
-    }));
+    const parts: ReadPart<Uint8Array>[] = [];
+    for (const [group, queries] of this.#split.parts) {
+      const query = queries[0]!;
+      parts.push({ group, query, shards: slotsOf(query) as readonly number[] });
+    }
+    return parts;
   }
 
   readPart(
@@ -142,9 +143,9 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   join(results: readonly Reply[]): Reply {
     const split = this.#split!;
     this.#split = undefined;
-    return split.mergeReplies(
-      new Map([...split.parts.keys()].map((group, i) => [group, [results[i]!]])),
-    );
+    const replies = new Map<string, readonly Reply[]>();
+    for (const group of split.parts.keys()) replies.set(group, [results[replies.size]!]);
+    return split.mergeReplies(replies);
   }
 
   validate(

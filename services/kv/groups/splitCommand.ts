@@ -37,11 +37,16 @@ export function splitCommand(
   if (command[0] === operation.transaction) return splitTransaction(command, groupOf);
   const parts = splitByKeys(command, groupOf);
   if (parts === undefined) return undefined;
+  const commandsByGroup = new Map<string, readonly Uint8Array[]>();
+  for (const [group, groupCommand] of parts.commands) commandsByGroup.set(group, [groupCommand]);
   return {
-    parts: new Map([...parts.commands].map(([group, groupCommand]) => [group, [groupCommand]])),
+    parts: commandsByGroup,
     hasConstantReply: command[0] === operation.setAll,
-    mergeReplies: (replies) =>
-      parts.mergeReplies(new Map([...replies].map(([group, [reply]]) => [group, reply!]))),
+    mergeReplies(replies) {
+      const replyByGroup = new Map<string, Reply>();
+      for (const [group, groupReplies] of replies) replyByGroup.set(group, groupReplies[0]!);
+      return parts.mergeReplies(replyByGroup);
+    },
   };
 }
 
@@ -76,12 +81,11 @@ const argumentsPerKey: Readonly<Record<number, number>> = {
 function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandParts | undefined {
   const slots = slotsOf(command);
   if (slots === 'all' || slots.length === 0) return undefined;
-  const groups = new Set(slots.map(groupOf));
-  if (groups.size === 1) {
-    const [group] = groups as Set<string> & Iterable<string>;
+  const firstGroup = groupOf(slots[0]!);
+  if (slots.every((slot, index) => index === 0 || groupOf(slot) === firstGroup)) {
     return {
-      commands: new Map([[group!, command]]),
-      mergeReplies: (replies) => replies.get(group!)!,
+      commands: new Map<string, Uint8Array>().set(firstGroup, command),
+      mergeReplies: (replies) => replies.get(firstGroup)!,
     };
   }
   const reader = new CommandReader(command);
@@ -115,8 +119,7 @@ function mergeKeyReplies(
   keyGroups: readonly string[],
   replies: ReadonlyMap<string, Reply>,
 ): Reply {
-  const errorReply = [...replies.values()].find(([type]) => type === replyType.error);
-  if (errorReply !== undefined) return errorReply;
+  for (const reply of replies.values()) if (reply[0] === replyType.error) return reply;
   if (opcode === operation.setAll) return ok;
   if (opcode === operation.setAllIfAbsent) return integer(1);
   if (opcode === operation.remove || opcode === operation.exists) {

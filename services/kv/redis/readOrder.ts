@@ -61,12 +61,16 @@ export class ReadOrder<T extends OrderedRead<T>> {
   complete(read: T, outcome: PortOutcome): void {
     read.completedAt = ++this.#completedCount;
     read.heldOutcome = outcome;
-    this.#options.onHeldBytes(bytesOf(outcome));
-    if (this.#isAccepting || read !== this.#head) return;
+    const isNext = read === this.#head && !this.#isAccepting;
+    const isAcceptable = isNext && !this.#isStale(read);
+    if (isAcceptable) read.heldOutcome = undefined;
+    else this.#options.onHeldBytes(bytesOf(outcome));
+    if (!isNext) return;
     this.#isAccepting = true;
-    for (let head = this.#head; head?.heldOutcome !== undefined; head = this.#head!) {
+    if (isAcceptable) this.#accept(read, outcome);
+    for (let head = this.#head; head?.heldOutcome !== undefined; head = this.#head) {
       if (this.#isStale(head)) this.#retryFrom(head);
-      else this.#accept(head);
+      else this.#accept(head, this.#release(head));
     }
     this.#isAccepting = false;
   }
@@ -104,8 +108,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     }
   }
 
-  #accept(read: T): void {
-    const outcome = this.#release(read);
+  #accept(read: T, outcome: PortOutcome): void {
     this.#head = read.nextRead;
     read.nextRead = undefined;
     if (this.#head === undefined) this.#tail = undefined;
