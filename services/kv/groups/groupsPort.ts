@@ -29,12 +29,13 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
+import { operation } from '../store/kvCommand.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import type { GroupAccess, HostedGroup } from './hostedGroup.js';
 import { runRoleOf } from './keyspaceRuns.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
-import { redirectOf } from './slotRouter.js';
+import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotRouting } from './slotRouting.js';
 
 export interface GroupsPortOptions {
@@ -65,6 +66,8 @@ export class GroupsPort implements CommandPort {
     execute: (commands, done) => this.#executeRun(commands, done),
   };
   readonly #routingTable: RoutingTable;
+  /** Routes GET, which holds no place in a shared queue and so needs no supervisor. */
+  readonly #getRouter: SlotRouter;
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, clock, timeoutMs = 5_000 } = options;
@@ -88,6 +91,7 @@ export class GroupsPort implements CommandPort {
     );
     this.#options = options;
     this.#routingTable = routingTable;
+    this.#getRouter = slotRouter({ routingTable, access, clock, timeoutMs });
     this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
       this.routeCommand(command, done),
     );
@@ -151,6 +155,12 @@ export class GroupsPort implements CommandPort {
   }
 
   routeQuery(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
+    const shards = query[0] === operation.get ? slotsOf(query) : 'all';
+    if (shards === 'all' || shards.length === 0) this.#superviseQuery(query, done, whenRoom);
+    else this.#getRouter.route({ kind: 'query', message: query, shards, done, whenRoom });
+  }
+
+  #superviseQuery(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {
     this.#routing.run((routing, onOutcome) => routing.query(query, onOutcome, whenRoom), done);
   }
 
