@@ -9,8 +9,11 @@ import {
   sendTo,
   setup,
 } from 'xstate';
+import { eventually } from '../properties/support/eventually.js';
 import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
 import type { ActorConnection } from '../services/replicated/changes/followChanges.js';
+import type { Instances } from '../services/replicated/instances.js';
+import { InstancesLog } from '../services/replicated/instancesLog.fixture.js';
 import {
   type MachinesByName,
   type ReplicateOptions,
@@ -66,6 +69,22 @@ describe('the logic of an instance', () => {
     expect(second.snapshot.can({ type: 'expire' })).toBe(true);
   });
 
+  it('refuses input, but applies a burst, below feature level 4', async () => {
+    const machines = replicate({ order }, { input: { order: () => ({ lines: [] }) } });
+    const log = new InstancesLog(machines() as unknown as Instances);
+    const execute = async (command: object) => log.apply(command);
+    const logic = machines.actor({ execute, query: hang, watch: hang }, 'order', '7');
+    const actor = createActor(logic).start();
+    for (const line of [1, 2, 3]) actor.send({ type: 'add', line });
+    const context = () => log.instances.query({ machine: 'order', key: '7' })?.snapshot.context;
+    await eventually(() => expect(context()).toMatchObject({ lines: [1, 2, 3] }));
+    actor.stop();
+    await expect(logic.start({ timeoutMs: 0 })).rejects.toMatchObject({ code: 'RAFT_VERSION' });
+    const waiting = logic.start();
+    log.adoptNewestRules();
+    expect((await waiting).created).toBe(false);
+  });
+
   it('applies an id once, also after a leader change and after the instance is gone', async () => {
     const { machines, cluster } = start({ order }, { finalKeptMs: 0 });
     const logic = machines.actor(cluster, 'order', '7');
@@ -100,7 +119,7 @@ describe('the logic of an instance', () => {
   });
 
   it('batches a burst in order, and reports each rejected event before the actor ends', async () => {
-    const { machines, cluster } = start({ order });
+    const { machines, cluster } = start({ order }, { finalKeptMs: 0 });
     let commands = 0;
     const connection: ActorConnection = {
       clock: cluster.clock,
@@ -121,7 +140,7 @@ describe('the logic of an instance', () => {
     expect(actor.getSnapshot().context.lines).toEqual(lines);
     const final = lines.map(() => 'order/7 is final: it accepts no more events');
     expect(rejected).toEqual(['a negative line', ...final]);
-    expect(commands).toBeLessThanOrEqual(4);
+    expect(commands).toBe(3);
   });
 });
 

@@ -187,7 +187,7 @@ export class InstanceSteps extends InstanceViews {
   /** Applies a message like an event from a client. Returns the reason if it is rejected. */
   receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined {
     // A server that lacks the log's version of the machines must stop, not reject the message.
-    this.store.release = this.release().version;
+    this.release();
     this.#fireInstanceTimers(address, this.logTimeMs);
     try {
       this.#applyEvent(address, event, seedOf(this.logTimeMs, address));

@@ -47,7 +47,12 @@ import {
   rulesUpgradeCommand,
 } from './semanticsVersions.js';
 import { shardsOfRequest } from './sharding/shardsOfRequest.js';
-import { dropShards, exportShards, importShards } from './sharding/shardTransfer.js';
+import {
+  dropShards,
+  exportShards,
+  importShards,
+  lastShardThatFits,
+} from './sharding/shardTransfer.js';
 import { addressOf, formatDigest } from './state/instance.js';
 import {
   earlierReleaseReason,
@@ -269,6 +274,10 @@ export class Instances implements InstancesStateMachine, Watchable {
     return exportShards(this.#steps.store, this.#lastIndex, { shards, from, bytesMax });
   }
 
+  fit(shards: Shards, bytesMax: number): number {
+    return lastShardThatFits(this.#steps.store, shards, bytesMax);
+  }
+
   take(chunk: Uint8Array, index: number): void {
     const { store, watchers } = this.#steps;
     const { release } = store;
@@ -335,6 +344,7 @@ export class Instances implements InstancesStateMachine, Watchable {
       case 'relay':
         return void this.#steps.relay(command.address, command.delivery, index);
       case 'deliver':
+        this.#steps.store.release = this.#steps.release(command.release ?? 1).version;
         return void this.#steps.messages.accept(command.messages);
       case 'delivered':
         return void this.#steps.messages.confirm(command.watermarks);

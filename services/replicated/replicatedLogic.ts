@@ -65,7 +65,6 @@ import {
 import { type EventBatch, rejectionOf, SendQueue } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
 import {
-  type EventOutcome,
   earlierReleaseReason,
   finalMessage,
   type InstanceResult,
@@ -170,7 +169,7 @@ export function replicatedLogic<M extends AnyStateMachine>(
  * cluster reaches that level when its last server has connected.
  */
 const featureLevelWaitMs = 5_000;
-const featureLevelRetryMs = 250;
+const featureLevelRetryMs = 100;
 
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
@@ -304,6 +303,7 @@ class InstanceProxy {
     // The queue ignores the resulting states. They arrive through the subscription, in order with
     // all other changes.
     queue = new SendQueue({
+      address: addressOf(this.#options.hosted.name, this.#options.key),
       execute: (batch) => this.#executeQueued(batch),
       onRejected: (event, error) => reportRejection(self, event, error),
     });
@@ -311,17 +311,20 @@ class InstanceProxy {
     return queue;
   }
 
-  async #executeQueued(batch: EventBatch): Promise<readonly EventOutcome[]> {
-    if (batch.start !== undefined) return (await this.#executeWhenSupported(batch, {})).outcomes;
-    if (batch.events.length > 1) return (await this.#executeBatch(batch)).outcomes;
-    await this.#executeEvent(batch.events[0]!);
-    return [];
+  #executeQueued(batch: EventBatch): Promise<Partial<SendResult>> {
+    if (batch.start !== undefined) return this.#executeWhenSupported(batch, {});
+    return batch.events.length > 1
+      ? this.#executeBatch(batch)
+      : this.#executeEvent(batch.events[0]!);
   }
 
   #executeEvent(event: Packed, options?: CallOptions): Promise<InstanceResult> {
     const { hosted, key, release } = this.#options;
     const command = { machine: hosted.name, key, event: event as never, release: release.version };
-    return this.#batcher.executeEvent(command, options).then(this.#noteTime);
+    const execute = () => this.#batcher.executeEvent(command, options);
+    return execute().then(this.#noteTime, (error) =>
+      this.#retryUntilSupported(error, execute, options),
+    );
   }
 
   #executeBatch(batch: EventBatch, { id, ...options }: ExecuteOptions = {}): Promise<SendResult> {
@@ -335,20 +338,28 @@ class InstanceProxy {
     return this.#batcher.executeAlone<SendResult>(command, options).then(this.#noteTime);
   }
 
-  async #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
-    const deadlineMs = this.#clock.monotonicMs() + (options.timeoutMs ?? featureLevelWaitMs);
-    for (;;) {
-      try {
-        return await this.#executeBatch(batch, options);
-      } catch (cause) {
-        if (!isUnsupported(cause)) throw cause;
-        if (this.#clock.monotonicMs() >= deadlineMs) {
-          const message = `input and ids need feature level 4: ${earlierReleaseReason}, or is down`;
-          throw new RaftError('RAFT_VERSION', 'notDone', message, { cause });
-        }
-      }
+  #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
+    const execute = () => this.#executeBatch(batch, options);
+    return execute().catch((error) => this.#retryUntilSupported(error, execute, options));
+  }
+
+  /** Repeats a command that needs feature level 4 for a while. Rethrows any other error. */
+  async #retryUntilSupported<R>(error: unknown, execute: () => Promise<R>, options?: CallOptions) {
+    const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
+    let cause = error;
+    while (isUnsupported(cause) && this.#clock.monotonicMs() < deadlineMs) {
       await new Promise<void>((resolve) => void this.#clock.schedule(featureLevelRetryMs, resolve));
+      try {
+        return await execute();
+      } catch (nextError) {
+        cause = nextError;
+      }
     }
+    // The refusal of a step names its cause. That of a `send` command does not.
+    const { message } = Object(cause) as Error;
+    if (!isUnsupported(cause) || !/^send: |^invalid system command/u.test(message)) throw cause;
+    const reason = `input and ids need feature level 4: ${earlierReleaseReason}, or is down`;
+    throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
   }
 
   readonly #noteTime = <R extends { readonly at?: number }>(result: R): R => {

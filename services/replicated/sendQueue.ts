@@ -7,16 +7,17 @@ import { RaftError } from '../../actors/raftError.js';
 import { type Packed, pack } from './packing/pack.js';
 import {
   commandLimits,
-  type EventOutcome,
+  finalMessage,
   isUnsupported,
   type SendCommand,
+  type SendResult,
 } from './state/instanceCommand.js';
 
 export type EventBatch = Pick<SendCommand, 'events' | 'start'>;
 
 export interface SendQueueOptions {
-  /** Executes a batch, and resolves with the outcome of each event. */
-  readonly execute: (batch: EventBatch) => Promise<readonly EventOutcome[]>;
+  readonly address: string;
+  readonly execute: (batch: EventBatch) => Promise<Partial<SendResult>>;
   readonly onRejected: (event: EventObject, error: unknown) => void;
 }
 
@@ -90,15 +91,21 @@ export class SendQueue {
   }
 
   async #sendBatch(batch: readonly QueuedEvent[]): Promise<void> {
-    const { execute, onRejected } = this.#options;
+    const { address, execute, onRejected } = this.#options;
     const start = this.#start;
     const events = batch.map(({ json }) => JSON.parse(json) as Packed);
     try {
-      const outcomes = await execute(start === undefined ? { events } : { events, start });
+      const { outcomes = [], snapshot } = await execute(
+        start === undefined ? { events } : { events, start },
+      );
       this.#start = undefined;
       for (const [position, outcome] of outcomes.entries()) {
         if ('error' in outcome) onRejected(batch[position]!.event, rejectionOf(outcome));
       }
+      if (snapshot?.status !== 'done') return;
+      // Do not send these events: if the instance has been removed, they would begin a new one.
+      const error = rejectionOf({ error: finalMessage(address) });
+      for (const { event } of this.#waiting.splice(0)) onRejected(event, error);
     } catch (error) {
       // A cluster below feature level 4 accepts single events only.
       if (isUnsupported(error) && start === undefined && batch.length > 1) {

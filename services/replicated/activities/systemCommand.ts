@@ -22,7 +22,12 @@ export type SystemCommand =
   /** Carries an event that a plain function action sent to an actor of its instance. */
   | { readonly duty: 'relay'; readonly address: string; readonly delivery: Delivery }
   /** Carries messages from the outbox of another group. */
-  | { readonly duty: 'deliver'; readonly messages: readonly NumberedMessage[] }
+  | {
+      readonly duty: 'deliver';
+      readonly messages: readonly NumberedMessage[];
+      /** The sender's version of the machines, for a log that has none yet. */
+      readonly release?: number;
+    }
   /** Removes messages from the outbox, because another group has applied them. */
   | { readonly duty: 'delivered'; readonly watermarks: readonly Watermark[] }
   /** Delivers messages from the outbox to this group's own instances. */

@@ -105,7 +105,9 @@ export class ChangeFeed {
     done: (changes: InstanceChanges) => void,
   ): Unsubscribe {
     const current = this.read(address, after);
-    if ('compacted' in current || current.changes.length > 0) {
+    // After a move the watcher needs a version of this group, in case the instance moves again.
+    const hasMoved = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
+    if ('compacted' in current || current.changes.length > 0 || hasMoved) {
       done(current);
       return () => {};
     }

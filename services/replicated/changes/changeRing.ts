@@ -69,6 +69,10 @@ export class ChangeRing {
     this.#retainedAfterVersion = version;
   }
 
+  hasArrivalAfter(version: number): boolean {
+    return (this.#arrivals.at(-1)?.version ?? 0) > version;
+  }
+
   addArrival(arrival: Arrival): void {
     this.#arrivals.push(arrival);
   }

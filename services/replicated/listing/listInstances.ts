@@ -8,7 +8,7 @@ import type { ReadOptions } from '../../../actors/server.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
-import type { ReleaseTag } from '../state/instanceCommand.js';
+import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.js';
 import { shardCount } from '../state/shards.js';
 import type { InstanceFilter, ScanQuery, ScanResult, StateCount } from './scanInstances.js';
 
@@ -128,11 +128,20 @@ async function scanAllShards(
     }
     // A group that did not answer does not matter if the others serve all shards.
     if (missing.size === 0) return accepted;
-    for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+    for (const answer of answers) if (answer.status === 'rejected') throw explained(answer.reason);
     if (clock.monotonicMs() >= deadlineMs) {
       const reason = `no group of this connection serves shard ${[...missing][0]}`;
       throw new RaftError('RAFT_TIMEOUT', 'notDone', reason);
     }
     await new Promise<void>((resolve) => void clock.schedule(retryDelayMs, resolve));
   }
+}
+
+/** Release 0.2.0 takes a scan for the read of one instance, and complains about its address. */
+function explained(cause: unknown): unknown {
+  const { message = '' } = Object(cause) as Partial<Error>;
+  if (!/^(?:a key must be|there is no machine undefined)/u.test(message)) return cause;
+  return new RaftError('RAFT_VERSION', 'notDone', `cannot list: ${earlierReleaseReason}`, {
+    cause,
+  });
 }

@@ -68,7 +68,7 @@ export class Courier {
 
   #sendToGroup(to: number, messages: readonly NumberedMessage[]): void {
     this.#busyShards.add(to);
-    this.#route?.({ duty: 'deliver', messages }).then(
+    this.#route?.({ duty: 'deliver', messages, release: this.#getStore().release }).then(
       () => {
         for (const watermark of watermarksOf(messages)) this.#unconfirmed.push(watermark);
         this.#confirm();

@@ -102,6 +102,18 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
   return sections;
 }
 
+/** Returns the last shard of the longest prefix of the range whose instances fit into `bytesMax`. */
+export function lastShardThatFits(store: InstanceStore, { first, last }: Shards, bytesMax: number) {
+  let bytes = 0;
+  for (let shard = first; shard <= last; shard++) {
+    for (const { address, text } of store.table.instancesOfShard(shard)) {
+      bytes += address.length + text.length;
+    }
+    if (bytes > bytesMax) return Math.max(first, shard - 1);
+  }
+  return last;
+}
+
 /** Installs a chunk in the entry at `index`. */
 export function importShards(
   store: InstanceStore,
