@@ -1,7 +1,7 @@
 /**
  * All access to undocumented XState internals is confined to this file. An incompatible XState
- * release fails `xstateInternals.test.ts`, or the tests in `services/replicated` that compare hosted
- * actors with XState's.
+ * release fails `xstateInternals.test.ts`, or the tests in `services/replicated` that compare
+ * hosted actors with XState's.
  */
 import {
   type AnyActorLogic,
@@ -289,7 +289,7 @@ export function actionsOf(node: AnyStateNode): readonly unknown[] {
   return [node.entry, node.exit, node.initial.actions, ofTransitions].flat();
 }
 
-/** Returns the type of the event that an `after` of this state raises. It is also the timer's id. */
+/** Returns the type of the event that an `after` of this state raises. It is the timer's id. */
 export function afterEventType(stateId: string, delay: number | string): string {
   return `xstate.after.${delay}.${stateId}`;
 }

@@ -64,7 +64,7 @@ import { effectsRemedy } from './validation/validateMachine.js';
 /** Limits on the actors of one instance. A step that exceeds one is refused. */
 export const systemLimits = {
   actorsMax: 1_000,
-  /** How deeply children may be nested, and how long a chain of sends may be. Both use the stack. */
+  /** How deeply children may be nested. A chain of sends may be twice as long. */
   depthMax: 64,
   /** The most events that actors may send each other in one step. */
   sendsMax: 10_000,
@@ -271,7 +271,7 @@ export class ActorSystem implements SystemHost {
     member.before = snapshot;
   }
 
-  /** Resolves a reference. An event from the leader may refer to an actor that is no longer stored. */
+  /** Resolves a reference. An event from the leader may refer to an actor that is gone. */
   #referenceTo(number: number): AnyActorRef {
     const known = this.#members.get(number);
     if (known !== undefined) return known.actor;

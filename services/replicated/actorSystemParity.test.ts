@@ -81,7 +81,7 @@ it('random charts with children behave as under createActor', async () => {
     plain.start();
     let instance!: DraftedInstance;
 
-    /** Runs the hosted side of a step, and compares. Returns whether the actors are still active. */
+    /** Runs the hosted side of a step, and compares. Returns whether the root is still active. */
     const compare = (step: () => Draft): boolean => {
       const expected = plain.getSnapshot();
       if (expected.status === 'error') {

@@ -157,7 +157,7 @@ export class HostedMachine {
     return new ActorSystem(this.#systemOptions, key);
   }
 
-  /** Call this outside a step: creating the stepper runs the machine, which may draw from `random`. */
+  /** Call this outside a step: creating the stepper runs the machine, which may call `random`. */
   #singleActor(): SingleActorStepper {
     return (this.#singleActorStepper ??= new SingleActorStepper(this.chart.machine));
   }

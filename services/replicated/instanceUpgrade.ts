@@ -317,7 +317,7 @@ class InstanceUpgrade {
     return delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs);
   }
 
-  /** Evaluates a delay as of `atMs`. Returns undefined if its function needs the event, or throws. */
+  /** Evaluates a delay as of `atMs`. Returns undefined if it needs the event or throws. */
   #delayMs(delay: Delay, number: number, version: ActorVersion, atMs: number): number | undefined {
     if (typeof delay === 'number') return timerDelayMs(delay);
     const { machine } = version.chart;

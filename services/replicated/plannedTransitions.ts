@@ -3,8 +3,8 @@
  * every event, which is half the cost of a step. For simple transitions this file does so once.
  *
  * A transition is simple if no parallel state is active, it leads to an atomic state, and it
- * involves no history, invocation, eventless transition or immediate `raise`. Whether an event takes
- * the fast path is decided before any guard runs, so no user code runs twice.
+ * involves no history, invocation, eventless transition or immediate `raise`. Whether an event
+ * takes the fast path is decided before any guard runs, so no user code runs twice.
  */
 import type {
   AnyActorLogic,

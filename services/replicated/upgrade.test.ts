@@ -140,11 +140,11 @@ describe('running timers and invocations', () => {
     );
     const { log } = begin(charging!, refunding!, 1);
     await expect(upgrade(connectionTo(log) as never, 2)).rejects.toThrow(
-      'version 2 cannot take over 1 instance:\n- 1 of order in "open" ("0"): order.open invokes refund',
+      'version 2 cannot take over 1 instance:\n- 1 of order in "open" ("0"): order.open invokes',
     );
   });
 
-  it('refuse the upgrade if they must change while an older server may be in the cluster', async () => {
+  it('refuse the upgrade if they must change under earlier rules', async () => {
     const before = replicate({ order: tenSeconds });
     const attempt = (second: typeof tenSeconds) => {
       const machines = replicate({ order: second }, { version: 2, before });

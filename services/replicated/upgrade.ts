@@ -94,9 +94,10 @@ export class ObstacleList implements Obstacles {
     const missing = labels.filter((label) => !label.includes('\n'));
     const others = labels.filter((label) => label.includes('\n'));
     const remedy = 'keep these states in the machine, or `migrate` them to others';
+    const stateless = this.#list(missing, ' ', ', ');
     const lines = [
       missing.length > 0 &&
-        `version ${version} does not have the states of ${this.#list(missing, ' ', ', ')}; ${remedy}`,
+        `version ${version} does not have the states of ${stateless}; ${remedy}`,
       others.length > 0 &&
         `version ${version} cannot take over ${this.#list(others, '\n- ', '\n- ')}`,
     ];

@@ -132,7 +132,8 @@ export class Upgrader {
     try {
       this.#host.store(upgradeDraft({ previous, release }, instance, this.#host.draftOptions()));
     } catch (cause) {
-      const reason = `version ${release.version} cannot take it over: ${reasonOf(cause) ?? 'it lacks its state'}`;
+      const problem = reasonOf(cause) ?? 'the new chart lacks its state';
+      const reason = `version ${release.version} cannot take it over: ${problem}`;
       this.#host.fail(instance, new Error(reason, { cause }));
     }
     return true;

@@ -296,7 +296,7 @@ function holderOf(object: GlobalObject, name: string): GlobalObject {
   return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);
 }
 
-/** Makes the local methods of dates use UTC. It waits for a step's first date, as most have none. */
+/** Makes the local methods of dates use UTC. It is called late, as most steps have no date. */
 function switchToUtc(): void {
   if (current?.isUtc === true) current.undoUtc ??= replace(utcDateMethods);
 }
