@@ -32,6 +32,9 @@ export interface CrossGroupReadsOptions {
   readonly transact: (command: Uint8Array, done: OnOutcome) => void;
 }
 
+/** A longer query is sent to its group, which evaluates it in slices. */
+const peekBytesMax = 64 * 1024;
+
 const { readings: codec } = slotCodec;
 
 export class CrossGroupReads {
@@ -125,7 +128,8 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   ): void {
     const access = this.#options.access(group);
     const onOutcome = (outcome: PortOutcome) => onResult(this.#toReadResult(outcome));
-    if (isFirst && access.peek !== undefined) onOutcome(access.peek(query));
+    const mayPeek = isFirst && query.length <= peekBytesMax;
+    if (mayPeek && access.peek !== undefined) onOutcome(access.peek(query));
     else access.query(query, onOutcome);
   }
 

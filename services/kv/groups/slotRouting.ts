@@ -8,6 +8,7 @@ import { commandFromFields, operation } from '../store/kvCommand.js';
 import { onlyReads } from '../store/operations/runOperation.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
+import { crossGroupLimitError } from './crossGroupLimits.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
 import type { HostedGroup } from './hostedGroup.js';
@@ -100,6 +101,8 @@ export class SlotRouting {
 
   #runAcrossGroups(request: ShardRequest<Uint8Array, PortOutcome>, tableVersion: number): void {
     const { message, shards, done, whenRoom = runImmediately } = request;
+    const limitError = crossGroupLimitError(message);
+    if (limitError !== undefined) return done(outcomeWithReply(limitError));
     if (!onlyReads(message)) return whenRoom(() => this.#writes.run(message, done));
     const onRead: OnOutcome = (outcome) => {
       const hasMoved = this.#options.routingTable.hasChangedSince(tableVersion, shards);

@@ -3,11 +3,16 @@
  * groups' replies. The parts run as one transaction.
  */
 
-import { FieldReader } from '../protocol/fields.js';
+import { FieldReader, fieldSize, putBytes, putField } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { array, integer, ok, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot } from '../store/keySlot.js';
-import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
+import {
+  allocateCommand,
+  CommandReader,
+  commandHeaderBytes,
+  operation,
+} from '../store/kvCommand.js';
 import { slotsOf, transactionCommands } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 
@@ -92,49 +97,73 @@ function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandPart
   const { opcode, flags } = reader;
   const argumentCount = argumentsPerKey[opcode];
   if (argumentCount === undefined) return undefined;
-  const argumentsByGroup = new Map<string, Uint8Array[]>();
-  /** The group of each key, in argument order. */
-  const keyGroups: string[] = [];
+  const groupNames = [...new Set(slots.map(groupOf))];
+  const parts = groupNames.map(() => ({ bytes: noBytes, length: commandHeaderBytes, keyCount: 0 }));
+  /** For each key, the index of its part, and the end offset of its arguments. */
+  const [keyParts, keyEnds]: [number[], number[]] = [[], []];
+  // A command may have 200,000 keys, so neither pass allocates an object for each.
   while (reader.hasMore) {
-    const key = reader.field();
-    const group = groupOf(keySlot(key));
-    keyGroups.push(group);
-    const groupArguments = argumentsByGroup.get(group) ?? [];
-    argumentsByGroup.set(group, groupArguments);
-    groupArguments.push(key);
-    if (argumentCount === 2) groupArguments.push(reader.field());
+    const { offset } = reader;
+    reader.next();
+    const partIndex = groupNames.indexOf(groupOf(keySlot(command, reader.start, reader.end)));
+    if (argumentCount === 2) reader.next();
+    parts[partIndex]!.length += reader.offset - offset;
+    parts[partIndex]!.keyCount++;
+    keyParts.push(partIndex);
+    keyEnds.push(reader.offset);
   }
-  const commands = new Map<string, Uint8Array>();
-  for (const [group, groupArguments] of argumentsByGroup) {
+  for (const part of parts) {
+    part.bytes = allocateCommand(part.length);
     // A single value is fetched with GET, which avoids copying it into an array.
-    const groupOpcode =
-      opcode === operation.getAll && groupArguments.length === 1 ? operation.get : opcode;
-    commands.set(group, commandFromFields(groupOpcode, flags, groupArguments));
+    part.bytes[0] = opcode === operation.getAll && part.keyCount === 1 ? operation.get : opcode;
+    part.bytes[1] = flags;
+    part.length = commandHeaderBytes;
   }
-  return { commands, mergeReplies: (replies) => mergeKeyReplies(opcode, keyGroups, replies) };
+  for (let key = 0; key < keyParts.length; key++) {
+    const part = parts[keyParts[key]!]!;
+    const start = key === 0 ? commandHeaderBytes : keyEnds[key - 1]!;
+    part.length = putBytes(part.bytes, part.length, command, start, keyEnds[key]!);
+  }
+  return {
+    commands: new Map(groupNames.map((group, index) => [group, parts[index]!.bytes])),
+    mergeReplies: (replies) =>
+      mergeKeyReplies(
+        opcode,
+        keyParts,
+        groupNames.map((group) => replies.get(group)!),
+      ),
+  };
 }
 
+const noBytes: Uint8Array = new Uint8Array(0);
+
+/** `keyParts` has for each key the index of the reply that covers it. */
 function mergeKeyReplies(
   opcode: number,
-  keyGroups: readonly string[],
-  replies: ReadonlyMap<string, Reply>,
+  keyParts: readonly number[],
+  replies: readonly Reply[],
 ): Reply {
-  for (const reply of replies.values()) if (reply[0] === replyType.error) return reply;
+  for (const reply of replies) if (reply[0] === replyType.error) return reply;
   if (opcode === operation.setAll) return ok;
   if (opcode === operation.setAllIfAbsent) return integer(1);
   if (opcode === operation.remove || opcode === operation.exists) {
-    return integer([...replies.values()].reduce((sum, reply) => sum + numberOf(reply), 0));
+    return integer(replies.reduce((sum, reply) => sum + numberOf(reply), 0));
   }
-  const readers = new Map<string, FieldReader>();
-  return array(
-    keyGroups.map((group) => {
-      const reply = replies.get(group)!;
-      if (reply[0] !== replyType.array) return reply;
-      const reader = readers.get(group) ?? new FieldReader(reply, 1);
-      readers.set(group, reader);
-      return reader.field();
-    }),
-  );
+  const sizeOf = (reply: Reply) =>
+    reply[0] === replyType.array ? reply.length - 1 : fieldSize(reply.length);
+  const merged = new Uint8Array(replies.reduce((sum, reply) => sum + sizeOf(reply), 1));
+  merged[0] = replyType.array;
+  const readers = replies.map((reply) => new FieldReader(reply, 1));
+  let length = 1;
+  for (const partIndex of keyParts) {
+    const reader = readers[partIndex]!;
+    const { bytes, offset } = reader;
+    if (bytes[0] === replyType.array) {
+      reader.next();
+      length = putBytes(merged, length, bytes, offset, reader.offset);
+    } else length = putField(merged, length, bytes);
+  }
+  return merged;
 }
 
 const numberOf = (reply: Reply) => Number(latin1(reply, 1, reply.length));
