@@ -1,6 +1,6 @@
 /**
- * A cache of which group owns each shard. It is filled from three sources, in order of priority: the
- * groups hosted here, the responses of remote groups, and the plan. An entry may be stale. A
+ * A cache of which group owns each shard. It is filled from three sources, in order of priority:
+ * the groups hosted here, the responses of remote groups, and the plan. An entry may be stale. A
  * request then reaches the wrong group, and that group redirects the request.
  */
 

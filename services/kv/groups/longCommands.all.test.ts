@@ -1,5 +1,6 @@
 /** Commands and replies with more elements than a function call can take as arguments. */
 import { expect, it } from 'vitest';
+import { triesAll } from '../../../properties/support/sampling.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import type { Reply } from '../protocol/reply.js';
@@ -16,7 +17,7 @@ function lengthOf(reply: Reply): number {
   return length;
 }
 
-it('runs MSET and KEYS on 140,000 keys, most of them in one of two groups', () => {
+it('runs MSETs of 150,000 pairs and KEYS, with most keys in one of two groups', () => {
   const groups = new MovingGroups(['main', 'main/2']);
   groups.move('main', 'main/2', { first: 0, last: 99 });
   const port = groups.process();
@@ -28,10 +29,13 @@ it('runs MSET and KEYS on 140,000 keys, most of them in one of two groups', () =
     groups.clock.advance(1_000);
     return reply;
   };
-  const keys = Array.from({ length: 140_000 }, (_, n) => latin1Bytes(String(n)));
-  const pairs = keys.flatMap((key) => [key, key]);
-  expect(latin1(run('execute', operation.setAll, pairs))).toBe('+OK');
-  expect(lengthOf(run('query', operation.keys, [latin1Bytes('*')]))).toBe(keys.length);
+  const msetCount = triesAll ? 2 : 1;
+  for (let mset = 0; mset < msetCount; mset++) {
+    const keys = Array.from({ length: 150_000 }, (_, n) => latin1Bytes(`${mset}.${n}`));
+    const pairs = keys.flatMap((key) => [key, key]);
+    expect(latin1(run('execute', operation.setAll, pairs))).toBe('+OK');
+  }
+  expect(lengthOf(run('query', operation.keys, [latin1Bytes('*')]))).toBe(msetCount * 150_000);
 });
 
 it('rejects a long queue of commands on one slot without recursion', () => {
