@@ -24,7 +24,18 @@ export { readsAreConfirmed } from '../properties/laws/raft/readsAreConfirmed.js'
 export { readsAreFresh } from '../properties/laws/raft/readsAreFresh.js';
 export { stateMachineSafety } from '../properties/laws/raft/stateMachineSafety.js';
 export { successorIsReady } from '../properties/laws/raft/transferTargetReady.js';
-export * from '../properties/search/assertLaws.js';
+export {
+  assertLaws,
+  assertTried,
+  type Found,
+  LawBroken,
+  NotTried,
+  play,
+  runningSum,
+  type Search,
+  type SearchResult,
+  search,
+} from '../properties/search/assertLaws.js';
 export * from '../properties/search/campaign.js';
 export {
   always,
@@ -33,3 +44,8 @@ export {
   type Schedules,
   schedules,
 } from '../properties/search/schedules.js';
+export {
+  assertShardLaws,
+  type ShardSearch,
+  searchShards,
+} from '../properties/shards/assertShardLaws.js';

@@ -173,9 +173,13 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     return this.#isBootstrapped && this.#downFaultCount === 0;
   }
 
+  markRetired(): void {
+    this.isRetired = true;
+  }
+
   /** Kills the server for good. A shared process restarts without it. */
   retire(): void {
-    this.isRetired = true;
+    this.markRetired();
     this.kill();
     this.#sharedProcess?.startIfReady();
   }
@@ -199,7 +203,12 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
         done(survey.last.index);
         restart();
       };
-      recoverAsSoleMember(walStore({ disk }), survey, onRecovered);
+      recoverAsSoleMember(
+        walStore({ disk }),
+        survey,
+        onRecovered,
+        serverRandom(this.#environment.seed, -1),
+      );
     });
   }
 
@@ -429,7 +438,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
       onStopped();
       if (!isRemoved) this.#handleFailure(event.error);
       else if (this.#sharedProcess === undefined) this.#endProcess();
-      else this.isRetired = true;
+      else this.markRetired();
     });
   }
 

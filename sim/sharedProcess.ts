@@ -35,6 +35,8 @@ export interface ProcessMember {
   readonly mayStart: boolean;
   /** Whether the server is gone for good. The process then runs without it. */
   readonly isRetired: boolean;
+  /** Records that the program has stopped the server for good. */
+  markRetired(): void;
   /** Creates the server, which the program starts. */
   createServer(options: ProgramServerOptions): CreatedServer;
   /** Ends the server, because another server of its process was killed. */

@@ -21,6 +21,8 @@ export interface CampaignScope {
   /** The total number of runs over all shards. */
   readonly runs: number;
   readonly shard: CampaignShard;
+  /** The number of groups, if the campaign runs the key-value service. */
+  readonly groups?: number;
   /**
    * The cluster sizes to which the campaign is restricted, if any. `faults` likewise restricts the
    * kinds of faults.
@@ -36,9 +38,15 @@ export const unsharded: CampaignShard = { index: 0, of: 1 };
 type ScopeOptions = Omit<CampaignScope, 'shard' | 'schedule'> & { readonly shard?: CampaignShard };
 
 export function scopeOf(options: ScopeOptions, schedule?: Schedule<number>): CampaignScope {
-  const { runs, shard = unsharded, servers, faults } = options;
+  const { runs, shard = unsharded, groups, servers, faults } = options;
   if (schedule === undefined) {
-    return { runs, shard, ...(servers && { servers }), ...(faults && { faults }) };
+    return {
+      runs,
+      shard,
+      ...(groups && { groups }),
+      ...(servers && { servers }),
+      ...(faults && { faults }),
+    };
   }
   const digest = new Digest();
   digest.addText(scheduleText({ schedule, seed: 0 }));
@@ -47,11 +55,12 @@ export function scopeOf(options: ScopeOptions, schedule?: Schedule<number>): Cam
 
 /**
  * Prints an error and returns false if a large campaign missed required coverage. A campaign that
- * is restricted to certain cluster sizes, faults or a schedule always passes.
+ * is restricted to one group, certain cluster sizes, faults or a schedule always passes.
  */
 export function checkCoverage({ runs, missed }: Campaign, scope: CampaignScope): boolean {
   const { servers, faults, schedule } = scope;
-  const isRestricted = [servers, faults, schedule].some((option) => option !== undefined);
+  const isRestricted =
+    [servers, faults, schedule].some((option) => option !== undefined) || scope.groups === 1;
   if (runs < manyRuns || missed.length === 0 || isRestricted) return true;
   console.error(`raftchart: ${runs} runs missed required coverage: ${missed.join('; ')}`);
   return false;

@@ -80,7 +80,7 @@ function differingOption(first: CampaignResult, second: CampaignResult): string 
   const [firstOptions, secondOptions] = [first, second].map(
     ({ seed, scope: { shard, ...rest } }) => ({ seed, ...rest, shards: shard.of }),
   );
-  const names = ['seed', 'runs', 'servers', 'faults', 'schedule', 'shards'] as const;
+  const names = ['seed', 'runs', 'groups', 'servers', 'faults', 'schedule', 'shards'] as const;
   const name = names.find(
     (option) => JSON.stringify(firstOptions![option]) !== JSON.stringify(secondOptions![option]),
   );

@@ -3,17 +3,16 @@
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { playForTrace } from '../../properties/search/play.js';
-import { filmCase } from '../../properties/search/recordCase.js';
-import { type Case, parseSchedule } from '../../sim/format/scheduleFormat.js';
+import type { Case } from '../../sim/format/scheduleFormat.js';
 import { traceText } from '../../sim/format/traceFormat.js';
 import { toHtml } from '../../sim/page/toHtml.js';
 import { toSvg } from '../../sim/page/toSvg.js';
 import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
-import { inputName, inputText, parseInput } from '../inputFile.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
 import { runFutures } from './runForks.js';
+import { filmOf, isKvCase, readCase } from './simulatedSystem.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */
@@ -25,11 +24,13 @@ export interface ReplayOptions extends PageFilesOptions {
 }
 
 export async function replay(file: string, options: ReplayOptions): Promise<void> {
-  const text = inputText(file);
-  const testCase = parseInput(() => parseSchedule(text, inputName(file)));
+  const testCase = readCase(file);
   const { until, guards = false } = options;
   await writePageFiles(testCase, `npx raftchart replay ${file}`, options);
-  const { run, trace, servers } = playForTrace(testCase, { until, guards });
+  const { run, trace, servers } = (isKvCase(testCase) ? filmOf : playForTrace)(testCase, {
+    until,
+    guards,
+  });
   if (options.json === true) {
     process.stdout.write(traceText({ seed: testCase.seed, servers }, trace));
     console.log(JSON.stringify({ type: 'result', ...runResult(testCase.seed, run) }));
@@ -74,7 +75,7 @@ export async function writePageFiles(
     throw new CliError(message, { exitCode: verdictCodes.badInput });
   }
   if (html === undefined && svg === undefined) return;
-  const film = filmCase(testCase, { until, guards: true });
+  const film = filmOf(testCase, { until, guards: true });
   const futures = count === undefined ? undefined : await runFutures(film, count);
   if (html !== undefined) writeOutputFile(html, toHtml(film, { command, futures }));
   if (svg !== undefined) writeOutputFile(svg, toSvg(film));

@@ -3,11 +3,10 @@
  * continuation of the run from some point in time.
  */
 import process from 'node:process';
-import { allLaws } from '../../properties/laws/allLaws.js';
-import { runningSum } from '../../properties/search/play.js';
 import type { Film } from '../../sim/page/film.js';
-import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
+import { type Futures, futuresOfRun } from '../../sim/page/forkAnalysis.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
+import { simulationOf } from './simulatedSystem.js';
 
 const forkPointCount = 60;
 /** Interval between progress lines if stderr is not a terminal, in ms. */
@@ -23,8 +22,7 @@ export async function runFutures(
   shouldStop: () => boolean = () => false,
 ): Promise<Futures | undefined> {
   const statusLine = process.stderr.isTTY ? new LinesInPlace(process.stderr) : undefined;
-  const options = { schedule, seed, stateMachine: runningSum, laws: allLaws };
-  const steps = futuresOf(options, {
+  const steps = futuresOfRun(simulationOf({ schedule, seed }), {
     of: forkCount,
     moments: forkPointCount,
     until: run.virtualMs,

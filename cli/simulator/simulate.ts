@@ -2,6 +2,8 @@
 import path from 'node:path';
 import process from 'node:process';
 import { oneLine } from '../../actors/sanitizeText.js';
+import { kvSchedules } from '../../properties/kv/kvSchedules.js';
+import { type KvCase, playKv } from '../../properties/kv/playKv.js';
 import {
   type Campaign,
   campaign,
@@ -10,17 +12,17 @@ import {
 } from '../../properties/search/campaign.js';
 import { writeReport } from '../../properties/search/nodeFailureReport.js';
 import { countedBy, play } from '../../properties/search/play.js';
-import { filmCase } from '../../properties/search/recordCase.js';
 import { always, schedules } from '../../properties/search/schedules.js';
 import { TransitionCounter } from '../../properties/search/transitionCounter.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
-import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
+import { scheduleText } from '../../sim/format/scheduleFormat.js';
+import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import { failureReport, reportName } from '../../sim/page/failureReport.js';
 import type { Film } from '../../sim/page/film.js';
 import type { Futures } from '../../sim/page/forkAnalysis.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
-import { inputName, inputText, parseInput } from '../inputFile.js';
+import { CliError } from '../cliError.js';
 import { clockSeed } from '../optionValues.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
 import {
@@ -33,10 +35,13 @@ import {
 } from './campaignReport.js';
 import { type CampaignShard, checkCoverage, scopeOf } from './campaignScope.js';
 import { runFutures } from './runForks.js';
+import { filmOf, isKvCase, readCase, validateGroupFaults } from './simulatedSystem.js';
 
 export interface SimulateOptions {
   readonly seed?: number;
   readonly runs: number;
+  /** Runs the key-value service with this many groups, instead of one bare Raft cluster. */
+  readonly groups?: number;
   /** The cluster sizes to simulate, in numbers of servers. */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
@@ -50,9 +55,9 @@ export interface SimulateOptions {
   readonly out: string;
   /**
    * The number of forks (alternative continuations) of a failing run to simulate from each of 60
-   * points in time. 0 disables forks.
+   * points in time. 0 disables forks. Default: none for the key-value service, whose runs are slow.
    */
-  readonly futures: number;
+  readonly futures?: number;
 }
 
 /**
@@ -61,6 +66,9 @@ export interface SimulateOptions {
  */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
+
+/** The limit on runs for shrinking one failure of the key-value service. */
+const kvShrinkRunsMax = 300;
 
 export async function simulate(options: SimulateOptions): Promise<void> {
   const seed = options.seed ?? clockSeed();
@@ -77,9 +85,9 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   const result = await runWithProgress(steps, options, { startedMs, shouldStop });
   const wallMs = performance.now() - startedMs;
   const failure = clearest(result);
-  const film = failure && filmCase(failure.case);
-  const futures =
-    film && options.futures > 0 ? await runFutures(film, options.futures, shouldStop) : undefined;
+  const film = failure && filmOf(failure.case);
+  const { futures: forkCount = failure && isKvCase(failure.case) ? 0 : failureFutures } = options;
+  const futures = film && forkCount > 0 ? await runFutures(film, forkCount, shouldStop) : undefined;
   process.off('SIGINT', interrupt);
   const folder = failure && writeFailureReport(failure, film!, futures, options.out);
   if (options.json === true) console.log(JSON.stringify(campaignResult(result, wallMs, scope)));
@@ -94,10 +102,23 @@ export async function simulate(options: SimulateOptions): Promise<void> {
 }
 
 function createCampaign(
-  { runs, shard, servers, faults }: SimulateOptions,
+  { runs, shard, groups, servers, faults }: SimulateOptions,
   seed: number,
-  fixedSchedule: Schedule<number> | undefined,
-): Generator<Campaign, Campaign, void> {
+  fixedSchedule: Schedule<any> | undefined,
+): Generator<Campaign<any>, Campaign<any>, void> {
+  if (groups !== undefined || (fixedSchedule && isKvCase({ schedule: fixedSchedule, seed }))) {
+    const error = validateGroupFaults(faults ?? []);
+    if (error !== undefined)
+      throw new CliError(`--faults: ${error}`, { exitCode: verdictCodes.badInput });
+    return campaign<any>({
+      schedules: fixedSchedule ? always(fixedSchedule) : kvSchedules({ groups, servers, faults }),
+      play: (testCase) => playKv(testCase as KvCase),
+      runs,
+      seed,
+      shrinkRunsMax: kvShrinkRunsMax,
+      ...(shard && { shard }),
+    });
+  }
   const counter = new TransitionCounter();
   const playOptions = countedBy(counter);
   return campaign({
@@ -113,9 +134,7 @@ function createCampaign(
 }
 
 function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined {
-  if (schedule === undefined) return undefined;
-  const text = inputText(schedule);
-  return parseInput(() => parseSchedule(text, inputName(schedule))).schedule;
+  return schedule === undefined ? undefined : readCase(schedule).schedule;
 }
 
 /** Runs the campaign and shows its progress. Ends early at the time limit or on Ctrl-C. */
@@ -159,7 +178,7 @@ function writeFailureReport(
 ): string | Error {
   const folder = path.join(out, reportName(violation.law, testCase.seed, run));
   const command = `npx raftchart replay ${folder}/schedule.json`;
-  return writeReport(folder, failureReport(film, { command, futures, isSum: true }));
+  return writeReport(folder, failureReport(film, { command, futures, isSum: !isKvCase(testCase) }));
 }
 
 function writeErrorText({ message }: Error): string {

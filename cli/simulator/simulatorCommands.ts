@@ -1,5 +1,5 @@
 /** Defines the commands `simulate`, `merge`, `replay`, `explore` and `check`, with their help. */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { historySchemas } from '../../sim/format/historySchema.js';
 import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import type { Actions } from '../actions.js';
@@ -72,6 +72,11 @@ function validateOptions({ futures, html, guards, json }: ReplayOptions, command
   }
 }
 
+function groupsValue(text: string): number {
+  if (/^[1-9]$/u.test(text)) return Number(text);
+  throw new InvalidArgumentError('Give a whole number from 1 to 9.');
+}
+
 function addSimulate(raftchart: Command, actions: Actions): void {
   raftchart
     .command('simulate')
@@ -82,6 +87,11 @@ function addSimulate(raftchart: Command, actions: Actions): void {
       'the same seed gives the same runs; default: from the clock',
       seedValue,
     )
+    .option(
+      '--groups <number>',
+      'simulate the whole key-value service with this many groups, up to 9',
+      groupsValue,
+    )
     .option('--servers <range>', 'cluster sizes, such as 3 or 1..7', clusterSizesValue)
     .option('--faults <kinds>', 'kinds of faults to use, such as crash,partition', faultKindsValue)
     .option('--minutes <number>', 'stop after this many virtual minutes', amountValue)
@@ -89,15 +99,15 @@ function addSimulate(raftchart: Command, actions: Actions): void {
       new Option(
         '--schedule <file>',
         'run this schedule with many seeds, instead of generated schedules',
-      ).conflicts(['servers', 'faults']),
+      ).conflicts(['groups', 'servers', 'faults']),
     )
     .option('--shard <i/n>', 'run only part i of n, counted from 0', shardValue)
     .option('--out <folder>', 'folder for failures', 'raftchart-failures')
     .option(
       '--futures <number>',
-      'for the page of a failure: fork the run this many times at each of 60 points',
+      'for the page of a failure: fork the run this many times at each of 60 points ' +
+        `(default: ${failureFutures}; with --groups, 0)`,
       boundValue,
-      failureFutures,
     )
     .option('--json', 'print the result as one JSON document')
     .action((options: SimulateOptions) => actions.simulate(options));

@@ -14,6 +14,7 @@
  */
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
+import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
 import type { Mutant } from './mutant.js';
 import { readMutants } from './reads.js';
@@ -36,6 +37,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Clients and state machine': clientMutants,
   'Shard moves': shardMutants,
   'Cross-group transactions': transactionMutants,
+  'Router, hosting and Redis front end': keyValueMutants,
   'Log store': storageMutants,
   'Wire format': codecMutants,
 };

@@ -4,6 +4,8 @@
  */
 import type { server as serverMachine } from '../../machines/server.js';
 import type { Run } from '../../sim/run.js';
+import { kvSchedules } from '../kv/kvSchedules.js';
+import { type KvCase, playKv } from '../kv/playKv.js';
 import type { Case } from '../search/campaign.js';
 import { play } from '../search/play.js';
 import { type Schedules, schedules } from '../search/schedules.js';
@@ -14,6 +16,10 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
+  /** For a space whose runs are slow: the least budget for each seed, in ms of processor time. */
+  readonly msMin?: number;
+  /** For such a space, the limit on runs for shrinking. */
+  readonly shrinkRunsMax?: number;
   /**
    * Plays one case until it ends or violates an invariant. `machine` is the statechart that each
    * server runs.
@@ -38,4 +44,12 @@ export const shardMoveSpace: SearchSpace = {
 export const transactionSpace: SearchSpace = {
   schedules: transactionSchedules() as Schedules<unknown> as Schedules,
   play: (testCase) => playTransactions(testCase as TransactionsCase),
+};
+
+/** The search space of `raftchart simulate --groups 3`: whole key-value processes. */
+export const keyValueSpace: SearchSpace = {
+  schedules: kvSchedules() as Schedules<unknown> as Schedules,
+  msMin: 60_000,
+  shrinkRunsMax: 60,
+  play: (testCase) => playKv(testCase as unknown as KvCase),
 };

@@ -34,12 +34,19 @@ import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { failureFutures } from '../../sim/page/defaultForkCount.js';
-import { failureReport, reportName } from '../../sim/page/failureReport.js';
+import { failureReport, type ReportOptions, reportName } from '../../sim/page/failureReport.js';
 import { type Film, film } from '../../sim/page/film.js';
 import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
-import { type Campaign, type Case, campaign, clearest, type Failure } from './campaign.js';
+import {
+  type Campaign,
+  type CampaignOptions,
+  type Case,
+  campaign,
+  clearest,
+  type Failure,
+} from './campaign.js';
 import { writeReport } from './nodeFailureReport.js';
 import { countedBy, type PlayOptions, play, playOn, runningSum } from './play.js';
 import { filmCase } from './recordCase.js';
@@ -114,17 +121,19 @@ export interface SearchResult<C = number> {
 
 /** Searches for a schedule that violates an invariant. */
 export function search<C = number, R = unknown>(options: Search<C, R> = {}): SearchResult<C> {
-  const { runs = 300, seed = 1, failuresMax = 3, shrinkRunsMax, countsTransitions } = options;
-  const counter = countsTransitions === true ? new TransitionCounter() : undefined;
-  const steps = campaign<C>({
+  const counter = options.countsTransitions === true ? new TransitionCounter() : undefined;
+  return runSearch({
+    ...options,
     schedules: schedulesFor(options),
     play: createPlayer(options, counter),
-    runs,
-    seed,
-    failuresMax,
-    ...(shrinkRunsMax !== undefined && { shrinkRunsMax }),
     ...(counter !== undefined && { transitions: () => counter.result }),
   });
+}
+
+/** Plays a campaign to its end, or until it has `failuresMax` failures. */
+export function runSearch<C>(options: CampaignOptions<C>): SearchResult<C> {
+  const { failuresMax = 3 } = options;
+  const steps = campaign(options);
   let result: Campaign<C> | undefined;
   for (const partialResult of steps) {
     result = partialResult;
@@ -175,13 +184,24 @@ export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}):
   if (result.found === undefined) return result;
   const { found } = result;
   const recording = recordFailure(options, found);
+  throw brokenLaw(found, recording, options.reportDirectory, () => ({
+    futures: runContinuations(options, found, recording.run.virtualMs),
+    isSum: options.stateMachine === undefined,
+  }));
+}
+
+/** Returns the error for a failure. Writes the failure's report if there is a directory. */
+export function brokenLaw(
+  found: Failure<unknown>,
+  recording: Film,
+  reportDirectory: string | undefined,
+  reportOptions: () => ReportOptions,
+): LawBroken {
   const diagram = spaceTime(recording.servers, recording.trace, { linesMax: diagramLinesMax });
-  const { reportDirectory } = options;
-  if (reportDirectory === undefined) throw new LawBroken(found, diagram);
+  if (reportDirectory === undefined) return new LawBroken(found, diagram);
   const name = reportName(found.violation.law, found.case.seed, found.run);
-  const futures = runContinuations(options, found, recording.run.virtualMs);
-  const files = failureReport(recording, { futures, isSum: options.stateMachine === undefined });
-  throw new LawBroken(found, diagram, writeReport(`${reportDirectory}/${name}`, files));
+  const files = failureReport(recording, reportOptions());
+  return new LawBroken(found, diagram, writeReport(`${reportDirectory}/${name}`, files));
 }
 
 /** Replays a failing case and records everything that the report shows. */

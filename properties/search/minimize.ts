@@ -53,7 +53,7 @@ export function minimize<C>(
         (rest) => tryCandidate({ ...smallestFailing, [name]: rest }),
       );
     }
-    for (const name of ['clockSkewsMs', 'bufferBytes'] as const) {
+    for (const name of ['clockSkewsMs', 'bufferBytes', 'sliceKeys'] as const) {
       if (groupFieldsOf(smallestFailing)[name] === undefined) continue;
       tryCandidate({ ...smallestFailing, [name]: undefined });
     }

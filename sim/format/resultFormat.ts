@@ -1,11 +1,14 @@
 /** The schemas of the JSON results of `simulate`, `merge` and `replay`. */
 
-import { scheduleSchema } from './scheduleFormat.js';
+import { groupsScheduleSchema, scheduleSchema } from './scheduleFormat.js';
 import type { Schema } from './schema.js';
 
 const countSchema: Schema = { type: 'integer', minimum: 0 };
 const countsSchema: Schema = { type: 'object', additionalProperties: countSchema };
-const { $schema, ...schedule } = scheduleSchema;
+const { $schema } = scheduleSchema;
+const schedule: Schema = {
+  anyOf: [scheduleSchema, groupsScheduleSchema].map(({ $schema: _, ...schema }) => schema),
+};
 
 /** The schema of the options that define a campaign, which is a series of simulation runs. */
 const scopeSchema: Schema = {
@@ -28,6 +31,7 @@ const scopeSchema: Schema = {
       description: 'Fault kinds, if restricted.',
       items: { type: 'string' },
     },
+    groups: { ...countSchema, description: 'The number of groups, with --groups.' },
     schedule: {
       type: 'string',
       description: 'The digest of the schedule, if all runs used the same.',

@@ -2,11 +2,13 @@
 import { type TurnLimits, turnLimits } from '../../actors/turnLimits.js';
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
+import { isGroupsSchedule } from '../groups/groupsSchedule.js';
 import type { Schedule } from '../schedule.js';
 import { faultSchema, triggerSchema } from './faultSchema.js';
+import { validateGroups, withGroups } from './groupsScheduleSchema.js';
 import { lineOfPath } from './jsonLocation.js';
 import { BadInput, parseJson } from './parseJson.js';
-import type { Schema } from './schema.js';
+import { pathText, type Schema } from './schema.js';
 
 /** A test case: a schedule and a seed. */
 export interface Case<C = number> {
@@ -196,6 +198,8 @@ export const scheduleSchema: Schema = {
   },
 };
 
+export const groupsScheduleSchema: Schema = withGroups(scheduleSchema);
+
 type ScheduleFile = Partial<Schedule<number>> & {
   readonly servers: number;
   readonly seed?: number;
@@ -203,11 +207,13 @@ type ScheduleFile = Partial<Schedule<number>> & {
 };
 
 /**
- * Parses a schedule file. `source` names the file in error messages.
+ * Parses a schedule file. `source` names the file in error messages. If the file has `groups`, the
+ * schedule is a `GroupsSchedule` whose commands are pipelines of Redis requests.
  * @throws BadInput
  */
 export function parseSchedule(text: string, source: string): Case {
-  const { seed = 0, version: _, ...file } = parseJson(text, scheduleSchema, source) as ScheduleFile;
+  const schema = /"groups"\s*:/u.test(text) ? groupsScheduleSchema : scheduleSchema;
+  const { seed = 0, version: _, ...file } = parseJson(text, schema, source) as ScheduleFile;
   const { windows = [], load = [], deviations = [] } = file;
   const settingsError = settingsFlaw({ ...defaultSettings, ...file.settings });
   if (settingsError !== undefined) {
@@ -222,11 +228,15 @@ export function parseSchedule(text: string, source: string): Case {
   const endTimesMs = [...windows.map((item) => item.at + item.dur), ...load.map((item) => item.at)];
   const lastEventMs = endTimesMs.reduce((latest, end) => Math.max(latest, end), 0);
   const forMs = file.forMs ?? lastEventMs + defaultTailMs;
-  return { schedule: { ...file, forMs, windows, load, deviations }, seed };
+  const schedule = { ...file, forMs, windows, load, deviations };
+  const error = isGroupsSchedule(schedule) ? validateGroups(schedule) : undefined;
+  if (error === undefined) return { schedule, seed };
+  const { path, message } = error;
+  throw new BadInput(`${source}, line ${lineOfPath(text, path)}: ${pathText(path)} ${message}`);
 }
 
 /** Formats a schedule as a file, with one fault or request per line. */
-export function scheduleText({ schedule, seed }: Case): string {
+export function scheduleText({ schedule, seed }: Case<unknown>): string {
   const { servers, forMs, windows, load, deviations, ...rest } = schedule;
   const listText = (list: readonly unknown[]) =>
     list.length === 0

@@ -23,7 +23,10 @@ const eventFields: Readonly<Record<string, Schema>> = {
   at: { type: 'number', minimum: 0, description: 'Virtual ms since the start.' },
 };
 const count: Schema = { type: 'integer', minimum: 0 };
-const server: Schema = { type: 'string', description: 's1, s2, ...' };
+const server: Schema = {
+  type: 'string',
+  description: 's1, s2, ...; with several groups, g1s1, g1s2, ...',
+};
 
 function eventSchema(
   type: string,
@@ -39,7 +42,22 @@ function eventSchema(
   return { type: 'object', additionalProperties: false, required, properties: allFields };
 }
 
-const faultFields = { count: { type: 'integer', minimum: 1 }, fault: faultSchema, server } as const;
+const groupFault: Schema = {
+  type: 'object',
+  additionalProperties: false,
+  required: ['kind', 'group'],
+  properties: {
+    kind: { enum: ['cutOff', 'lost', 'recovered'] },
+    group: { type: 'string' },
+    survivor: count,
+  },
+};
+const faultFields = {
+  count: { type: 'integer', minimum: 1 },
+  fault: { anyOf: [faultSchema, groupFault] },
+  server,
+  servers: { type: 'array', items: server, description: "The servers of the fault's group." },
+} as const;
 const requestFields = { client: count, operation: count } as const;
 
 export const traceSchema: Schema = {
@@ -83,8 +101,8 @@ export const traceSchema: Schema = {
       ['from', 'votedFor', 'guards'],
     ),
     eventSchema('lost', { from: server, to: server, event: { type: 'string' } }),
-    eventSchema('fault', faultFields, ['server']),
-    eventSchema('healed', faultFields, ['server']),
+    eventSchema('fault', faultFields, ['server', 'servers']),
+    eventSchema('healed', faultFields, ['server', 'servers']),
     eventSchema('asked', { ...requestFields, input: {} }, ['input']),
     eventSchema(
       'settled',

@@ -8,6 +8,8 @@ import type { GroupLoss } from './groupsSchedule.js';
 export interface AppliedInGroup {
   readonly group: string;
   readonly index: number;
+  /** The payload of the entry. */
+  readonly bytes?: Uint8Array;
   readonly machine: StateMachine<any, any, any, any>;
 }
 

@@ -52,6 +52,8 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly sites?: readonly (readonly string[])[];
   /** For a run of whole processes: the limit on each buffer of a connection, in bytes. */
   readonly bufferBytes?: number;
+  /** For a run of whole processes: the number of keys from which the store works in slices. */
+  readonly sliceKeys?: number;
 }
 
 export function isGroupsSchedule<C>(schedule: Schedule<C>): schedule is GroupsSchedule<C> {

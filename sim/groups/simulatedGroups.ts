@@ -298,9 +298,9 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   #observeGroup({ name, sentence }: GroupsLaw, watch: GroupsWatch, group: string): Law {
-    const applied: Watch['applied'] = (id, { entry: { index } }) =>
+    const applied: Watch['applied'] = (id, { entry: { index, bytes } }) =>
       index > (this.#lostUpTo.get(group) ?? 0)
-        ? watch.appliedIn?.({ group, index, machine: this.#machines.get(`${group} ${id}`)! })
+        ? watch.appliedIn?.({ group, index, bytes, machine: this.#machines.get(`${group} ${id}`)! })
         : undefined;
     return {
       name,

@@ -46,6 +46,17 @@ export function sitesOf({ groups, sites = [groups] }: Pick<GroupsSchedule, 'grou
   return sites;
 }
 
+/** Returns the Raft addresses of a group's servers, by id. */
+export function serverAddresses(
+  schedule: Pick<GroupsSchedule, 'groups' | 'sites' | 'servers'>,
+  group: string,
+): Record<string, string> {
+  const siteIndex = sitesOf(schedule).findIndex((groups) => groups.includes(group));
+  const port = 7_101 + 10 * schedule.groups.indexOf(group);
+  const servers = Array.from({ length: schedule.servers }, (_, number) => number + 1);
+  return Object.fromEntries(servers.map((n) => [`s${n}`, `127.0.${siteIndex}.${n}:${port}`]));
+}
+
 export class Sites {
   /** The processes of all sites. */
   readonly processes: readonly SharedProcess[];
@@ -79,13 +90,8 @@ export class Sites {
   }
 
   siteOf(group: string): NonNullable<GroupSurroundings['site']> {
-    const { schedule } = this.#options;
-    const siteIndex = this.#sites.findIndex(({ groups }) => groups.includes(group));
-    const { processes, activeFaults } = this.#sites[siteIndex]!;
-    const port = 7_101 + 10 * schedule.groups.indexOf(group);
-    const addresses = Object.fromEntries(
-      processes.map((_, server) => [`s${server + 1}`, `127.0.${siteIndex}.${server + 1}:${port}`]),
-    );
+    const { processes, activeFaults } = this.#sites.find(({ groups }) => groups.includes(group))!;
+    const addresses = serverAddresses(this.#options.schedule, group);
     return { clusterId: group, addresses, processes, activeFaults };
   }
 

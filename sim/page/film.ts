@@ -25,7 +25,7 @@ export interface GroupsFilmOptions<C> extends Omit<SimulatedGroupsOptions<C>, 'o
   /** Stops at this virtual time, in ms. Default: the end of the schedule. */
   readonly until?: number | undefined;
   /** Checks the history for the page. */
-  readonly linearize?: ((history: readonly Operation[]) => Linearization) | undefined;
+  readonly linearize?: ((history: readonly Operation[]) => Linearization | undefined) | undefined;
 }
 
 /** The state of a server after a step, and what the step changed. */
@@ -88,7 +88,8 @@ function filmOf(
   else simulation.runUntil(until);
   const run = simulation.result();
   const servers = simulation.view().map(({ id }) => id);
-  const checkResult = linearize && { linearization: linearize(run.history) };
+  const linearization = linearize?.(run.history);
+  const checkResult = linearization && { linearization };
   return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 

@@ -49,8 +49,8 @@ export function linearizationOf(
 }
 
 /** Places each operation at the earliest time that the order allows. */
-function linearizationPointsOf(
-  history: readonly Operation[],
+export function linearizationPointsOf(
+  history: readonly Pick<Operation, 'called'>[],
   order: readonly number[],
 ): Map<number, number> {
   let pointMs = Number.NEGATIVE_INFINITY;

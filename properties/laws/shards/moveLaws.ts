@@ -1,15 +1,35 @@
 /** The invariants of shard moves: safety, liveness and convergence. */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
+import {
+  overlap,
+  rangeContaining,
+  type Shards,
+  subtractRange,
+} from '../../../services/shardable/shardRanges.js';
+import { isRecovering } from '../../../services/shards/groupIdentity.js';
+import { supersedes } from '../../../services/shards/shardConfiguration.js';
+import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
+import type { GroupLoss } from '../../../sim/groups/groupsSchedule.js';
 
 /** Reads shard ownership from a group's state machine. */
 export interface ShardView {
   readonly shardCount: number;
   /** Returns the shard status. Repeated calls return the same object until the status changes. */
   statusOf(machine: StateMachine<any, any, any, any>): ShardStatus;
-  /** Whether the state machine serves `shard` rather than redirecting clients. */
-  serves(machine: StateMachine<any, any, any, any>, shard: number): boolean;
+  /**
+   * Whether the state machine serves `shard` rather than redirecting clients. If absent, the status
+   * is trusted.
+   */
+  serves?(machine: StateMachine<any, any, any, any>, shard: number): boolean;
+}
+
+/** Returns the view of a state machine that `sharded` has wrapped. */
+export function statusView(shardCount: number): ShardView {
+  const statusOf: ShardView['statusOf'] = (machine) =>
+    (machine as ShardedStateMachine<any, any, any, any>).shardStatus();
+  return { shardCount, statusOf };
 }
 
 /** Tracks each group's newest shard status, taken from the server that has applied the most. */
@@ -28,6 +48,19 @@ export class NewestStates {
     const status = this.#view.statusOf(machine);
     this.#groups.set(group, { index, status });
     return status !== previous?.status;
+  }
+
+  /** Forgets a group that has lost its majority. */
+  forget({ group }: GroupLoss): void {
+    this.#groups.delete(group);
+  }
+
+  /** Whether a group owns a shard, or a move to that group includes the shard. */
+  isHeldBy(group: string, shard: number): boolean {
+    return this.all.some(([name, { owned, open }]) => {
+      const held = name === group ? owned : open.filter(({ to }) => to === group);
+      return held.some(({ first, last }) => first <= shard && shard <= last);
+    });
   }
 
   get all(): readonly (readonly [group: string, status: ShardStatus])[] {
@@ -57,41 +90,71 @@ class OneOwnerWatch implements GroupsWatch {
   readonly #view: ShardView;
   readonly #states: NewestStates;
   /** The shards that each group serves. */
-  readonly #serving = new Map<string, readonly number[]>();
-  /** The groups that have served each shard. */
+  readonly #serving = new Map<string, readonly Shards[]>();
+  /** The groups that have served each shard. Of a range, only the first shard is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
+  /** The groups whose log was rolled back, and whose state machine does not know that yet. */
+  readonly #unawareGroups = new Set<string>();
+  /** After a loss, shards may lack an owner until the faults are over. */
+  #hasLoss = false;
 
   constructor(view: ShardView) {
     this.#view = view;
     this.#states = new NewestStates(view);
   }
 
+  groupLost(loss: GroupLoss): void {
+    this.#hasLoss = true;
+    this.#states.forget(loss);
+    this.#serving.delete(loss.group);
+    this.#unawareGroups.add(loss.group);
+  }
+
   appliedIn(applied: AppliedInGroup): string | undefined {
     if (!this.#states.record(applied)) return undefined;
     const { group, machine } = applied;
-    const shards = Array.from({ length: this.#view.shardCount }, (_, shard) => shard);
-    const serving = shards.filter((shard) => this.#view.serves(machine, shard));
+    if (this.#view.statusOf(machine).recovery !== undefined) this.#unawareGroups.delete(group);
+    if (this.#unawareGroups.has(group)) return undefined;
+    const serving = this.#servedShards(machine);
     const before = this.#serving.get(group) ?? [];
     this.#serving.set(group, serving);
     this.#countMoves();
-    for (const shard of serving) if (!before.includes(shard)) this.#countOwner(shard, group);
-    return this.#checkOwners(group, shards);
+    for (const { first } of serving)
+      if (rangeContaining(before, first) === undefined) this.#countOwner(first, group);
+    const conflict = describeOverlap([...this.#serving], 'serve');
+    if (conflict !== undefined || this.#hasLoss || this.#pastOwners.size === 0) return conflict;
+    const orphan = this.#firstOrphan();
+    return orphan === undefined
+      ? orphan
+      : `no group has shard ${orphan} since ${group} released it`;
   }
 
-  #checkOwners(groupName: string, shards: readonly number[]): string | undefined {
-    for (const shard of shards) {
-      const serving = [...this.#serving].filter(([, served]) => served.includes(shard));
-      if (serving.length > 1) {
-        return `${serving.map(([group]) => group).join(' and ')} both serve shard ${shard}`;
-      }
-      const isOwned = this.#states.all.some(([, { owned }]) =>
-        owned.some(({ first, last }) => first <= shard && shard <= last),
-      );
-      if (this.#pastOwners.has(shard) && !isOwned) {
-        return `no group has shard ${shard} since ${groupName} released it`;
-      }
+  isWaiting(): boolean {
+    return this.allLeftAlone() !== undefined;
+  }
+
+  allLeftAlone(): string | undefined {
+    const states = this.#states.all;
+    const orphan = this.#firstOrphan();
+    if (orphan !== undefined) return `no group has shard ${orphan}`;
+    const settled = states.map(([group, status]) => [group, settledShards(status)] as const);
+    return describeOverlap(settled, 'own');
+  }
+
+  #servedShards(machine: AppliedInGroup['machine']): readonly Shards[] {
+    const view = this.#view;
+    if (view.serves === undefined) {
+      const status = view.statusOf(machine);
+      return isRecovering(status) ? [] : settledShards(status);
     }
-    return undefined;
+    const shards = Array.from({ length: view.shardCount }, (_, n) => ({ first: n, last: n }));
+    return shards.filter(({ first }) => view.serves!(machine, first));
+  }
+
+  #firstOrphan(): number | undefined {
+    const owned = this.#states.all.flatMap(([, status]) => status.owned);
+    const all = [{ first: 0, last: this.#view.shardCount - 1 }];
+    return without(all, owned)[0]?.first;
   }
 
   #countMoves(): void {
@@ -111,6 +174,31 @@ class OneOwnerWatch implements GroupsWatch {
   }
 }
 
+function without(ranges: readonly Shards[], others: readonly Shards[]): readonly Shards[] {
+  return others.reduce((rest, other) => subtractRange(rest, other), ranges);
+}
+
+/** Returns the shards that a group owns and is not moving away. */
+function settledShards({ owned, open }: ShardStatus): readonly Shards[] {
+  return without(owned, open);
+}
+
+function describeOverlap(
+  claims: readonly (readonly [group: string, shards: readonly Shards[]])[],
+  verb: string,
+): string | undefined {
+  for (const [position, [group, ranges]] of claims.entries()) {
+    for (const [otherGroup, otherRanges] of claims.slice(position + 1)) {
+      for (const range of ranges) {
+        const other = otherRanges.find((candidate) => overlap(range, candidate));
+        if (other === undefined) continue;
+        return `${group} and ${otherGroup} both ${verb} shard ${Math.max(range.first, other.first)}`;
+      }
+    }
+  }
+  return undefined;
+}
+
 /**
  * Returns the invariant that, once the faults are over, each group ends up with exactly the shards
  * that the newest plan assigns to it.
@@ -126,6 +214,7 @@ export function planComesTrue(view: ShardView): GroupsLaw {
       return {
         sometimes,
         appliedIn: (applied) => void states.record(applied),
+        groupLost: (loss) => states.forget(loss),
         isWaiting: () => describePlanMismatch(states.all) !== undefined,
         allLeftAlone() {
           if (states.all.some(([, { plan }]) => plan.number > 0)) sometimes['a plan came true']++;
@@ -145,7 +234,7 @@ function describePlanMismatch(
 ): string | undefined {
   const plans = statuses.map(([, { plan }]) => plan);
   const plan = plans.reduce((newest, candidate) =>
-    candidate.number > newest.number ? candidate : newest,
+    supersedes(candidate, newest) ? candidate : newest,
   );
   if (plan.number === 0) return undefined;
   for (const [groupName, { owned }] of statuses) {
@@ -178,6 +267,7 @@ export function movesFinish(view: ShardView): GroupsLaw {
       return {
         sometimes,
         appliedIn: (applied) => void states.record(applied),
+        groupLost: (loss) => states.forget(loss),
         isWaiting: () => openMoves().length > 0,
         allLeftAlone() {
           const [move] = openMoves();

@@ -1,0 +1,59 @@
+/** What `simulate` and `replay` run: one Raft cluster, or the key-value service with its groups. */
+import { validateRequest } from '../../properties/kv/kvCommands.js';
+import { filmKv, type KvCase, kvSimulation } from '../../properties/kv/playKv.js';
+import { allLaws } from '../../properties/laws/allLaws.js';
+import { runningSum } from '../../properties/search/play.js';
+import { filmCase } from '../../properties/search/recordCase.js';
+import { groupFaultKinds } from '../../properties/shards/clusterFaults.js';
+import type { FaultKind } from '../../sim/faults/fault.js';
+import { BadInput } from '../../sim/format/parseJson.js';
+import { type Case, parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { isGroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
+import type { Film } from '../../sim/page/film.js';
+import type { ForkableRun } from '../../sim/page/forkAnalysis.js';
+import { Simulation } from '../../sim/simulation.js';
+import { inputName, inputText, parseInput } from '../inputFile.js';
+
+export function isKvCase(testCase: Case<any>): testCase is KvCase {
+  return isGroupsSchedule(testCase.schedule);
+}
+
+/** Reads a schedule file of either kind. Throws a `CliError` if it is invalid. */
+export function readCase(file: string): Case<any> {
+  const text = inputText(file);
+  return parseInput(() => {
+    const testCase: Case<any> = parseSchedule(text, inputName(file));
+    const error = isKvCase(testCase) ? validateKvCase(testCase) : undefined;
+    if (error !== undefined) throw new BadInput(`${inputName(file)}: ${error}`);
+    return testCase;
+  });
+}
+
+function validateKvCase({ schedule: { load, windows } }: KvCase): string | undefined {
+  for (const [index, { command = [] }] of load.entries()) {
+    const error = command.map(validateRequest).find((message) => message !== undefined);
+    if (error !== undefined) return `load[${index}].command: ${error}`;
+  }
+  return validateGroupFaults(windows.map(({ fault }) => fault.kind));
+}
+
+/** Returns why a run of several groups cannot have these faults, or undefined if it can. */
+export function validateGroupFaults(kinds: readonly FaultKind[]): string | undefined {
+  const kind = kinds.find((candidate) => !groupFaultKinds.some((known) => known === candidate));
+  return kind && `a run of several groups has no fault ${kind}; use ${groupFaultKinds.join(', ')}`;
+}
+
+/** Runs a case, and records it for its page. */
+export function filmOf(
+  testCase: Case<any>,
+  options: { readonly until?: number | undefined; readonly guards?: boolean } = {},
+): Film {
+  return isKvCase(testCase) ? filmKv(testCase, options) : filmCase(testCase, options);
+}
+
+/** Returns the simulation of a case, before its first event. */
+export function simulationOf(testCase: Case<any>): ForkableRun {
+  if (isKvCase(testCase)) return new SimulatedGroups(kvSimulation(testCase));
+  return new Simulation({ ...testCase, stateMachine: runningSum, laws: allLaws });
+}

@@ -1,0 +1,345 @@
+/**
+ * Checks the history of Redis clients against a single, sequential store. The whole keyspace is one
+ * object, so linearizability of this history is strict serializability of its transactions.
+ *
+ * Each operation becomes steps of the model:
+ * - A command or a transaction is one step. KEYS, SCAN and FLUSHALL are one step for each key.
+ * - A time to live adds an optional step that deletes the key, no earlier than it is due.
+ * - WATCH sets a mark that a write to the key removes, and a successful EXEC needs its marks. EXEC
+ *   may abort without a cause.
+ * - Pipelined requests on one slot must take effect in their order. The earlier request sets a mark
+ *   that the later one needs.
+ */
+import { keySlot } from '../../services/kv/store/keySlot.js';
+import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
+import type { Model } from '../../sim/linearizability/model.js';
+import type { Operation } from '../../sim/linearizability/operation.js';
+import type { Verdict } from '../../sim/linearizability/verdict.js';
+import { type Linearization, linearizationPointsOf } from '../../sim/page/linearization.js';
+import type { KvOperation } from './kvClients.js';
+import { keysOf, kvCommands, type ModelStore, type Words } from './kvCommands.js';
+import { ObservedValues, tokenNamesIn } from './observedValues.js';
+import type { RespValue } from './respClient.js';
+
+export interface KvCheckOptions {
+  /** Whether pipelined requests on one slot must keep their order. */
+  readonly isOrdered: boolean;
+  /** Whether no wall clock jumped during the run. Only then is the time of an expiry checked. */
+  readonly hasSteadyClocks: boolean;
+  /** Reads that begin at or after this time must not see a key whose expiry is long overdue. */
+  readonly settledMs: number;
+  /** For each key whose data may have been lost with a group, the time of that loss. */
+  readonly lostKeys: ReadonlyMap<string, number>;
+  /** The tokens in applied entries. A write without a reply or such a token never took effect. */
+  readonly loggedTokens: ReadonlySet<string>;
+}
+
+/** The values by key, and the marks of expiries, watches and order, whose names have a space. */
+type State = ReadonlyMap<string, string>;
+
+interface Step {
+  /** The index of the step's operation in the history. */
+  readonly index: number;
+  readonly slots: readonly number[];
+  readonly isReadOnly: boolean;
+  /** The marks without which the step cannot happen. */
+  readonly needs: string[];
+  /** The marks that the step sets. */
+  readonly grants: string[];
+  /** Applies the step and returns its reply, or undefined if the step is impossible. */
+  readonly run: (store: Store) => RespValue | undefined;
+  /** Describes the step in explanations. */
+  readonly toJSON: () => string;
+}
+
+type StepOperation = Operation<Step, RespValue>;
+
+/** A key may expire this much too early, as a share of its time to live, because clocks drift. */
+const driftShare = 0.1;
+/** A key may expire this many ms too early, because a move only estimates the skew of clocks. */
+const estimateErrorMs = 20;
+/** An expiry that was due this long before a read of the settled cluster is overdue, in ms. */
+const overdueMs = 1_000;
+/** The limit on search states. A history of this workload normally needs a few hundred. */
+const statesMax = 10_000;
+
+class Store implements ModelStore {
+  readonly state: Map<string, string>;
+  /** Identifies the running command, to which an expiry belongs. */
+  commandId = '';
+
+  constructor(state: State) {
+    this.state = new Map(state);
+  }
+
+  get(key: string): string | undefined {
+    return this.state.get(key);
+  }
+
+  update(key: string, value: string): void {
+    this.state.set(key, value);
+    this.#invalidateWatches(key);
+  }
+
+  delete(key: string): boolean {
+    if (!this.state.delete(key)) return false;
+    this.persist(key);
+    this.#invalidateWatches(key);
+    return true;
+  }
+
+  expire(key: string): void {
+    this.state.set(`ttl ${key}`, this.commandId);
+  }
+
+  persist(key: string): boolean {
+    return this.state.delete(`ttl ${key}`);
+  }
+
+  /** Returns the id of the command that gave the key its expiry. */
+  expiryOf(key: string): string | undefined {
+    return this.state.get(`ttl ${key}`);
+  }
+
+  #invalidateWatches(key: string): void {
+    for (const name of this.state.keys())
+      if (name.startsWith(`watch ${key} `)) this.state.delete(name);
+  }
+}
+
+const model: Model<State, Step, RespValue> = {
+  initial: new Map(),
+  step(state, { needs, grants, run }, output) {
+    if (!needs.every((mark) => state.has(mark))) return false;
+    const store = new Store(state);
+    const reply = run(store);
+    if (reply === undefined) return false;
+    if (output !== undefined) {
+      if (JSON.stringify(reply) !== JSON.stringify(output)) return false;
+      for (const mark of needs) store.state.delete(mark);
+    }
+    for (const mark of grants) store.state.set(mark, '');
+    return store.state;
+  },
+  footprint: ({ slots }) => slots,
+  isReadOnly: ({ isReadOnly }) => isReadOnly,
+  canonical: (state) =>
+    Array.from(state, ([name, value]) => `${name}=${value}`)
+      .sort()
+      .join('\n'),
+  answer(state, { needs, run }) {
+    const missing = needs.find((mark) => !state.has(mark));
+    if (missing === undefined) return run(new Store(state)) ?? null;
+    return missing.startsWith('watch') ? 'aborted by WATCH' : 'ahead of an earlier request';
+  },
+};
+
+/** Returns the verdict on a history, with the moment at which each operation took effect. */
+export function checkKvHistory(
+  history: readonly KvOperation[],
+  options: KvCheckOptions,
+): Linearization {
+  const keys = [...new Set(history.flatMap(({ commands }) => keysOf(commands)))];
+  for (const [index, operation] of history.entries()) {
+    const explanation = validateListing(operation, keys);
+    if (explanation !== undefined)
+      return { verdict: 'violated', moments: new Map(), stuckAt: [index], explanation };
+  }
+  const steps = new StepBuilder(history, keys, options).build();
+  const verdict = verdictOf(
+    steps,
+    new ObservedValues(
+      history,
+      steps.map(({ output }) => output),
+    ),
+  );
+  if (verdict.verdict === 'undecided')
+    return { verdict: 'undecided', moments: new Map(), stuckAt: [] };
+  const indexOf = (step: number) => steps[step]!.input.index;
+  const order = verdict.verdict === 'violated' ? verdict.longest : verdict.order;
+  const points = [...linearizationPointsOf(steps, order)].toReversed();
+  const moments = new Map(points.map(([step, ms]) => [indexOf(step), ms]));
+  if (verdict.verdict === 'linearizable') return { verdict: 'linearizable', moments, stuckAt: [] };
+  const { explanation, stuckAt } = verdict;
+  return { verdict: 'violated', moments, stuckAt: stuckAt.slice(0, 1).map(indexOf), explanation };
+}
+
+function verdictOf(steps: readonly StepOperation[], observed: ObservedValues): Verdict {
+  const step: typeof model.step = (state, input, output) => {
+    const next = model.step(state, input, output) as Map<string, string> | false;
+    return next && observed.allows(state, next, output) && next;
+  };
+  const verdict = checkLinearizable(steps, { ...model, step }, { states: statesMax });
+  if (verdict.verdict !== 'violated') return verdict;
+  // Pruning stops at the write that dooms a read. Without it, the explanation names that read.
+  const plainVerdict = checkLinearizable(steps, model, { states: statesMax / 10 });
+  return plainVerdict.verdict === 'violated' ? plainVerdict : verdict;
+}
+
+const nameOf = ({ commands }: KvOperation) => commands[0]![0]!;
+const isListing = (operation: KvOperation) => ['KEYS', 'SCAN'].includes(nameOf(operation));
+
+/** Checks that KEYS or SCAN has returned only keys of the workload, and none twice. */
+function validateListing(operation: KvOperation, keys: readonly string[]): string | undefined {
+  const { input, client, called, output, outcome } = operation;
+  if (!isListing(operation) || outcome !== 'done') return undefined;
+  const isValid =
+    Array.isArray(output) &&
+    new Set(output).size === output.length &&
+    output.every((key) => keys.includes(key));
+  if (isValid) return undefined;
+  return `${input} of client ${client} at ${called} ms returned ${JSON.stringify(output)}`;
+}
+
+const encoder = new TextEncoder();
+
+export function slotOfKey(key: string): number {
+  return keySlot(encoder.encode(key));
+}
+
+class StepBuilder {
+  readonly #history: readonly KvOperation[];
+  readonly #keys: readonly string[];
+  readonly #options: KvCheckOptions;
+  readonly #steps: StepOperation[] = [];
+  /** The latest completed step of each connection on each slot. */
+  readonly #latestSteps = new Map<string, StepOperation>();
+  /** When the expiry that each command has set is due at the latest, in ms. */
+  readonly #dueMs = new Map<string, number>();
+  /** The WATCH operations on which a transaction that may have committed depends. */
+  readonly #relevantWatches: ReadonlySet<KvOperation>;
+
+  constructor(history: readonly KvOperation[], keys: readonly string[], options: KvCheckOptions) {
+    this.#history = history;
+    this.#keys = keys;
+    this.#options = options;
+    const watches = history.flatMap((item) => (item.outcome === 'notDone' ? [] : item.watches));
+    const isKept = ({ outcome, commands }: KvOperation) =>
+      outcome === 'done' && !keysOf(commands).some((key) => options.lostKeys.has(key));
+    this.#relevantWatches = new Set(watches.filter(isKept));
+  }
+
+  build(): readonly StepOperation[] {
+    for (const [index, operation] of this.#history.entries()) {
+      if (operation.outcome === 'notDone' || this.#wasNeverLogged(operation)) continue;
+      const name = nameOf(operation);
+      if (name === 'WATCH') this.#addWatch(index, operation);
+      else if (name === 'FLUSHALL' || isListing(operation)) this.#addForEachKey(index, operation);
+      else if (name === 'MULTI' || name in kvCommands) this.#addCommands(index, operation);
+    }
+    return this.#steps;
+  }
+
+  #wasNeverLogged({ outcome, input = '' }: KvOperation): boolean {
+    const tokens = outcome === 'unknown' ? tokenNamesIn(input) : [];
+    return tokens.length > 0 && !tokens.some((token) => this.#options.loggedTokens.has(token));
+  }
+
+  #addWatch(index: number, operation: KvOperation): void {
+    if (!this.#relevantWatches.has(operation)) return;
+    const step = this.#add(index, keysOf(operation.commands), () => 'OK', operation.output);
+    for (const mark of this.#marksOf(operation)) step?.grants.push(mark);
+  }
+
+  #marksOf(watch: KvOperation): string[] {
+    return keysOf(watch.commands).map((key) => `watch ${key} ${this.#history.indexOf(watch)}`);
+  }
+
+  #addForEachKey(index: number, operation: KvOperation): void {
+    const { output, called } = operation;
+    for (const key of this.#keys) {
+      if (called >= (this.#options.lostKeys.get(key) ?? Number.POSITIVE_INFINITY)) continue;
+      const run: Step['run'] = isListing(operation)
+        ? (store) => (store.get(key) === undefined ? 'absent' : 'present')
+        : (store) => flush(store, key);
+      const listed = Array.isArray(output) && (output.includes(key) ? 'present' : 'absent');
+      this.#add(index, [key], run, listed || output, `${operation.input}, for key ${key},`);
+    }
+  }
+
+  #addCommands(index: number, operation: KvOperation): void {
+    const isTransaction = nameOf(operation) === 'MULTI';
+    const commands = isTransaction ? operation.commands.slice(1, -1) : operation.commands;
+    const watches = operation.watches.filter((watch) => this.#relevantWatches.has(watch));
+    const keys = keysOf(commands);
+    const isSettled = operation.called >= this.#options.settledMs && this.#options.hasSteadyClocks;
+    const isOverdue = (store: Store, key: string) =>
+      (this.#dueMs.get(store.expiryOf(key) ?? '') ?? Number.POSITIVE_INFINITY) + overdueMs <
+      operation.called;
+    const run = (store: Store) => {
+      if (isSettled && keys.some((key) => isOverdue(store, key))) return undefined;
+      const replies = commands.map(([name, ...args], position) => {
+        store.commandId = `${index}.${position}`;
+        return kvCommands[name!]!.run(store, args);
+      });
+      return isTransaction ? replies : replies[0];
+    };
+    const watchedKeys = watches.flatMap((watch) => keysOf(watch.commands));
+    const step = this.#add(index, [...keys, ...watchedKeys], run, operation.output);
+    for (const mark of watches.flatMap((watch) => this.#marksOf(watch))) step?.needs.push(mark);
+    for (const [position, words] of commands.entries()) this.#addExpiry(index, position, words);
+  }
+
+  #addExpiry(index: number, position: number, [name, ...args]: Words): void {
+    const ttlMs = kvCommands[name!]!.ttlMs?.(args);
+    if (ttlMs === undefined) return;
+    const { client, called, returned, outcome } = this.#history[index]!;
+    const [key, commandId] = [args[0]!, `${index}.${position}`];
+    if (outcome === 'done') this.#dueMs.set(commandId, returned! + ttlMs);
+    const livesMs = this.#options.hasSteadyClocks ? ttlMs * (1 - driftShare) - estimateErrorMs : 0;
+    const run = (store: Store) => (store.expiryOf(key) === commandId ? +store.delete(key) : 0);
+    const input = newStep(index, [key], run, `the expiry of ${key}`);
+    this.#steps.push({ client, input, called: called + Math.max(0, livesMs), outcome: 'unknown' });
+  }
+
+  /** Adds a step of an operation, unless the step has neither an effect nor a known result. */
+  #add(
+    index: number,
+    keys: readonly string[],
+    run: Step['run'],
+    output: RespValue | undefined,
+    text?: string,
+  ): Step | undefined {
+    const operation = this.#history[index]!;
+    const { client, kind, called, returned = called, outcome } = operation;
+    const isAfterLoss = (key: string) =>
+      returned >= (this.#options.lostKeys.get(key) ?? Number.POSITIVE_INFINITY);
+    const isKnown = outcome === 'done' && !keys.some(isAfterLoss);
+    if (!isKnown && kind === 'query') return undefined;
+    // A later WATCH is less likely to be invalidated, so its place matters.
+    const isReadOnly = kind === 'query' && nameOf(operation) !== 'WATCH';
+    const input = { ...newStep(index, keys, run, text ?? operation.input!), isReadOnly };
+    const step: StepOperation = isKnown
+      ? { client, input, called, returned, output: output!, outcome }
+      : { client, input, called, outcome: 'unknown' };
+    this.#steps.push(step);
+    if (this.#options.isOrdered) this.#keepOrder(step, operation);
+    return input;
+  }
+
+  #keepOrder(step: StepOperation, operation: KvOperation): void {
+    const { input, called, outcome } = step;
+    for (const slot of input.slots) {
+      const name = `${operation.connection} ${slot}`;
+      const earlier = this.#latestSteps.get(name);
+      const isSameOperation = earlier?.input.index === input.index;
+      if (earlier !== undefined && earlier.returned! >= called && !isSameOperation) {
+        const mark = `order ${this.#steps.length} ${slot}`;
+        earlier.input.grants.push(mark);
+        input.needs.push(mark);
+      }
+      // The later steps of a SCAN are sent after the requests that follow its first step.
+      if (outcome === 'done' && nameOf(operation) !== 'SCAN') this.#latestSteps.set(name, step);
+    }
+  }
+}
+
+function newStep(index: number, keys: readonly string[], run: Step['run'], text: string): Step {
+  const slots = [...new Set(keys.map(slotOfKey))];
+  return { index, slots, isReadOnly: false, needs: [], grants: [], run, toJSON: () => text };
+}
+
+function flush(store: Store, key: string): 'OK' {
+  store.delete(key);
+  return 'OK';
+}

@@ -1,0 +1,240 @@
+/** The clients and the operator of a simulated key-value cluster, and the checks on what they see. */
+import { slotCount } from '../../services/kv/store/keySlot.js';
+import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
+import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
+import { type SiteProcess, sitesOf } from '../../sim/groups/sites.js';
+import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
+import type { Linearization } from '../../sim/page/linearization.js';
+import { NewestStates, statusView } from '../laws/shards/moveLaws.js';
+import { hasLastingFault } from '../shards/groupSightings.js';
+import { withTiedParts } from '../shards/lostParts.js';
+import { KvClients, type KvOperation } from './kvClients.js';
+import { isKeyAt, isWrite, keysOf, parseRequest, type Words } from './kvCommands.js';
+import { checkKvHistory, slotOfKey } from './kvHistory.js';
+import { type KvSchedule, type Pipeline, planRequest } from './kvSchedules.js';
+import { countKvSituations, kvSituations } from './kvSightings.js';
+import { tokenNamesIn } from './observedValues.js';
+import { isError } from './respClient.js';
+import { launchKvProcess } from './simulatedProcess.js';
+
+export const slotView = statusView(slotCount);
+
+/** The clients that repeat a request until it succeeds. */
+const [finalReader, repairer] = [7, 8];
+/** A repeated request moves on to the next process after this time, in ms. */
+const attemptMs = 1_500;
+const retryDelayMs = 100;
+/** The operator adds the groups of other sites at this time, in ms. */
+const joinMs = 600;
+/** The final reads begin this long after the faults, in ms, so that expiries are overdue. */
+const finalReadDelayMs = 1_500;
+
+const decoder = new TextDecoder();
+
+export class KvWorkload implements Workload<Pipeline> {
+  readonly laws: readonly GroupsLaw[];
+  readonly #schedule: KvSchedule;
+  readonly #context: WorkloadContext;
+  readonly #clients: KvClients;
+  readonly #states = new NewestStates(slotView);
+  /**
+   * The keys whose data may have been lost with a group, and when. From then on, clients use
+   * another key of the same slot in place of each, and that key is checked without any allowance.
+   */
+  readonly #lostKeys = new Map<string, number>();
+  readonly #loggedTokens = new Set<string>();
+  /** The highest index that each group has applied. */
+  readonly #appliedIndexes = new Map<string, number>();
+  #settledMs = Number.POSITIVE_INFINITY;
+  /** Why the history fails the check that includes the order of each connection. */
+  #orderViolation: string | undefined;
+  /** What the operator or the final reader is still waiting for, by client. */
+  readonly #unmetGoals = new Map<number, string>();
+
+  constructor(schedule: KvSchedule, context: WorkloadContext) {
+    this.#schedule = schedule;
+    this.#context = context;
+    this.#clients = new KvClients(context);
+    this.laws = [this.#serializabilityLaw(), this.#orderLaw(), this.#availabilityLaw()];
+    // The groups of the first site join by themselves.
+    const outsiders = sitesOf(schedule).slice(1).flat();
+    if (outsiders.length === 0) return;
+    const groups = Object.fromEntries(outsiders.map((name) => [name, []]));
+    context.clock.schedule(joinMs, () => this.#changePlan({ type: 'join', groups }));
+  }
+
+  get history(): readonly KvOperation[] {
+    return this.#clients.history;
+  }
+
+  launch(running: SiteProcess): void {
+    launchKvProcess(running, this.#schedule, this.#context);
+  }
+
+  request({ client, command = [], abortAfterMs, stallMs }: GroupLoadItem<Pipeline>): void {
+    const requests = command.map((request) => this.#withLiveKeys(parseRequest(request)));
+    if (requests.length > 0) this.#clients.send(client, requests, { abortAfterMs, stallMs });
+  }
+
+  /** Checks the history so far. */
+  linearize(isOrdered = true): Linearization {
+    const isJump = (kind: string) => kind === 'clockJump' || kind === 'strobe';
+    return checkKvHistory(this.history, {
+      isOrdered,
+      hasSteadyClocks: !this.#schedule.windows.some(({ fault }) => isJump(fault.kind)),
+      settledMs: this.#settledMs,
+      lostKeys: this.#lostKeys,
+      loggedTokens: this.#loggedTokens,
+    });
+  }
+
+  #withLiveKeys(commands: readonly Words[]): readonly Words[] {
+    const liveKey = (key: string): string =>
+      this.#lostKeys.has(key) ? liveKey(`${key.includes('{') ? key : `{${key}}`}'`) : key;
+    return commands.map((words) =>
+      words.map((word, n) => (isKeyAt(words, n) ? liveKey(word) : word)),
+    );
+  }
+
+  #onApplied(applied: AppliedInGroup): void {
+    const { group, index, bytes } = applied;
+    this.#states.record(applied);
+    if (index <= (this.#appliedIndexes.get(group) ?? 0)) return;
+    this.#appliedIndexes.set(group, index);
+    for (const token of tokenNamesIn(decoder.decode(bytes))) this.#loggedTokens.add(token);
+  }
+
+  #onLoss(loss: GroupLoss): void {
+    // A survivor applies its old entries unobserved, and some may never have been applied before.
+    for (const { input = '' } of this.history)
+      for (const token of tokenNamesIn(input)) this.#loggedTokens.add(token);
+    this.#appliedIndexes.delete(loss.group);
+    const keysByWrite = this.history
+      .filter(({ commands }) => commands.some(isWrite))
+      .map(({ commands }) => keysOf(commands));
+    const usedKeys = this.history.flatMap(({ commands }) => keysOf(commands));
+    const held = usedKeys.filter((key) => this.#states.isHeldBy(loss.group, slotOfKey(key)));
+    const lost = withTiedParts(held, keysByWrite);
+    for (const key of lost)
+      if (!this.#lostKeys.has(key)) this.#lostKeys.set(key, this.#context.clock.nowMs);
+    this.#states.forget(loss);
+    if (loss.survivor === undefined) this.#changePlan({ type: 'lose', groups: [loss.group] });
+  }
+
+  #changePlan(event: ShardsEvent): void {
+    const request = planRequest(this.#schedule, event);
+    this.#repeat(
+      repairer,
+      () => [request],
+      ({ output }) => !isError(output) || /is no group here|joined already/u.test(output.error),
+    );
+  }
+
+  /** Reads every key, and then asks the cluster to check itself. */
+  #readAllKeys(): void {
+    const reads = () => {
+      const keys = this.history.flatMap(({ commands }) => keysOf(commands));
+      const liveKeys = new Set(keysOf(this.#withLiveKeys(keys.map((key) => ['GET', key]))));
+      return [...[...liveKeys].map((key) => `GET ${key}`), 'KEYS *', 'RAFTCHART CHECK'];
+    };
+    const isGood = ({ input, output }: KvOperation) =>
+      input !== 'RAFTCHART CHECK' ||
+      (typeof output === 'string' &&
+        (JSON.parse(output) as { problems: [] }).problems.length === 0);
+    this.#repeat(finalReader, reads, isGood);
+  }
+
+  /** Sends a pipeline to one process after another, until every reply is good. */
+  #repeat(
+    client: number,
+    pipeline: () => Pipeline,
+    isGood: (operation: KvOperation) => boolean,
+  ): void {
+    const done = (operations: readonly KvOperation[]) => {
+      const bad = operations.find((item) => item.outcome !== 'done' || !isGood(item));
+      if (operations.length > 0 && bad === undefined) return void this.#unmetGoals.delete(client);
+      const reply = JSON.stringify(bad?.output) ?? 'no reply';
+      this.#unmetGoals.set(client, bad ? `${bad.input} still gets ${reply}` : 'no process listens');
+      this.#clients.failOver(client);
+      this.#context.clock.schedule(retryDelayMs, () => this.#repeat(client, pipeline, isGood));
+    };
+    this.#clients.send(client, pipeline().map(parseRequest), { abortAfterMs: attemptMs, done });
+  }
+
+  #serializabilityLaw(): GroupsLaw {
+    const sometimes = {
+      'a history was strictly serializable': 0,
+      'a history was too hard to check': 0,
+      'a recovered group served again': 0,
+      ...Object.fromEntries(kvSituations.map((situation) => [situation, 0])),
+    };
+    const watch: GroupsWatch = {
+      sometimes,
+      appliedIn: (applied) => void this.#onApplied(applied),
+      groupLost: (loss) => this.#onLoss(loss),
+      ended: () => {
+        const ordered = this.linearize();
+        if (ordered.verdict === 'violated') {
+          this.#orderViolation = ordered.explanation;
+          return this.linearize(false).explanation;
+        }
+        if (ordered.verdict === 'undecided') sometimes['a history was too hard to check']++;
+        else sometimes['a history was strictly serializable']++;
+        const isServing = ({ group }: GroupLoss) =>
+          this.#states.all.some(([name, { owned }]) => name === group && owned.length > 0);
+        if (this.#schedule.losses?.some(isServing)) sometimes['a recovered group served again']++;
+        countKvSituations(this.history, sometimes);
+        return undefined;
+      },
+    };
+    return {
+      name: 'Strict Serializability',
+      sentence: 'One order of all requests explains every reply, and respects real time.',
+      watch: () => watch,
+    };
+  }
+
+  #orderLaw(): GroupsLaw {
+    return {
+      name: 'Connection Order',
+      sentence: 'The requests of a connection on one slot take effect in their order.',
+      watch: () => ({ sometimes: {}, ended: () => this.#orderViolation }),
+    };
+  }
+
+  #availabilityLaw(): GroupsLaw {
+    const sometimes = { 'every key was read after the faults': 0 };
+    const complaint = () => {
+      const hanging = this.history.find(
+        ({ returned, client }) => returned === undefined && client !== repairer,
+      );
+      if (
+        hanging === undefined ||
+        hasLastingFault(this.#schedule) ||
+        this.#unmetGoals.has(finalReader)
+      )
+        return this.#unmetGoals.get(finalReader);
+      return `${hanging.input} of client ${hanging.client} has waited since ${hanging.called} ms`;
+    };
+    const watch: GroupsWatch = {
+      sometimes,
+      faultsEnded: () => {
+        const { clock } = this.#context;
+        this.#settledMs = clock.nowMs + finalReadDelayMs;
+        this.#unmetGoals.set(finalReader, 'the final reads get no reply');
+        clock.schedule(finalReadDelayMs, () => this.#readAllKeys());
+      },
+      isWaiting: () => complaint() !== undefined,
+      allLeftAlone() {
+        if (complaint() === undefined) sometimes['every key was read after the faults']++;
+        return complaint();
+      },
+    };
+    return {
+      name: 'Availability',
+      sentence: 'Once the faults are over, every request ends and every key is served.',
+      watch: () => watch,
+    };
+  }
+}

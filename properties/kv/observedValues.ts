@@ -1,0 +1,82 @@
+/**
+ * Prunes the search for a serial order. The workload writes unique tokens, such as `v12.`, so a
+ * value that a client has read reveals which writes built it, and in which order. An order is
+ * hopeless once it builds such a value differently, or destroys it before all its readers have run.
+ */
+import type { KvOperation } from './kvClients.js';
+import type { RespValue } from './respClient.js';
+
+/** Returns the names of the tokens in a text, such as `v12.`. */
+export function tokenNamesIn(text: string): readonly string[] {
+  return text.match(/v\d+\./gu) ?? [];
+}
+
+const tokenPattern = /v\d+\.(?:<\d+>)?/gu;
+
+type State = ReadonlyMap<string, string>;
+
+export class ObservedValues {
+  /** For each value that was read, the number of steps that read it. */
+  readonly #readerCounts = new Map<string, number>();
+  /** For each token that was read, the value that its write must have produced. */
+  readonly #valuesByLastToken = new Map<string, string>();
+  /** The values to which a token was appended that was read. */
+  readonly #extendedValues = new Set<string>();
+  readonly #uniqueTokens = new Set<string>();
+
+  /** `outputs` are the known results of the steps that the search orders. */
+  constructor(history: readonly KvOperation[], outputs: readonly (RespValue | undefined)[]) {
+    const tokens = history.flatMap(({ input = '' }) => input.match(tokenPattern) ?? []);
+    for (const token of tokens)
+      if (tokens.indexOf(token) === tokens.lastIndexOf(token)) this.#uniqueTokens.add(token);
+    for (const value of outputs.flatMap((output) => this.#valuesIn(output))) {
+      this.#readerCounts.set(value, (this.#readerCounts.get(value) ?? 0) + 1);
+      let prefix = '';
+      for (const token of value.match(tokenPattern)!) {
+        this.#extendedValues.add(prefix);
+        prefix += token;
+        this.#valuesByLastToken.set(token, prefix);
+      }
+    }
+  }
+
+  /**
+   * Whether the remaining reads may still succeed after a step. Counts the step's own reads in
+   * `after`, under names that contain a space.
+   */
+  allows(before: State, after: Map<string, string>, output: RespValue | undefined): boolean {
+    for (const value of this.#valuesIn(output)) {
+      const count = Number(after.get(`read ${value}`) ?? 0) + 1;
+      after.set(`read ${value}`, String(count));
+    }
+    for (const [key, value] of before) {
+      if (after.get(key) === value || key.includes(' ')) continue;
+      const values = [...after.values()];
+      if (values.includes(value)) continue;
+      if (Number(after.get(`read ${value}`) ?? 0) < (this.#readerCounts.get(value) ?? 0))
+        return false;
+      after.delete(`read ${value}`);
+      if (this.#isCutShort(value, values, output)) return false;
+    }
+    for (const [key, value] of after) {
+      if (before.get(key) === value || key.includes(' ')) continue;
+      const lastToken = value.match(tokenPattern)?.at(-1) ?? '';
+      if ((this.#valuesByLastToken.get(lastToken) ?? value) !== value) return false;
+    }
+    return true;
+  }
+
+  /** Whether a value has vanished, although a later read shows it with more tokens. */
+  #isCutShort(value: string, values: readonly string[], output: RespValue | undefined): boolean {
+    const survivors = [...values, ...this.#valuesIn(output)];
+    return this.#extendedValues.has(value) && !survivors.some((other) => other.startsWith(value));
+  }
+
+  /** Returns the distinct values in a reply that consist only of unique tokens. */
+  #valuesIn(output: RespValue | undefined): string[] {
+    if (Array.isArray(output)) return [...new Set(output.flatMap((item) => this.#valuesIn(item)))];
+    const tokens = typeof output === 'string' ? output.match(tokenPattern) : null;
+    const isUnique = tokens?.every((token) => this.#uniqueTokens.has(token)) === true;
+    return isUnique && tokens!.join('') === output ? [output] : [];
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * The search of the key-value service: whole processes in the simulator, from the bytes of a Redis
+ * connection to the log on disk. `raftchart simulate --groups` runs it.
+ *
+ * Parts:
+ * - `simulatedProcess.ts`: the production process on simulated sockets, disks and clocks.
+ * - `kvCommands.ts`: the commands of the workload, and their sequential specification.
+ * - `kvSchedules.ts`: the requests. `../shards/clusterFaults.ts` adds faults and shard moves.
+ * - `kvClients.ts`, `respClient.ts`: the clients, which record the history.
+ * - `kvWorkload.ts`: the operator, the final reads, and the invariants on the history.
+ * - `kvHistory.ts`: the check for strict serializability and the order of each connection.
+ *
+ * Limits: the TCP transport between servers, TLS, Node's sockets and the real disk are replaced.
+ * All processes run the same release, and the members of a group do not change.
+ */
+import { type SimulatedGroupsOptions, simulateGroups } from '../../sim/groups/simulatedGroups.js';
+import { sitesOf } from '../../sim/groups/sites.js';
+import { type Film, filmGroups } from '../../sim/page/film.js';
+import type { Run } from '../../sim/run.js';
+import { electionSafety } from '../laws/raft/electionSafety.js';
+import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';
+import {
+  clusterSightings,
+  largeEntrySightings,
+  snapshotSightings,
+} from '../shards/groupSightings.js';
+import { perGroupLaws } from '../shards/runShardSchedule.js';
+import type { KvSchedule, Pipeline } from './kvSchedules.js';
+import { KvWorkload, slotView } from './kvWorkload.js';
+
+export interface KvCase {
+  readonly schedule: KvSchedule;
+  readonly seed: number;
+}
+
+/** Returns the options with which `SimulatedGroups` runs a case. */
+export function kvSimulation({ schedule, seed }: KvCase): SimulatedGroupsOptions<Pipeline> {
+  return {
+    schedule,
+    seed,
+    workload: (context) => new KvWorkload(schedule, context),
+    laws: [electionSafety, ...perGroupLaws, snapshotSightings, largeEntrySightings],
+    groupsLaws: [
+      oneOwner(slotView),
+      movesFinish(slotView),
+      planComesTrue(slotView),
+      clusterSightings(slotView, { ...schedule, sites: sitesOf(schedule) }),
+    ],
+  };
+}
+
+/** Runs one case to its end, or to the first violation. */
+export function playKv(testCase: KvCase): Run {
+  return simulateGroups(kvSimulation(testCase));
+}
+
+/** Runs one case, and records it for the page of the run. */
+export function filmKv(
+  testCase: KvCase,
+  options: { readonly until?: number | undefined; readonly guards?: boolean | undefined } = {},
+): Film {
+  let workload: KvWorkload;
+  return filmGroups({
+    ...kvSimulation(testCase),
+    ...options,
+    workload: (context) => (workload = new KvWorkload(testCase.schedule, context)),
+    linearize: () => workload.linearize(),
+  });
+}

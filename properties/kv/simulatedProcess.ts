@@ -1,0 +1,74 @@
+/** Runs the production key-value process on the simulator's sockets, disks and clocks. */
+import type { KvPlatform } from '../../services/kv/hosting/platform.js';
+import { KvProcess } from '../../services/kv/kvProcess.js';
+import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
+import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import type { SiteProcess } from '../../sim/groups/sites.js';
+import { SyncPromise } from '../../sim/groups/syncPromise.js';
+import type { WorkloadContext } from '../../sim/groups/workload.js';
+
+/** The front end logs this after an exception that closed a connection. */
+const exceptionNotice = /unexpected error/iu;
+
+const firstRedisPort = 7_001;
+
+/**
+ * Starts a key-value process, as `raftchart serve` does.
+ */
+export function launchKvProcess(
+  running: SiteProcess,
+  { settings, bufferBytes, sliceKeys }: GroupsSchedule<unknown>,
+  { onStateMachine, clock }: WorkloadContext,
+): void {
+  const { id, members } = running;
+  const [first, ...groups] = members.map(({ clusterId, addresses }) => ({
+    cluster: clusterId,
+    servers: addresses,
+    folder: clusterId,
+  }));
+  const memberOf = (group: string) => members.find(({ clusterId }) => clusterId === group)!;
+  const platform: KvPlatform = {
+    clock: running.clock,
+    random: () => running.random.integer(2 ** 30, 'process') / 2 ** 30,
+    createServer(options) {
+      onStateMachine(options.clusterId, id, options.stateMachine);
+      return memberOf(options.clusterId).createServer(options);
+    },
+    connect: ({ servers }) => running.connect(servers),
+    createListener: (handlers) => createListener(running, handlers),
+    createPromise: (executor) => new SyncPromise(executor),
+    memory: () => ({ usedBytes: 0, residentBytes: 0 }),
+    dataBytesMax: () => 2 ** 30,
+    capClients: (clientsMax) => ({ clientsMax }),
+    longWorkMin: sliceKeys,
+    redisLimits:
+      bufferBytes === undefined
+        ? undefined
+        : { unansweredBytesMax: bufferBytes, unsentBytesMax: bufferBytes },
+  };
+  const redisPort = firstRedisPort + running.number;
+  const server = new KvProcess({ ...first!, groups, id, redisPort, settings }, platform);
+  server.onNotice(({ line }) => {
+    if (!exceptionNotice.test(line)) return;
+    clock.schedule(0, () => {
+      throw new Error(line);
+    });
+  });
+  server.onGroupRemoval((group) => memberOf(group).markRetired());
+  server.onRemoval(() => server.stop(() => {}));
+  // The host of each server checks why a start fails.
+  server.start(() => {});
+}
+
+function createListener(running: SiteProcess, { onSocket }: ListenerHandlers): ClientListener {
+  let boundPort = 0;
+  return {
+    listen(_host, tcpPort, done) {
+      boundPort = tcpPort;
+      running.listen(onSocket);
+      done();
+    },
+    tcpPort: () => boundPort,
+    close: () => running.listen(),
+  };
+}

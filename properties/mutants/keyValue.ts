@@ -1,0 +1,133 @@
+/** Mutants of the key-value process: bugs in the shard router, the hosting and the front end. */
+import type { Mutant } from './mutant.js';
+import { keyValueSpace } from './searchSpace.js';
+
+const routerFile = 'services/shards/shardRouter.ts';
+const sequencerFile = 'services/shards/shardSequencer.ts';
+const pipelineFile = 'services/kv/redis/pipeline.ts';
+
+const serializability = 'Strict Serializability';
+const order = 'Connection Order';
+
+const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text'>>> = {
+  'routed-twice': {
+    bug: 'After a redirect, the router sends a command to the new owner twice.',
+    breaks: [serializability],
+    text: [
+      {
+        file: routerFile,
+        find: 'if (!this.#tryDestination(routed)) this.#retryLater(routed, redirect, outcome);',
+        replace:
+          'this.#retryLater({ ...routed, request: { ...request, done() {} } }, redirect, outcome); ' +
+          'this.#retryLater(routed, redirect, outcome);',
+      },
+    ],
+  },
+  'unsequenced-commands': {
+    bug: 'The router sends a command while an earlier one on its slot is still being retried.',
+    breaks: [order],
+    text: [
+      {
+        file: routerFile,
+        find: 'this.#sequencer.submit(command, shards, done);',
+        replace: "this.route({ kind: 'execute', message: command, shards, done });",
+      },
+    ],
+  },
+  'batch-results-reversed': {
+    bug: 'The router hands out the results of a batch in reverse order.',
+    breaks: [serializability, order],
+    text: [
+      {
+        file: sequencerFile,
+        find: '?? [outcome];',
+        replace: '.toReversed() ?? [outcome];',
+      },
+    ],
+  },
+  'read-not-validated': {
+    bug: 'A read across groups ignores that a slot changed after it was read.',
+    breaks: [serializability],
+    text: [
+      {
+        file: 'services/kv/groups/crossGroupReads.ts',
+        find: 'onResponse(isUnchanged);',
+        replace: 'onResponse(true);',
+      },
+    ],
+  },
+  'half-scattered': {
+    bug: 'When KEYS or FLUSHALL meets a moved slot, only half of the slots are retried.',
+    breaks: [serializability],
+    text: [
+      {
+        file: 'services/kv/groups/scatterGather.ts',
+        find: 'scatter(groupSlots.slice(halfLength));',
+        replace: '',
+      },
+    ],
+  },
+  'remote-write-repeated': {
+    bug: 'The client of a remote group repeats a write whose outcome is unknown.',
+    breaks: [serializability],
+    text: [
+      {
+        file: 'services/kv/hosting/remoteGroup.ts',
+        find: "(response.type === 'unknown' && kind === 'query')",
+        replace: "response.type === 'unknown'",
+      },
+    ],
+  },
+  'unknown-reported-as-rejected': {
+    bug: 'The hosting reports a write whose outcome is unknown as not done.',
+    breaks: [serializability],
+    text: [
+      {
+        file: 'services/kv/hosting/commandOutcome.ts',
+        find: "response.type === 'notDone' ? 'notDone' : 'unknown'",
+        replace: "'notDone'",
+      },
+    ],
+  },
+  'local-reads': {
+    bug: 'A hosted group answers a read from its own state, without asking the leader.',
+    breaks: [serializability, order],
+    text: [
+      {
+        file: 'services/kv/groups/slotRouter.ts',
+        find: 'else access(group).query(message, done, whenRoom);',
+        replace:
+          'else if (access(group).peek) done(access(group).peek(message)); ' +
+          'else access(group).query(message, done, whenRoom);',
+      },
+    ],
+  },
+  'write-overtakes-read': {
+    bug: 'The pipeline submits a write while earlier reads are in flight.',
+    breaks: [order],
+    text: [
+      {
+        file: pipelineFile,
+        find: 'if (isWrite === this.#isWriting) return false;',
+        replace: 'if (isWrite || !this.#isWriting) return false;',
+      },
+    ],
+  },
+  'watch-forgotten': {
+    bug: 'EXEC leaves out the watched keys.',
+    breaks: [serializability],
+    text: [
+      {
+        file: 'services/kv/redis/transaction.ts',
+        find: 'return this.#encoder.encode(watched);',
+        replace: 'return this.#encoder.encode([]);',
+      },
+    ],
+  },
+};
+
+export const keyValueMutants: readonly Mutant[] = Object.entries(mutants).map(([id, mutant]) => ({
+  id,
+  ...mutant,
+  searchSpace: keyValueSpace,
+}));

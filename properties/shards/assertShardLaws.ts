@@ -1,0 +1,191 @@
+/**
+ * The search of a user's sharded state machine. It draws the same faults, shard moves and lost
+ * groups as `raftchart simulate --groups`, and sends the user's commands and queries through the
+ * router of `ShardedClient`: alone, as transactions, and as reads across groups.
+ */
+import * as fc from 'fast-check';
+import type { Shardable } from '../../services/shardable/shardable.js';
+import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import { sharded } from '../../services/shards/sharded.js';
+import type { FaultKind } from '../../sim/faults/fault.js';
+import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
+import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
+import {
+  type GroupServer,
+  type SimulatedGroupsOptions,
+  simulateGroups,
+} from '../../sim/groups/simulatedGroups.js';
+import type { Model } from '../../sim/linearizability/model.js';
+import { filmGroups } from '../../sim/page/film.js';
+import { movesFinish, oneOwner, planComesTrue, statusView } from '../laws/shards/moveLaws.js';
+import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
+import type { Case } from '../search/campaign.js';
+import { clusterFaults, draftTime } from './clusterFaults.js';
+import { clusterSightings, snapshotSightings } from './groupSightings.js';
+import { listModel, unshardedModel } from './machineModel.js';
+import { MachineWorkload, operator } from './machineWorkload.js';
+import { perGroupLaws } from './runShardSchedule.js';
+
+export interface ShardSearch<C, R = unknown, Q = never, A = never>
+  extends Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {
+  /**
+   * Creates the state machine, which the search wraps with `sharded`. Its commands and results must
+   * be JSON, and it must have no `refusal`. `server` is undefined for the instances that the
+   * clients and the default model use.
+   */
+  readonly stateMachine: (server?: GroupServer) => Shardable<C, R, Q, A>;
+  /** Generates the clients' commands. Those that access `'all'` shards are left out. */
+  readonly command: fc.Arbitrary<C>;
+  /** Generates the clients' queries. Default: none. */
+  readonly query?: fc.Arbitrary<Q>;
+  /**
+   * The sequential specification of commands and queries, or false to leave results unchecked.
+   * Default: one instance of the state machine that holds all shards. The default is wrong for a
+   * machine whose results depend on the index, the time or the random numbers of an entry.
+   */
+  readonly model?: Model<any, any, any> | false;
+  /** Whether clients also send transactions, and reads across groups (default true). */
+  readonly transactions?: boolean;
+  /** Whether concurrent commands may share a log entry. Default: as for `ShardedClient`. */
+  readonly batching?: boolean;
+  /** The number of groups, 2 to 9 (default 3). */
+  readonly groups?: number;
+  /** The size of each group, or the sizes to choose from. Default: mostly 3. */
+  readonly servers?: number | readonly number[];
+  /** The allowed fault kinds. If set, no group is lost or cut off, and clocks have no skew. */
+  readonly faults?: readonly FaultKind[];
+  /** Further invariants. */
+  readonly laws?: readonly GroupsLaw[];
+  /** Number of schedules to run (default 100). */
+  readonly runs?: number;
+}
+
+type AnySearch = ShardSearch<unknown, unknown, unknown, unknown>;
+type Requests = readonly unknown[];
+
+/** The operator adds the groups to the plan at this time, in virtual ms. */
+const joinMs = 500;
+const clientCount = 5;
+/** At most this many shards are the first of a move. */
+const busyShardsMax = 64;
+
+/** Searches for a schedule in which a sharded state machine violates an invariant. */
+export function searchShards<C, R, Q = never, A = never>(
+  search: ShardSearch<C, R, Q, A>,
+): SearchResult<readonly unknown[]> {
+  const options = search as AnySearch;
+  const play = (testCase: Case<Requests>) => simulateGroups(simulationOf(options, testCase));
+  return runSearch({
+    ...options,
+    runs: options.runs ?? 100,
+    schedules: schedulesOf(options),
+    play,
+  });
+}
+
+/**
+ * Runs {@link searchShards} and returns its result. Throws {@link LawBroken} on a violation.
+ * @example
+ * assertShardLaws({ stateMachine: accounts, command: fc.record({ account, amount }), query: account });
+ */
+export function assertShardLaws<C, R, Q = never, A = never>(
+  search: ShardSearch<C, R, Q, A>,
+): SearchResult<readonly unknown[]> {
+  const result = searchShards(search);
+  if (result.found === undefined) return result;
+  let workload: MachineWorkload;
+  const simulation = simulationOf(search as AnySearch, result.found.case);
+  const film = filmGroups({
+    ...simulation,
+    workload: (context) => (workload = simulation.workload!(context) as MachineWorkload),
+    linearize: () => workload.linearize(),
+  });
+  throw brokenLaw(result.found, film, search.reportDirectory, () => ({ isSum: false }));
+}
+
+function simulationOf(
+  search: AnySearch,
+  testCase: Case<Requests>,
+): SimulatedGroupsOptions<Requests> {
+  const { stateMachine, model: userModel, laws = [] } = search;
+  const schedule = testCase.schedule as GroupsSchedule<Requests>;
+  const machine = stateMachine();
+  const view = statusView(machine.shardCount);
+  const { batching = machine.apply.length < 2 } = search;
+  const model =
+    userModel === false
+      ? undefined
+      : userModel
+        ? listModel(userModel, machine)
+        : unshardedModel(stateMachine());
+  return {
+    schedule,
+    seed: testCase.seed,
+    stateMachine(server) {
+      const { group, execute } = server;
+      const isFirst = group === schedule.groups[0];
+      return sharded(stateMachine(server), { group, isFirst, neighbours: { execute } });
+    },
+    workload: (context) => new MachineWorkload({ machine, model, batching }, context),
+    laws: [...perGroupLaws, snapshotSightings],
+    groupsLaws: [
+      oneOwner(view),
+      movesFinish(view),
+      planComesTrue(view),
+      clusterSightings(view, schedule),
+      ...laws,
+    ],
+  };
+}
+
+function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> {
+  const { groups: groupCount = 3, servers, faults, command, query } = search;
+  if (!Number.isInteger(groupCount) || groupCount < 2 || groupCount > 9)
+    throw new RangeError(`groups: ${groupCount} is not a whole number from 2 to 9`);
+  const machine = search.stateMachine();
+  if (typeof machine.shardsOf !== 'function' || !(machine.shardCount >= 1))
+    throw new TypeError(
+      'stateMachine must return a Shardable, which is not yet wrapped with sharded',
+    );
+  if (machine.refusal !== undefined)
+    throw new TypeError(
+      'the state machine has a refusal, but the router needs redirects to be thrown',
+    );
+  const groups = Array.from({ length: groupCount }, (_, n) => `g${n + 1}`);
+  const samples = fc.sample(fc.noBias(command), { seed: 1, numRuns: busyShardsMax });
+  const shardsOf = (item: unknown) => machine.shardsOf(item);
+  const usedShards = samples.flatMap<number | 'all'>(shardsOf).filter((shard) => shard !== 'all');
+  const cluster = clusterFaults({
+    groups,
+    servers: servers === undefined ? undefined : [servers].flat(),
+    faults,
+    shardCount: machine.shardCount,
+    busyShards: usedShards.length === 0 ? [0] : usedShards,
+    mayRecover: false,
+  });
+  const lengths = search.transactions === false ? [1] : [1, 1, 1, 2, 3];
+  const listOf = (item: fc.Arbitrary<unknown>) =>
+    fc
+      .tuple(fc.array(item, { minLength: 3, maxLength: 3 }), fc.constantFrom(...lengths))
+      .map(([items, length]) => items.filter((one) => shardsOf(one) !== 'all').slice(0, length));
+  const commands = fc.record({ command: listOf(command) });
+  const content = query
+    ? fc.oneof(commands, commands, fc.record({ query: listOf(query) }))
+    : commands;
+  const request = fc.record({ time: draftTime(), client: fc.nat(clientCount - 1), content });
+  const requests = fc.array(request, { minLength: 20, maxLength: 60, size: 'max' });
+  return fc.tuple(cluster, requests).map(([{ schedule, planEvents, timeOf }, drawnRequests]) => {
+    const join: ShardsEvent = {
+      type: 'join',
+      groups: Object.fromEntries(groups.slice(1).map((name) => [name, []])),
+    };
+    const changes = [{ at: joinMs, event: join }, ...planEvents];
+    const load: GroupLoadItem<Requests>[] = [
+      ...changes.map(({ at, event }) => ({ at, client: operator, command: [event] })),
+      ...drawnRequests
+        .filter(({ content: lists }) => Object.values(lists).every(({ length }) => length > 0))
+        .map(({ time, client, content: lists }) => ({ at: timeOf(time), client, ...lists })),
+    ];
+    return { ...schedule, load: load.sort((a, b) => a.at - b.at) };
+  });
+}

@@ -1,0 +1,254 @@
+/**
+ * The clients of a simulated cluster that runs a user's sharded state machine. Each client has the
+ * router of `ShardedClient`. A request of the schedule holds a list: one command is executed,
+ * several form a transaction, and several queries form a consistent read.
+ */
+import { jsonCodec } from '../../actors/applying/stateMachine.js';
+import { RaftError } from '../../actors/raftError.js';
+import type { CallOutcome } from '../../machines/client/clientContext.js';
+import { parseRedirect, type Shardable } from '../../services/shardable/shardable.js';
+import {
+  MachineRouter,
+  type Settled,
+  TransactionRefused,
+} from '../../services/shards/machineRouter.js';
+import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import { OwnerLoader } from '../../services/shards/ownerLoader.js';
+import { jsonShardCodec, type ShardCodec } from '../../services/shards/shardCodec.js';
+import type { ShardStatus } from '../../services/shards/shardStatus.js';
+import { GroupClient } from '../../sim/groups/groupClients.js';
+import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
+import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
+import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
+import type { Model } from '../../sim/linearizability/model.js';
+import { type Linearization, linearizationOf } from '../../sim/page/linearization.js';
+import type { Operation } from '../../sim/run.js';
+import { exactClock } from '../../sim/time/exactClock.js';
+import { NewestStates, statusView } from '../laws/shards/moveLaws.js';
+import { withTiedParts } from './lostParts.js';
+import type { MachineRequest } from './machineModel.js';
+import { planCommand } from './runShardSchedule.js';
+
+/** The client whose commands are events of the plan. */
+export const operator = 9;
+
+/** The timeout of a request to one group, and of a call with all its retries, in ms. */
+const [requestTimeoutMs, callTimeoutMs] = [1_000, 2_000];
+const retryDelayMs = 50;
+
+export interface MachineWorkloadOptions {
+  readonly machine: Shardable<unknown, unknown, unknown, unknown>;
+  /** Undefined if results are not checked. */
+  readonly model: Model<any, MachineRequest, readonly unknown[]> | undefined;
+  readonly batching: boolean;
+}
+
+type MachineOperation = Operation<MachineRequest, readonly unknown[]>;
+
+interface Client {
+  readonly owners: OwnerLoader;
+  readonly router: MachineRouter<unknown, unknown, unknown, unknown>;
+}
+
+export class MachineWorkload implements Workload<readonly unknown[]> {
+  readonly history: MachineOperation[] = [];
+  readonly laws: readonly GroupsLaw[];
+  readonly #options: MachineWorkloadOptions;
+  readonly #context: WorkloadContext;
+  readonly #states: NewestStates;
+  readonly #clients = new Map<number, Client>();
+  #operator: GroupClient | undefined;
+  /** The shards whose data may have been lost with a group, and when. */
+  readonly #lostShards = new Map<number, number>();
+
+  constructor(options: MachineWorkloadOptions, context: WorkloadContext) {
+    this.#options = options;
+    this.#context = context;
+    this.#states = new NewestStates(statusView(options.machine.shardCount));
+    this.laws = [this.#serializabilityLaw()];
+  }
+
+  request({ client, command, query }: GroupLoadItem<readonly unknown[]>): void {
+    if (client === operator) return this.#changePlan(command![0] as ShardsEvent, false);
+    const input = command ? { commands: command } : { queries: query as readonly unknown[] };
+    const shards = this.#shardsOf(input);
+    const lostCount = shards.filter((shard) => this.#lostShards.has(shard)).length;
+    // The outcome of such a request could not be predicted for its other shards either.
+    if (lostCount > 0 && lostCount < shards.length) return;
+    const { clock, tracer } = this.#context;
+    const kind = command ? 'command' : 'query';
+    const operation: MachineOperation = {
+      client,
+      kind,
+      input,
+      called: clock.nowMs,
+      outcome: 'unknown',
+    };
+    const index = this.history.push(operation) - 1;
+    tracer.requested(index, operation);
+    this.#send(client, input, (settled) => {
+      operation.returned = clock.nowMs;
+      operation.outcome = outcomeOf(settled);
+      if ('value' in settled) operation.output = settled.value;
+      tracer.settled(index, operation);
+    });
+  }
+
+  /** Checks the history so far. Undefined if there is no model. */
+  linearize(): Linearization | undefined {
+    const { model } = this.#options;
+    const history = this.history.map((operation): MachineOperation => {
+      const { client, kind, input, called, returned = Number.POSITIVE_INFINITY } = operation;
+      const lostMs = this.#shardsOf(input!).flatMap((shard) => this.#lostShards.get(shard) ?? []);
+      if (!lostMs.some((ms) => returned >= ms)) return operation;
+      const outcome = lostMs.some((ms) => called >= ms) ? 'notDone' : 'unknown';
+      return { client, kind, input, called, outcome };
+    });
+    return model && linearizationOf(history, model);
+  }
+
+  #shardsOf({ commands, queries }: MachineRequest): readonly number[] {
+    return (commands ?? queries!).flatMap(
+      (item) => this.#options.machine.shardsOf(item) as number[],
+    );
+  }
+
+  #send(
+    client: number,
+    { commands, queries }: MachineRequest,
+    done: (settled: Settled<readonly unknown[]>) => void,
+  ): void {
+    const { owners, router } = this.#clientOf(client);
+    const onOne = (settled: Settled) =>
+      done('value' in settled ? { value: [settled.value] } : settled);
+    owners.whenLoaded(() => {
+      if (commands?.length === 1) router.execute(commands[0], onOne);
+      else if (commands !== undefined) router.transaction(commands, done);
+      else if (queries!.length === 1) router.query(queries![0], onOne);
+      else router.read(queries!, done);
+    });
+  }
+
+  #clientOf(number: number): Client {
+    const existing = this.#clients.get(number);
+    if (existing !== undefined) return existing;
+    const { machine, batching } = this.#options;
+    const [clock, groupClient] = [exactClock(this.#context.clock), this.#connect(number)];
+    const codec = jsonShardCodec as ShardCodec<unknown, unknown>;
+    const owners = new OwnerLoader({
+      groups: () => [...this.#context.groups.keys()],
+      queryStatus: (group, done) =>
+        groupClient.send(group, 'query', codec.statusQuery, (outcome) =>
+          done(
+            outcome.type === 'done'
+              ? (codec.readAnswer(jsonCodec.decode(outcome.bytes)) as ShardStatus)
+              : undefined,
+          ),
+        ),
+      clock,
+    });
+    const router = new MachineRouter<unknown, unknown, unknown, unknown>({
+      machine,
+      codec,
+      routingTable: owners.routingTable,
+      clock,
+      timeoutMs: callTimeoutMs,
+      batching,
+      send: (group, kind, request, done) =>
+        void groupClient.send(
+          group,
+          kind === 'execute' ? 'command' : 'query',
+          request,
+          (outcome) => {
+            if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
+            done(settledOf(outcome));
+          },
+        ),
+    });
+    this.#clients.set(number, { owners, router });
+    return { owners, router };
+  }
+
+  #connect(client: number): GroupClient {
+    const { clock, groups } = this.#context;
+    const beside = groups.values().next().value!.servers.length;
+    return new GroupClient({
+      client,
+      groups,
+      beside,
+      clock: exactClock(clock),
+      timeoutMs: requestTimeoutMs,
+    });
+  }
+
+  /** Offers an event to one group after another, until one of them accepts it as the planner. */
+  #changePlan(event: ShardsEvent, isRepeated: boolean, attempt = 0): void {
+    const groups = [...this.#context.groups.keys()];
+    if (attempt >= groups.length && !isRepeated) return;
+    this.#operator ??= this.#connect(operator);
+    this.#operator.send(
+      groups[attempt % groups.length]!,
+      'command',
+      planCommand(event),
+      (outcome) => {
+        const verdict =
+          outcome.type === 'done' && jsonShardCodec.readAnswer(jsonCodec.decode(outcome.bytes));
+        if (verdict && !('reason' in verdict)) return;
+        const retry = () => this.#changePlan(event, isRepeated, attempt + 1);
+        this.#context.clock.schedule(isRepeated ? retryDelayMs : 0, retry);
+      },
+    );
+  }
+
+  #onLoss(loss: GroupLoss): void {
+    const { shardCount } = this.#options.machine;
+    const shards = Array.from({ length: shardCount }, (_, shard) => shard);
+    const held = shards.filter((shard) => this.#states.isHeldBy(loss.group, shard));
+    const writes = this.history.filter(({ kind }) => kind === 'command');
+    for (const shard of withTiedParts(
+      held,
+      writes.map(({ input }) => this.#shardsOf(input!)),
+    ))
+      this.#lostShards.set(shard, this.#context.clock.nowMs);
+    this.#states.forget(loss);
+    this.#changePlan({ type: 'lose', groups: [loss.group] }, true);
+  }
+
+  #serializabilityLaw(): GroupsLaw {
+    const sometimes = {
+      'a history was strictly serializable': 0,
+      'a history was too hard to check': 0,
+    };
+    const ended = () => {
+      const result = this.linearize();
+      if (result?.verdict === 'linearizable') sometimes['a history was strictly serializable']++;
+      if (result?.verdict === 'undecided') sometimes['a history was too hard to check']++;
+      return result?.explanation;
+    };
+    return {
+      name: 'Strict Serializability',
+      sentence: 'One order of all requests explains every result, and respects real time.',
+      watch: () => ({
+        sometimes: this.#options.model === undefined ? {} : sometimes,
+        appliedIn: (applied) => void this.#states.record(applied),
+        groupLost: (loss) => this.#onLoss(loss),
+        isWaiting: () => this.history.some(({ returned }) => returned === undefined),
+        ended,
+      }),
+    };
+  }
+}
+
+function settledOf(outcome: CallOutcome): Settled {
+  if (outcome.type === 'done') return { value: jsonCodec.decode(outcome.bytes) };
+  if (outcome.type === 'threw')
+    return { error: new RaftError('RAFT_APPLY_THREW', 'done', outcome.message) };
+  return { error: new RaftError('RAFT_TIMEOUT', outcome.type, outcome.reason) };
+}
+
+function outcomeOf(settled: Settled): Operation['outcome'] {
+  if ('value' in settled) return 'done';
+  const { error } = settled;
+  if (error instanceof TransactionRefused || parseRedirect(error) !== undefined) return 'notDone';
+  return error instanceof RaftError ? error.outcome : 'notDone';
+}
