@@ -118,7 +118,7 @@ describe('the logic of an instance', () => {
     expect(d2.snapshot.context.lines).toEqual([1, 2]);
   });
 
-  it('batches a burst in order, and reports each rejected event before the actor ends', async () => {
+  it('batches a burst in order, and reports each rejection before the actor ends', async () => {
     const { machines, cluster } = start({ order }, { finalKeptMs: 0 });
     let commands = 0;
     const connection: ActorConnection = {

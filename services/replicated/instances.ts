@@ -340,16 +340,21 @@ export class Instances implements InstancesStateMachine, Watchable {
         }
         return undefined;
       case 'report':
-        return void this.#steps.report(command);
+        this.#steps.report(command);
+        return undefined;
       case 'relay':
-        return void this.#steps.relay(command.address, command.delivery, index);
+        this.#steps.relay(command.address, command.delivery, index);
+        return undefined;
       case 'deliver':
         this.#steps.store.release = this.#steps.release(command.release ?? 1).version;
-        return void this.#steps.messages.accept(command.messages);
+        this.#steps.messages.accept(command.messages);
+        return undefined;
       case 'delivered':
-        return void this.#steps.messages.confirm(command.watermarks);
+        this.#steps.messages.confirm(command.watermarks);
+        return undefined;
       case 'flush':
-        return void this.#steps.messages.flush();
+        this.#steps.messages.flush();
+        return undefined;
       case 'settle':
         this.#steps.settle(command, logTimeMs);
         return undefined;

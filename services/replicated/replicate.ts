@@ -83,7 +83,8 @@ export interface ActorQuery<Ms extends MachinesByName> {
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
   /**
-   * For each machine, computes the input of an instance that begins without one. Default: `{ key }`.
+   * For each machine, computes the input of an instance that begins without any.
+   * Default: `{ key }`.
    */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
   /** How long a final instance is retained, in ms of log time. Default: one hour. */
@@ -157,7 +158,7 @@ export interface Replicated<Ms extends MachinesByName> {
     connection: ActorConnection,
     options?: ListOptions<K>,
   ): Promise<InstancePage<Ms, K>>;
-  /** Counts the instances that match. Without `prefix`, the cost does not grow with their number. */
+  /** Counts the instances that match. Without `prefix`, the cost is constant. */
   count(
     connection: ActorConnection,
     options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
@@ -231,8 +232,10 @@ export function replicate<Ms extends MachinesByName>(
     });
     return { instances, cursor: page.next };
   };
-  const count: Replicated<Ms>['count'] = async (connection, countOptions = {}) =>
-    countInstances(connection, ...validateFilter(countOptions, newest.machines));
+  const count: Replicated<Ms>['count'] = async (connection, countOptions = {}) => {
+    const [filter, readOptions] = validateFilter(countOptions, newest.machines);
+    return countInstances(connection, filter, readOptions);
+  };
   const sharding = { shardCount, shardOf, shardsOf: shardsOfRequest };
   const members = { actor, upgrade, list, count, version: newest.version, ...sharding };
   const replicated = Object.assign(create, members) as unknown as Replicated<Ms>;

@@ -110,8 +110,10 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
     EmittedBy<M> | RejectedEvent | CompactedEvent
   > {
   /** Begins the instance with this input, unless it exists. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
   start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M>>;
   /** Called by XState when an actor starts. */
+  // oxlint-disable-next-line typescript/no-misused-promises -- see above
   start(snapshot: SnapshotFrom<M>, scope: any): void;
   /**
    * Sends an event and resolves with the resulting state. Rejects with a `RaftError`:

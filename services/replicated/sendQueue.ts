@@ -33,7 +33,7 @@ const batchLengthMax = 256 * 1024;
 export class SendQueue {
   readonly #options: SendQueueOptions;
   #waiting: QueuedEvent[] = [];
-  /** Accompanies every batch until one succeeds, so that no event begins the instance without it. */
+  /** Goes with every batch until one succeeds, so that no event begins the instance without it. */
   #start: { readonly input: Packed } | undefined;
   #isSending = false;
   #onIdle: (() => void) | undefined;
@@ -61,8 +61,8 @@ export class SendQueue {
   }
 
   /**
-   * Rejects the waiting events and all later ones, and calls `onIdle` once the events in flight have
-   * their outcomes. The queue must not be idle.
+   * Rejects the waiting events and all later ones, and calls `onIdle` once the events in flight
+   * have their outcomes. The queue must not be idle.
    */
   close(reason: Error, onIdle: () => void): void {
     this.#closeReason = reason;

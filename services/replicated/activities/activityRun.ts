@@ -220,7 +220,10 @@ export class ActivityRun {
         this.#isProposing = false;
         this.#proposeNext();
       };
-      if (count <= 0) return void leaderContext.clock.schedule(proposalRetryMs, resume);
+      if (count <= 0) {
+        leaderContext.clock.schedule(proposalRetryMs, resume);
+        return;
+      }
       this.#reports.splice(0, count);
       this.#appliedReports += count;
       leaderContext.clock.defer(resume);

@@ -13,8 +13,6 @@ import type {
   InstanceChange,
   InstanceChanges,
   InstanceQuery,
-  InstanceResult,
-  InstanceView,
   ReleaseTag,
 } from '../state/instanceCommand.js';
 import {
@@ -32,9 +30,9 @@ import {
 export interface ActorConnection {
   /** The connection's clock. Default: the system clock. */
   readonly clock?: Clock;
-  /** Resolves with an {@link InstanceResult} for an event. */
+  /** Resolves with an `InstanceResult` for an event. */
   execute(command: never, options?: CallOptions): Promise<any>;
-  /** Resolves with an {@link InstanceView}, or with undefined if the instance does not exist. */
+  /** Resolves with an `InstanceView`, or with undefined if the instance does not exist. */
   query(query: never, options?: ReadOptions): Promise<any>;
   /** Resolves with {@link InstanceChanges} for a query with `watch`. */
   watch(query: never, options?: WatchOptions): Promise<unknown>;

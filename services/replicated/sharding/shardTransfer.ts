@@ -93,7 +93,7 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
   sections.push(() => records('watermark', store.outbox.watermarks(isIncluded)));
   // Newest first, because the oldest receipts may expire between two chunks.
   sections.push(() => {
-    const receipts = [...store.receipts.freeze()].reverse();
+    const receipts = [...store.receipts.freeze()].toReversed();
     return records(
       'receipt',
       receipts.filter(({ address }) => isIncluded(shardOfAddress(address))),
@@ -102,7 +102,7 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
   return sections;
 }
 
-/** Returns the last shard of the longest prefix of the range whose instances fit into `bytesMax`. */
+/** Returns the last shard of the longest prefix of the range that fits into `bytesMax`. */
 export function lastShardThatFits(store: InstanceStore, { first, last }: Shards, bytesMax: number) {
   let bytes = 0;
   for (let shard = first; shard <= last; shard++) {
@@ -171,7 +171,7 @@ function renumbered(instance: Omit<Instance, 'digest'>, previousNumber: number) 
 export function dropShards(store: InstanceStore, { first, last }: Shards): void {
   const isDropped = (shard: number) => first <= shard && shard <= last;
   for (let shard = first; shard <= last; shard++) {
-    for (const instance of [...store.table.instancesOfShard(shard)]) store.remove(instance);
+    for (const instance of store.table.instancesOfShard(shard)) store.remove(instance);
   }
   store.outbox.drop(isDropped);
   store.receipts.removeWhere((address) => isDropped(shardOfAddress(address)));

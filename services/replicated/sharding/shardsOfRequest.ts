@@ -1,7 +1,6 @@
 /** Tells sharding which shards a command or query of replicated machines accesses. */
 import type { SystemCommand } from '../activities/systemCommand.js';
 import { addressOf } from '../state/instance.js';
-import type { InstanceQuery } from '../state/instanceCommand.js';
 import { shardOfAddress } from '../state/shards.js';
 
 /** Returns the shard of an instance, from 0 to 255. */
@@ -23,6 +22,6 @@ export function shardsOfRequest(request: unknown): readonly number[] {
     return [...new Set(shards)];
   }
   const isGroupWide = !['send', 'retry', 'forget', undefined].includes(command.duty);
-  const { machine, key } = command as Partial<InstanceQuery>;
-  return isGroupWide || key === undefined ? [] : [shardOf(String(machine), String(key))];
+  const { machine, key } = command as { readonly machine?: unknown; readonly key?: unknown };
+  return isGroupWide || typeof key !== 'string' ? [] : [shardOf(String(machine), key)];
 }
