@@ -8,7 +8,6 @@
  */
 
 import type { AnyActorLogic, AnyStateMachine, EventObject } from 'xstate';
-import { type ActivityWork, activityFunctionOf } from './activities/activity.js';
 import { ActorSystem, type NewInvocation, type SystemOptions } from './actorSystem.js';
 import { DeterminismCheck } from './determinismCheck.js';
 import { type HostedChart, hostLogic, logicAtSource } from './hostedLogic.js';
@@ -146,11 +145,6 @@ export class HostedMachine {
   activityLogic(source: string): AnyActorLogic | undefined {
     const logic = logicAtSource(this.chart, source);
     return logic?.kind === 'activity' || logic?.kind === 'effect' ? logic.original : undefined;
-  }
-
-  /** Returns the function of an `activity()`, or undefined if this version lacks it. */
-  activityFunction(source: string): ActivityWork | undefined {
-    return activityFunctionOf(this.activityLogic(source));
   }
 
   #system(key: string): ActorSystem {

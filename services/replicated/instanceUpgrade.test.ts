@@ -348,8 +348,13 @@ describe('over random pairs of charts', () => {
     );
     fc.assert(property, { seed: 1, numRuns: inject('triesAll') ? 800 : 50 });
     expect([...outcomes].sort()).toEqual([
-      ...['armed', 'armed in a child', 'continued', 're-armed', 're-armed in a child'],
-      ...['refused', 'started'],
+      'armed',
+      'armed in a child',
+      'continued',
+      're-armed',
+      're-armed in a child',
+      'refused',
+      'started',
     ]);
   });
 

@@ -31,8 +31,16 @@ const systemId = fc.option(fc.constantFrom('s', 't'), { nil: undefined, freq: 2 
 const timerId = fc.constantFrom('x', 'y', undefined);
 const delay = fc.constantFrom(undefined, undefined, 0, 10, 25, 'named');
 const src = fc.constantFrom(
-  ...['machine', 'machine', 'machine', 'machine', 'reducer'],
-  ...['activity', 'promise', 'callback', 'observable', 'events'],
+  'machine',
+  'machine',
+  'machine',
+  'machine',
+  'reducer',
+  'activity',
+  'promise',
+  'callback',
+  'observable',
+  'events',
 );
 
 const kind = <K extends string>(name: K) => fc.constant(name);
@@ -200,11 +208,12 @@ class ChartBuilder {
   }
 
   #state(state: State, targets: readonly string[], path: string): object {
-    const build = (transition: Transition | undefined, isEnabled = (_: any) => true) =>
+    const build = (transition: Transition | undefined, isEnabled?: (context: any) => boolean) =>
       transition && {
         target: transition.to === undefined ? undefined : targets[transition.to % targets.length],
         reenter: transition.reenter,
-        guard: ({ context }: any) => context.fuel < fuelByLevel[this.#level]! && isEnabled(context),
+        guard: ({ context }: any) =>
+          context.fuel < fuelByLevel[this.#level]! && (isEnabled?.(context) ?? true),
         actions: [burnFuel(path), ...this.#actions(transition.actions)],
       };
     const { invoke, after, inner } = state;

@@ -133,16 +133,18 @@ describe('with log time', () => {
     const describeDates = () => {
       const date = new Date(at);
       return [
-        ...[
-          date.getHours(),
-          date.getDay(),
-          date.getTimezoneOffset(),
-          `${date}`,
-          date.toDateString(),
-        ],
-        ...[date.toLocaleString('en-US'), new Intl.DateTimeFormat('en-US').format(date)],
-        ...[new Date(2020, 1, 1).getTime(), new Date('2020-01-01T10:00').getTime()],
-        ...[Date.parse('1 Jan 2020'), Date.parse('1 Jan 2020 10:00 EST'), date.setHours(0)],
+        date.getHours(),
+        date.getDay(),
+        date.getTimezoneOffset(),
+        `${date}`,
+        date.toDateString(),
+        date.toLocaleString('en-US'),
+        new Intl.DateTimeFormat('en-US').format(date),
+        new Date(2020, 1, 1).getTime(),
+        new Date('2020-01-01T10:00').getTime(),
+        Date.parse('1 Jan 2020'),
+        Date.parse('1 Jan 2020 10:00 EST'),
+        date.setHours(0),
       ];
     };
     vi.stubEnv('TZ', 'UTC');
@@ -155,7 +157,11 @@ describe('with log time', () => {
 
   it('the platform is restored afterwards, even after an error or a nested step', () => {
     const platform = () => [
-      ...[Date, Date.prototype.getHours, Math.random, Intl.DateTimeFormat, process.hrtime],
+      Date,
+      Date.prototype.getHours,
+      Math.random,
+      Intl.DateTimeFormat,
+      process.hrtime,
       ...[performance, crypto].flatMap(methodsOf),
     ];
     const before = platform();
