@@ -12,7 +12,6 @@
  */
 import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
 import type { Releases } from './machineVersions.js';
-import { isNumberedMessage, isWatermark } from './messages/outbox.js';
 import type { Packed } from './packing/pack.js';
 import { decodeRelease, encodeRelease } from './semanticsVersions.js';
 import {
@@ -29,6 +28,7 @@ import {
   InstanceStore,
   type StoreCounters,
 } from './state/instanceStore.js';
+import { isNumberedMessage, isWatermark } from './state/outbox.js';
 import type { Receipt } from './state/receipts.js';
 
 const format = 'raftchart instances';

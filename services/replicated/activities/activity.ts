@@ -1,6 +1,6 @@
 /** Activities: side effects that only the leader runs. The log carries their outcomes as events. */
 import { fromPromise, type PromiseActorLogic } from 'xstate';
-import { now, random } from '../validation/stepContext.js';
+import { systemRandom } from '../../../actors/random.js';
 
 /** The argument of an activity's function. */
 export interface ActivityCall<I = unknown> {
@@ -77,11 +77,17 @@ export function activity<O, I = unknown>(
   validateOptions(options);
   let prefix: string | undefined;
   const logic = fromPromise<O, I>(({ input, signal, self }) => {
-    prefix ??= `${now().toString(36)}-${random().toString(36).slice(2)}`;
+    prefix ??= randomPrefix();
     return work({ input, signal, token: 0, id: `${prefix}-${self.sessionId}`, attempt: 1 });
   });
   definitionsByLogic.set(logic, { ...options, work: work as ActivityWork });
   return logic;
+}
+
+/** Keeps the ids of activities that run outside a cluster distinct between processes. */
+function randomPrefix(): string {
+  const random = systemRandom();
+  return [0, 1, 2].map(() => random.integer(2 ** 32, 'activity id').toString(36)).join('-');
 }
 
 function validateOptions({ retry, timeoutMs, concurrency }: ActivityOptions): void {

@@ -2,14 +2,15 @@
  * Defines system commands: all log entries other than a single event. The field `duty` says which
  * kind of command an entry is. Earlier releases reject the kinds that they do not know.
  */
+
+import type { Packed } from '../packing/pack.js';
+import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
 import {
   isNumberedMessage,
   isWatermark,
   type NumberedMessage,
   type Watermark,
-} from '../messages/outbox.js';
-import type { Packed } from '../packing/pack.js';
-import { type BatchCommand, commandLimits, type SendCommand } from '../state/instanceCommand.js';
+} from '../state/outbox.js';
 import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =

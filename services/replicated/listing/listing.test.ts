@@ -5,7 +5,7 @@ import type { ActorConnection } from '../changes/followChanges.js';
 import type { Instances } from '../instances.js';
 import { InstancesLog } from '../instancesLog.fixture.js';
 import { replicate } from '../replicate.js';
-import { labelOf, SortedAddresses } from './instanceIndex.js';
+import { labelOf, SortedAddresses } from '../state/instanceIndex.js';
 
 const chart = createMachine({
   initial: 'open',

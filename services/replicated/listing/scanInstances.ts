@@ -6,9 +6,9 @@ import { matchesState, type StateValue } from 'xstate';
 import type { PackedState } from '../packing/packedState.js';
 import { type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
+import { labelOf } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { shardCount, shardOfAddress } from '../state/shards.js';
-import { labelOf } from './instanceIndex.js';
 
 export interface InstanceFilter {
   /** The name of a machine. Default: all machines. */

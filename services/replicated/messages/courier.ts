@@ -1,8 +1,8 @@
-/** Runs on the leader, and gets the messages in the outbox delivered. See `outbox.ts`. */
+/** Runs on the leader, and gets the messages in the outbox delivered. See `state/outbox.ts`. */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { type NumberedMessage, type Watermark, watermarksOf } from './outbox.js';
+import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
 
 /** Executes a command at least once, in the group that owns its shard. */
 export type RouteCommand = (command: SystemCommand) => Promise<unknown>;

@@ -5,7 +5,6 @@ import { type Packed, pack } from '../packing/pack.js';
 import { addressOf, parseAddress } from '../state/instance.js';
 import { resolveAddress, unpackEvent } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { shardOfAddress } from '../state/shards.js';
 import {
   createMessage,
   type Message,
@@ -13,7 +12,8 @@ import {
   type NumberedMessage,
   type Watermark,
   watermarksOf,
-} from './outbox.js';
+} from '../state/outbox.js';
+import { shardOfAddress } from '../state/shards.js';
 import { type MessageEvent, messageType, type UndeliveredEvent } from './sendToInstance.js';
 
 export interface MessageReceivers {

@@ -5,8 +5,6 @@
  */
 
 import { pushAll } from '../../../machines/arrays.js';
-import { InstanceIndex } from '../listing/instanceIndex.js';
-import { type NumberedMessage, Outbox, type Watermark } from '../messages/outbox.js';
 import {
   addDigests,
   createInstance,
@@ -16,6 +14,8 @@ import {
   subtractDigests,
   type Timer,
 } from './instance.js';
+import { InstanceIndex } from './instanceIndex.js';
+import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
 import { type Receipt, Receipts } from './receipts.js';
 import { pageCount, pageIndexOf, pagesPerShard, shardCount, shardOfAddress } from './shards.js';
 

@@ -2,7 +2,7 @@
  * The indexes behind listing and counting: the addresses in sorted order, and the number of
  * instances in each state. They are derived from the instances, and are not part of snapshots.
  */
-import type { Instance } from '../state/instance.js';
+import type { Instance } from './instance.js';
 
 const leafLengthMax = 512;
 
