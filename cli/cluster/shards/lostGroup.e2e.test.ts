@@ -90,14 +90,12 @@ describe('a separately hosted group', () => {
     expect(await clients[0]!.get('b')).toBe('b');
   });
 
-  it('can be waited for, and a signal ends only the wait', async () => {
+  it('ends a command on a signal, which here arrives before anything was submitted', async () => {
     const listeners = process.listenerCount('SIGHUP');
     const waiting = applyChange(joinEvent());
     await eventually(() => expect(process.listenerCount('SIGHUP')).toBe(listeners + 1));
     process.emit('SIGHUP');
-    expect(await waiting).toMatch(
-      /the slots keep moving in the background; see "raftchart shards/u,
-    );
+    expect(await waiting).toBe('interrupted; the change was not submitted');
     expect(process.listenerCount('SIGHUP')).toBe(listeners);
   });
 

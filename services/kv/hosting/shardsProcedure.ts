@@ -82,7 +82,11 @@ export class ShardsProcedure {
 
   /** Ends the wait. A change that was submitted continues in the cluster. */
   interrupt(): void {
-    if (this.#planNumber === undefined) return this.#giveUp('interrupted');
+    if (this.#planNumber === undefined) {
+      const effect = this.#mayBeAccepted ? 'may have been' : 'was not';
+      const message = `interrupted; the change ${effect} submitted`;
+      return this.#finish({ type: 'undecided', message });
+    }
     const message = `the slots keep moving in the background; ${repeatAdvice} to wait for it`;
     this.#finish({ type: 'undecided', message });
   }
