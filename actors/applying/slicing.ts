@@ -9,15 +9,15 @@ export type Steps<T> = Generator<undefined, T, undefined>;
 
 export interface Slicing<C, R> {
   /**
-   * Called before the entry at `index` is applied. `command` is undefined if the entry only advances
-   * the time to `at`. If applying it would take long, returns steps that compute its effect in
-   * advance. The visible state must stay unchanged until the entry is applied, and the steps are
-   * abandoned if a snapshot is restored.
+   * Called before the entry at `index` is applied. `command` is undefined if the entry only
+   * advances the time to `at`. If applying it would take long, returns steps that compute its
+   * effect in advance. The visible state must stay unchanged until the entry is applied, and the
+   * steps are abandoned if a snapshot is restored.
    */
   prepare(command: C | undefined, index: number, at: number): Steps<void> | undefined;
   /**
    * If the request only reads and would take long, captures the current state and returns the steps
-   * that compute the result from it. With `entry`, the request is a command, and the call then takes
+   * that compute the result from it. With `entry`, the request is a command, and the call takes
    * the place of `apply`. Only a server that has to respond runs the steps.
    */
   read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined;

@@ -147,8 +147,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: shardedFile,
-        find: 'if (redirect === undefined) return run(shards);',
-        replace: 'const done = run(shards); if (redirect === undefined) return done;',
+        find: 'return redirect === undefined ? run(shards) :',
+        replace: 'const done = run(shards); return redirect === undefined ? done :',
       },
     ],
   },

@@ -69,14 +69,14 @@ function setUp(aheadMs = 0) {
     status,
     east: stores.east,
     movedKeys: () => stores.east.counts().keys,
-    limitRate(moveBytesPerSecond: number | undefined) {
+    limitRate: (moveBytesPerSecond: number | undefined) => {
       const { plan } = status();
       const configuration = { ...plan, number: plan.number + 1, moveBytesPerSecond };
       control({ order: 'follow', configuration } as ShardOrder);
     },
     remainingMs: (key: Uint8Array) =>
       Number(latin1(apply('east', encodeCommand(operation.expiry, 0, key, latin1Bytes('0'))), 1)),
-    async run(ms: number) {
+    run: async (ms: number) => {
       for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 2) {
         clock.advance(2);
         await Promise.resolve();
@@ -86,7 +86,7 @@ function setUp(aheadMs = 0) {
 }
 
 describe('a rebalance', () => {
-  it('pauses before the destination is full, says why, and resumes when there is room', async () => {
+  it('pauses before the destination is full, says why, and resumes with more room', async () => {
     const { limits, east, status, movedKeys, run } = setUp();
     limits.memoryBytes = 700_000;
     await run(2_000);

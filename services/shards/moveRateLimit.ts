@@ -32,7 +32,7 @@ export class MoveRateLimit {
     this.#pendingBytes += bytes;
   }
 
-  /** Subtracts the bytes that have drained since the last call. Returns the rate in bytes per ms. */
+  /** Subtracts the bytes that drained since the last call. Returns the rate in bytes per ms. */
   #drain(): number | undefined {
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - this.#drainedUntilMs;

@@ -73,8 +73,8 @@ export class MoveWindow {
   }
 
   /**
-   * Returns the prefix of the range that fits into one move, and into `bytesMax` if sizes are known.
-   * The prefix has at least one shard, and only one if a limit cannot be measured.
+   * Returns the prefix of the range that fits into one move, and into `bytesMax` if sizes are
+   * known. The prefix has at least one shard, and only one if a limit cannot be measured.
    */
   nextRange({ first, last }: Shards, bytesMax = Number.POSITIVE_INFINITY): Shards {
     const max = Math.floor(Math.min(this.#window, this.#limits.max));

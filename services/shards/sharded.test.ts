@@ -78,7 +78,7 @@ function createGroup(inner: Shardable<Request, unknown, Request, unknown> = new 
     stateMachine: toBytesStateMachine(machine, jsonCodec),
     clock: { ...systemClock(), schedule: () => () => {} },
     lastApplied: () => index,
-    encodeValue: jsonCodec.encode,
+    encodeValue: (value) => jsonCodec.encode(value),
   });
   return {
     machine,
@@ -107,7 +107,7 @@ describe('the wrapped machine', () => {
 
   it('is `this` in the methods of a plain object', () => {
     const inner = {
-      ...(createGroup().machine as unknown as Numbers),
+      ...createGroup().machine,
       due: 0,
       apply({ value }: Request) {
         this.due = value;

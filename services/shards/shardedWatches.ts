@@ -66,7 +66,9 @@ export class ShardedWatches<Q, A> {
       return change();
     } finally {
       this.#deferredAnswers = undefined;
-      for (const watch of [...this.#pending]) this.#settle(watch, answers);
+      // A callback may add watches, which this change does not concern.
+      const affected = [...this.#pending];
+      for (const watch of affected) this.#settle(watch, answers);
     }
   }
 

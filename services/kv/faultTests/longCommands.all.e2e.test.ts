@@ -26,7 +26,7 @@ describe.runIf(inject('triesAll'))('a cluster', () => {
     return Promise.all(words.map(([name, ...args]) => client.call(name, args)));
   }
 
-  it('notices changes behind a pipelined WATCH, before and after it records creations', async () => {
+  it('notices changes behind a pipelined WATCH, from the first missing key on', async () => {
     for (const [name, client] of Object.entries(clients)) {
       const exec = async (lines: readonly string[]) =>
         (await pipelined(client, [...lines, 'MULTI', 'SET n 1', 'EXEC'])).at(-1);

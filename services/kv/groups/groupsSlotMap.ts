@@ -171,8 +171,8 @@ export class GroupsSlotMap implements SlotMap {
     const processAt = (address: string | undefined): SlotProcess | undefined => {
       if (address === undefined || address === this.#ownAddress) return thisProcess;
       if (!this.#isUsable(address, client)) return undefined;
-      const process = { id: ids.get(address)!, address };
-      return liveAddresses.has(address) ? process : { ...process, isFailed: true };
+      const other = { id: ids.get(address)!, address };
+      return liveAddresses.has(address) ? other : { ...other, isFailed: true };
     };
     return sortByGroupName([...routingTable.rangesByGroup()]).map(([name, slots]) => {
       const hostedGroup = this.#hostedGroup(name);
@@ -186,7 +186,7 @@ export class GroupsSlotMap implements SlotMap {
       const leading = processAt(leader === undefined ? undefined : fronts[leader]);
       const first = leading === undefined || leading.isFailed === true ? thisProcess : leading;
       const all = [first, ...Object.values(fronts).flatMap((address) => processAt(address) ?? [])];
-      const processes = [...new Map(all.map((process) => [process.id, process])).values()];
+      const processes = [...new Map(all.map((member) => [member.id, member])).values()];
       return { name, slots, isServed, processes };
     });
   }

@@ -109,7 +109,7 @@ export class RedisConnection implements RedisSession {
   /** Handles a half-close by the client. Its pending requests still get replies. */
   onInputEnd(): void {
     this.#isInputEnded = true;
-    this.guard(() => this.#processRequests())();
+    this.#runGuarded(() => this.#processRequests());
   }
 
   /** Writes the replies that are ready, in request order. */
@@ -131,7 +131,7 @@ export class RedisConnection implements RedisSession {
 
   /** Called when the socket's write buffer has drained. */
   onDrain(): void {
-    this.guard(() => this.#continue())();
+    this.#runGuarded(() => this.#continue());
   }
 
   /**
@@ -194,14 +194,16 @@ export class RedisConnection implements RedisSession {
     };
   }
 
-  guard<A extends readonly unknown[]>(callback: (...args: A) => void): (...args: A) => void {
-    return (...args) => {
-      try {
-        callback(...args);
-      } catch (error) {
-        this.#abort(error);
-      }
-    };
+  guard<A, B>(callback: (first: A, second?: B) => void): (first: A, second?: B) => void {
+    return (first, second) => this.#runGuarded(() => callback(first, second));
+  }
+
+  #runGuarded(run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      this.#abort(error);
+    }
   }
 
   /** Runs requests until no complete one is left. Pauses the socket if a limit is reached. */

@@ -40,7 +40,7 @@ export interface RedisSession {
    * Wraps a callback that a handler passes on. An exception in the callback closes this connection
    * and is logged, instead of reaching the caller.
    */
-  guard<A extends readonly unknown[]>(callback: (...args: A) => void): (...args: A) => void;
+  guard<A, B>(callback: (first: A, second?: B) => void): (first: A, second?: B) => void;
   /** Stops reading, and closes once all pending replies have been sent. */
   end(): void;
 }

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { array, bulkText } from '../protocol/reply.js';
 import { localPort } from './commandPort.contract.js';
 import type { CommandPort } from './commandPort.js';
-import { type SlotGroup, standaloneSlotMap } from './slotMap.js';
+import { standaloneSlotMap } from './slotMap.js';
 import { encodeWords, testFrontEnd } from './testClient.fixture.js';
 
 const fail = (): never => {
@@ -11,7 +11,7 @@ const fail = (): never => {
 };
 
 /** An object that throws as soon as it is read. */
-const poisoned = <T extends object>() => new Proxy({} as T, { get: fail });
+const poisoned = () => new Proxy({}, { get: fail }) as never;
 
 /** A reply that throws after the writer has taken its first element. */
 function poisonedReply(): Uint8Array {
@@ -41,7 +41,7 @@ const cases: Record<string, readonly [command: string, (later: Later) => Partial
   'the callback of the slot map': [
     'CLUSTER SLOTS',
     (later) => ({
-      slots: { ...standaloneSlotMap, groups: (done) => later(() => done(poisoned<SlotGroup[]>())) },
+      slots: { ...standaloneSlotMap, groups: (done) => later(() => done(poisoned())) },
     }),
   ],
   'the writing of a reply': [

@@ -2,8 +2,8 @@
  * Decides whether a WATCH may join the writes before it in the log.
  *
  * Only a query can start a group's record of key creations, which WATCH needs for a missing key
- * (`../server/creationTracking.ts`). So a WATCH goes through the log if that record is on, or if its
- * keys will almost certainly exist. If one is missing after all, it counts as changed.
+ * (`../server/creationTracking.ts`). So a WATCH goes through the log if that record is on, or if
+ * its keys will almost certainly exist. If one is missing after all, it counts as changed.
  */
 import { fieldEnd } from '../protocol/fields.js';
 import { integer } from '../protocol/reply.js';

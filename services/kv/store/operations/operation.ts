@@ -22,7 +22,7 @@ export const versionsPerGroup = 2 ** 45;
 /**
  * Executes a command on a keyspace. It must be deterministic, and must read all its arguments
  * before it changes anything. `version` is the version for written keys; queries get 0. An
- * operation whose work has no small bound returns steps, and the keyspace is its own until they end.
+ * operation whose work has no small bound returns steps, and owns the keyspace until they end.
  */
 export type KvOperation = (
   keyspace: Keyspace,
