@@ -61,7 +61,7 @@ const estimateErrorMs = 20;
 /** An expiry that was due this long before a read of the settled cluster is overdue, in ms. */
 const overdueMs = 1_000;
 /** The limit on search states. A history of this workload normally needs a few hundred. */
-const statesMax = 10_000;
+const statesMax = 3_000;
 
 class Store implements ModelStore {
   readonly state: Map<string, string>;
