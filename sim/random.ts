@@ -29,8 +29,8 @@ let seedSalt = 0;
 
 /**
  * Calls `run`, and meanwhile mixes `salt` into the seed of every draw. The salt is an unsigned
- * 32-bit integer, where 0 keeps the current salt. A salt lets a fork diverge from its original run, although
- * the fork's components keep the original seed.
+ * 32-bit integer, where 0 keeps the current salt. A salt lets a fork diverge from its original run,
+ * although the fork's components keep the original seed.
  */
 export function withSeedSalt<T>(salt: number, run: () => T): T {
   const previousSalt = seedSalt;

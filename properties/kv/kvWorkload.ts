@@ -1,4 +1,4 @@
-/** The clients and the operator of a simulated key-value cluster, and the checks on what they see. */
+/** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';

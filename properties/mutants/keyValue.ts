@@ -18,7 +18,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text'>>>
         file: routerFile,
         find: 'if (!this.#tryDestination(routed)) this.#retryLater(routed, redirect, outcome);',
         replace:
-          'this.#retryLater({ ...routed, request: { ...request, done() {} } }, redirect, outcome); ' +
+          'const copy = { ...routed, request: { ...request, done() {} } }; ' +
+          'this.#retryLater(copy, redirect, outcome); ' +
           'this.#retryLater(routed, redirect, outcome);',
       },
     ],

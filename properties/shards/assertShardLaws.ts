@@ -86,7 +86,7 @@ export function searchShards<C, R, Q = never, A = never>(
 /**
  * Runs {@link searchShards} and returns its result. Throws {@link LawBroken} on a violation.
  * @example
- * assertShardLaws({ stateMachine: accounts, command: fc.record({ account, amount }), query: account });
+ * assertShardLaws({ stateMachine: accounts, command: fc.record({ account, amount }) });
  */
 export function assertShardLaws<C, R, Q = never, A = never>(
   search: ShardSearch<C, R, Q, A>,

@@ -24,7 +24,7 @@ export interface GroupsWatch {
    * makes the survivor the only member. The index of that entry may have been reported before.
    */
   groupLost?(loss: GroupLoss): void;
-  /** The faults have ended, except those that last forever, and every group has had time to heal. */
+  /** The faults have ended, except those that last forever, and every group could heal. */
   faultsEnded?(): void;
   /**
    * Whether the checker is still waiting for work to finish. The fault-free final phase of the run

@@ -192,7 +192,8 @@ function describeOverlap(
       for (const range of ranges) {
         const other = otherRanges.find((candidate) => overlap(range, candidate));
         if (other === undefined) continue;
-        return `${group} and ${otherGroup} both ${verb} shard ${Math.max(range.first, other.first)}`;
+        const shard = Math.max(range.first, other.first);
+        return `${group} and ${otherGroup} both ${verb} shard ${shard}`;
       }
     }
   }
