@@ -53,7 +53,7 @@ export interface RunningProcess {
   readonly random: Random;
   readonly members: readonly ProcessMember[];
   /** Calls `run` as soon as the process can handle input, or never if it has ended. */
-  whenRunning(run: () => void): void;
+  readonly whenRunning: (run: () => void) => void;
   /** Accepts the sockets of clients. Without an argument, stops accepting them. */
   listen(onSocket?: (socket: ServerSocket) => void): void;
 }

@@ -14,7 +14,12 @@ function verdictOf(rows: readonly Row[], options: Partial<KvCheckOptions> = {}):
     const isWatch = (other: KvOperation) =>
       other.connection === connection && other.input!.startsWith('WATCH');
     history.push({
-      ...{ client: connection, connection, called, returned, input, commands },
+      client: connection,
+      connection,
+      called,
+      returned,
+      input,
+      commands,
       kind: commands.some(isWrite) ? 'command' : 'query',
       watches: input.startsWith('MULTI') ? history.filter(isWatch) : [],
       ...(output === undefined ? { outcome: 'unknown' } : { outcome: 'done', output }),

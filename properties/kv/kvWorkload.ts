@@ -97,7 +97,7 @@ export class KvWorkload implements Workload<Pipeline> {
     );
   }
 
-  #onApplied(applied: AppliedInGroup): void {
+  #onApplied(applied: AppliedInGroup): undefined {
     const { group, index, bytes } = applied;
     this.#states.record(applied);
     if (index <= (this.#appliedIndexes.get(group) ?? 0)) return;
@@ -153,7 +153,10 @@ export class KvWorkload implements Workload<Pipeline> {
   ): void {
     const done = (operations: readonly KvOperation[]) => {
       const bad = operations.find((item) => item.outcome !== 'done' || !isGood(item));
-      if (operations.length > 0 && bad === undefined) return void this.#unmetGoals.delete(client);
+      if (operations.length > 0 && bad === undefined) {
+        this.#unmetGoals.delete(client);
+        return;
+      }
       const reply = JSON.stringify(bad?.output) ?? 'no reply';
       this.#unmetGoals.set(client, bad ? `${bad.input} still gets ${reply}` : 'no process listens');
       this.#clients.failOver(client);
@@ -171,7 +174,7 @@ export class KvWorkload implements Workload<Pipeline> {
     };
     const watch: GroupsWatch = {
       sometimes,
-      appliedIn: (applied) => void this.#onApplied(applied),
+      appliedIn: (applied) => this.#onApplied(applied),
       groupLost: (loss) => this.#onLoss(loss),
       ended: () => {
         const ordered = this.linearize();

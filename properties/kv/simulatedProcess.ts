@@ -17,7 +17,7 @@ const firstRedisPort = 7_001;
  */
 export function launchKvProcess(
   running: SiteProcess,
-  { settings, bufferBytes, sliceKeys }: GroupsSchedule<unknown>,
+  { settings, bufferBytes, sliceKeys }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
 ): void {
   const { id, members } = running;

@@ -1,4 +1,6 @@
 /** Mutants of the key-value process: bugs in the shard router, the hosting and the front end. */
+import { benignGroups } from '../../sim/groups/groupsSchedule.js';
+import type { KvSchedule } from '../kv/kvSchedules.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 
@@ -9,7 +11,16 @@ const pipelineFile = 'services/kv/redis/pipeline.ts';
 const serializability = 'Strict Serializability';
 const order = 'Connection Order';
 
-const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text'>>> = {
+const writeAfterWatch: KvSchedule = {
+  ...benignGroups(['main', 'main/2'], 3, 2_000),
+  load: [
+    { at: 1_500, client: 0, command: ['WATCH a'] },
+    { at: 1_550, client: 1, command: ['SET a v1.'] },
+    { at: 1_600, client: 0, command: ['MULTI; INCR n; EXEC'] },
+  ],
+};
+
+const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'pinned'>>> = {
   'routed-twice': {
     bug: 'After a redirect, the router sends a command to the new owner twice.',
     breaks: [serializability],
@@ -48,7 +59,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text'>>>
   },
   'read-not-validated': {
     bug: 'A read across groups ignores that a slot changed after it was read.',
-    breaks: [serializability],
+    breaks: [serializability, order],
     text: [
       {
         file: 'services/kv/groups/crossGroupReads.ts',
@@ -59,7 +70,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text'>>>
   },
   'half-scattered': {
     bug: 'When KEYS or FLUSHALL meets a moved slot, only half of the slots are retried.',
-    breaks: [serializability],
+    breaks: [serializability, order],
     text: [
       {
         file: 'services/kv/groups/scatterGather.ts',
@@ -117,6 +128,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text'>>>
   'watch-forgotten': {
     bug: 'EXEC leaves out the watched keys.',
     breaks: [serializability],
+    pinned: writeAfterWatch as never,
     text: [
       {
         file: 'services/kv/redis/transaction.ts',

@@ -46,7 +46,7 @@ export const largeEntrySightings: Law = {
 };
 
 /** Counts situations between the groups of a run with this schedule. */
-export function clusterSightings(view: ShardView, schedule: GroupsSchedule<unknown>): GroupsLaw {
+export function clusterSightings(view: ShardView, schedule: GroupsSchedule): GroupsLaw {
   const { groups, sites = groups.map((group) => [group]), clockSkewsMs = [] } = schedule;
   const skewOf = (group: string) =>
     clockSkewsMs[groups.indexOf(sites.find((site) => site.includes(group))![0]!)] ?? 0;
@@ -87,6 +87,6 @@ export function clusterSightings(view: ShardView, schedule: GroupsSchedule<unkno
   };
 }
 
-export function hasLastingFault({ windows }: GroupsSchedule<unknown>): boolean {
+export function hasLastingFault({ windows }: GroupsSchedule): boolean {
   return windows.some(({ dur }) => dur >= lastingMs);
 }

@@ -81,7 +81,7 @@ export function listModel<S>(
         return model.answer?.(state, item) ?? state;
       }),
     canonical: (states) =>
-      JSON.stringify(Array.from(states, ([key, state]) => [key, idOf(state)]).sort()),
+      JSON.stringify(Array.from(states, ([key, state]) => `${idOf(state)} ${key}`).sort()),
     footprint: footprintIn(machine),
     isReadOnly: ({ queries }) => queries !== undefined,
   };

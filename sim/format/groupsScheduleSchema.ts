@@ -72,7 +72,7 @@ export function withGroups(base: Schema): Schema {
 }
 
 /** Checks that a schedule refers only to its own groups, and places each of them once. */
-export function validateGroups(schedule: GroupsSchedule<unknown>): ValidationError | undefined {
+export function validateGroups(schedule: GroupsSchedule): ValidationError | undefined {
   const { groups } = schedule;
   const expected = groups.map((_, n) => (n === 0 ? 'main' : `main/${n + 1}`));
   if (groups.join() !== expected.join())

@@ -5,9 +5,10 @@ import type { Schema } from './schema.js';
 
 const countSchema: Schema = { type: 'integer', minimum: 0 };
 const countsSchema: Schema = { type: 'object', additionalProperties: countSchema };
-const { $schema } = scheduleSchema;
+const { $schema, ...clusterSchedule } = scheduleSchema;
+const { $schema: _, ...groupsSchedule } = groupsScheduleSchema;
 const schedule: Schema = {
-  anyOf: [scheduleSchema, groupsScheduleSchema].map(({ $schema: _, ...schema }) => schema),
+  anyOf: [clusterSchedule, groupsSchedule],
 };
 
 /** The schema of the options that define a campaign, which is a series of simulation runs. */

@@ -26,7 +26,7 @@ export interface SiteProcess extends RunningProcess {
 }
 
 export interface SitesOptions {
-  readonly schedule: GroupsSchedule<unknown>;
+  readonly schedule: GroupsSchedule;
   readonly seed: number;
   readonly clock: VirtualClock;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;

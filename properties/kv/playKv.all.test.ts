@@ -1,0 +1,32 @@
+import { describe, expect, it } from 'vitest';
+import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
+import { requiredOfGroups } from '../laws/shards/requiredOfGroups.js';
+import { drawn } from '../search/campaign.js';
+import { triesAll } from '../support/sampling.js';
+import { kvSchedules } from './kvSchedules.js';
+import { filmKv, type KvCase, playKv } from './playKv.js';
+
+const caseOf = (run: number) => drawn(kvSchedules(), 1, run) as KvCase;
+
+describe('the search of the key-value process', () => {
+  it('replays a run from its schedule file, with or without a trace', () => {
+    const testCase = caseOf(0);
+    const run = playKv(testCase);
+    const { run: replayed, servers } = filmKv(
+      parseSchedule(scheduleText(testCase), 'file') as never,
+    );
+    expect(run.violations).toEqual([]);
+    expect(replayed.digest).toBe(run.digest);
+    expect(servers).toContain('g3s1');
+  });
+
+  it.runIf(triesAll)('reaches every required situation, and finds no violation', () => {
+    const missed = new Set(requiredOfGroups);
+    for (let run = 0; run < 200 && missed.size > 0; run++) {
+      const { violations, sometimes } = playKv(caseOf(run));
+      expect(violations, `run ${run}`).toEqual([]);
+      for (const situation of missed) if (sometimes[situation]! > 0) missed.delete(situation);
+    }
+    expect([...missed]).toEqual([]);
+  });
+});

@@ -1,0 +1,27 @@
+/** The situations that a few hundred runs of `simulate --groups` must reach. */
+
+export const requiredOfGroups: readonly string[] = [
+  // faults
+  'a lost group was given up, and its shards got new owners',
+  'a recovered group served again',
+  'the planner left',
+  'shards moved between groups whose clocks differ',
+  'a snapshot was installed, and the log after it was kept',
+  'an entry was larger than a message',
+  'a thrifty cluster went on under a lasting fault',
+
+  // clients
+  'a history was strictly serializable',
+  'every key was read after the faults',
+  'a key expired under a reader',
+  'a command on several slots was done',
+  'a transaction on several slots committed',
+  'a transaction committed after WATCH',
+  'WATCH aborted a transaction',
+  'a key that had never been written was watched',
+  'KEYS listed keys',
+  'SCAN listed keys',
+  'a large value was read',
+  'a cluster-aware client was redirected',
+  'a write had an unknown outcome',
+];
