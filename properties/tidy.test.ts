@@ -254,6 +254,7 @@ describe('time, randomness and I/O', () => {
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
+    'services/replicated/activities/reportActionError.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
     'services/web/platform.ts',
   ]);
