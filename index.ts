@@ -105,7 +105,7 @@ export {
 } from './services/replicated/activities/activity.js';
 export type { ActorConnection } from './services/replicated/changes/followChanges.js';
 export type { InstanceCounts } from './services/replicated/listing/listInstances.js';
-export type { Migrate, OldInstance } from './services/replicated/machineVersions.js';
+export type { Migrate, OldChild, OldInstance } from './services/replicated/machineVersions.js';
 export {
   sendToInstance,
   type UndeliveredEvent,

@@ -331,7 +331,6 @@ describe('spreading an array into a call overflows the stack if it is large, so'
       'actors/transport/tcp/nodeTcpForwardStream.ts: request',
       'actors/transport/tcp/nodeTls.ts: validateOwner',
       'services/nodeCgroupLimits.ts: join',
-      'services/replicated/validation/validateMachine.ts: report',
       'sim/clients/clients.ts: readAnswered',
       'sim/groups/simulatedGroups.ts: request',
       'sim/network/connection.ts: draw',
