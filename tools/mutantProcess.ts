@@ -4,7 +4,6 @@
  * the module loader that substitutes the mutated files.
  */
 import { register } from 'node:module';
-import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import type { MutantSearchOptions } from '../properties/mutants/mutantSearch.js';
 
@@ -22,7 +21,13 @@ async function handleRequest({ id, sources, search }: MutantSearchRequest) {
   const { searchMutant } = await import('../properties/mutants/mutantSearch.js');
   const mutant = allMutants.find((candidate) => candidate.id === id);
   if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
-  return searchMutant(mutant, { ...search, nowMs: () => performance.now() });
+  return searchMutant(mutant, { ...search, nowMs: processorMs });
+}
+
+/** Returns the processor time of this process, so that other load cannot change a verdict. */
+function processorMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1_000;
 }
 
 // Exit if the parent process has ended or disconnected.

@@ -46,6 +46,8 @@ const distFolder = fileURLToPath(new URL('..', import.meta.url));
 const projectFolder = path.dirname(path.resolve(distFolder));
 /** The time that a search process gets for shrinking, in addition to its search budget. */
 const shrinkTimeMs = 120_000;
+/** Budgets are processor time. On a busy machine, a search may take this many times as long. */
+const slowdownMax = 4;
 const testTimeoutMs = 600_000;
 
 /**
@@ -89,9 +91,15 @@ export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   return searchVerdict(mutant, quickLimits);
 }
 
-async function searchVerdict(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
+async function searchVerdict(mutant: Mutant, requested: SearchLimits): Promise<MutantVerdict> {
+  const { msMin = 0, shrinkRunsMax = Number.POSITIVE_INFINITY } = mutant.searchSpace ?? {};
+  const limits = {
+    ...requested,
+    msMax: Math.max(requested.msMax, msMin),
+    shrinkRunsMax: Math.min(requested.shrinkRunsMax, shrinkRunsMax),
+  };
   const request = { id: mutant.id, sources: mutantSources(mutant), search: limits };
-  const timeoutMs = limits.seeds.length * limits.msMax + shrinkTimeMs;
+  const timeoutMs = limits.seeds.length * limits.msMax * slowdownMax + shrinkTimeMs;
   const result = await searchInChildProcess(request, timeoutMs);
   if (typeof result === 'string') return { by: undefined, why: result };
   const { catches, pinned } = result;

@@ -3,6 +3,7 @@
  * no run exercises an invariant, the absence of violations proves nothing. The strings are the keys
  * of the invariants' `sometimes` counters.
  */
+import { requiredOfGroups } from './shards/requiredOfGroups.js';
 
 /** Situations that must occur at least once in any series of a few hundred simulated runs. */
 export const required: readonly string[] = [
@@ -110,5 +111,5 @@ export const manyRuns = 3_000;
 /** Returns the required situations that never occurred in a series of `runs` simulated runs. */
 export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
   const situations = runs < manyRuns ? required : [...required, ...requiredOfLongCampaigns];
-  return situations.filter((situation) => sometimes[situation] === 0);
+  return [...situations, ...requiredOfGroups].filter((situation) => sometimes[situation] === 0);
 }

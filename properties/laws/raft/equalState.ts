@@ -3,8 +3,10 @@
  * (§2). State Machine Safety compares the entries; this invariant compares what the state machines
  * and session tables compute from them.
  */
+import { DeferredResult } from '../../../actors/applying/slicing.js';
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
+import { valueText } from '../../../sim/clients/formatValue.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 export const equalState: Law = {
@@ -34,7 +36,7 @@ class EqualStateWatch implements Watch {
     }
     if (first.server !== server) this.sometimes['an entry was answered by two servers']++;
     if (isSameOutcome(first.outcome, outcome)) return undefined;
-    const [actual, expected] = [outcome, first.outcome].map((result) => JSON.stringify(result));
+    const [actual, expected] = [outcome, first.outcome].map(valueText);
     return `${server} got result ${actual} for entry ${index}, but ${first.server} got ${expected}`;
   }
 
@@ -50,8 +52,16 @@ class EqualStateWatch implements Watch {
   }
 }
 
-/** Whether two outcomes are equal, with a fast path for primitive results. */
+/** Whether two outcomes are equal, with a fast path for primitives and bytes. */
 function isSameOutcome(a: Outcome, b: Outcome): boolean {
   if (a.type === 'done' && b.type === 'done' && a.value === b.value) return a.index === b.index;
+  // A deferred result is computed later, and only where a client waits for it.
+  if ([a, b].some((item) => item.type === 'done' && item.value instanceof DeferredResult))
+    return true;
+  if (a.type === 'done' && b.type === 'done' && a.value instanceof Uint8Array) {
+    const [bytes, other] = [a.value, b.value];
+    const isEqual = other instanceof Uint8Array && bytes.length === other.length;
+    return isEqual && a.index === b.index && bytes.every((byte, n) => byte === other[n]);
+  }
   return JSON.stringify(a) === JSON.stringify(b);
 }
