@@ -104,8 +104,8 @@ export const transactionMutants: readonly Mutant[] = [
     [serializabilityLaw, atomicityLaw],
     {
       file: 'services/shards/shardMover.ts',
-      find: 'if (chunkIndex === 0 && isLocked(this.#move)) {',
-      replace: 'if (chunkIndex < 0) {',
+      find: 'if (isLocked(this.#move)) return',
+      replace: 'if (isLocked === undefined) return',
     },
   ),
   mutant(
