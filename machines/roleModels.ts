@@ -158,7 +158,7 @@ const roles = {
       electionTimeout: askForPreVotes,
       RequestVoteRequest: [
         { ...stepDown, ...answerVoteRequest },
-        { guard: 'grantsVote', target: 'follower', ...answerVoteRequest }, // yields to the candidate
+        { guard: 'grantsVote', target: 'follower', ...answerVoteRequest },
         answerVoteRequest,
       ],
       PreVoteResponse: [
@@ -181,7 +181,8 @@ const roles = {
   leader: model.createStateConfig({
     on: {
       ...everyRole,
-      electionTimeout: { target: 'follower', actions: ['receive', 'forgetLeader'] }, // (thesis §6.2)
+      // Without a quorum, the leader steps down (thesis §6.2).
+      electionTimeout: { target: 'follower', actions: ['receive', 'forgetLeader'] },
       ClientRequest: { actions: ['receive', 'append'] },
       AppendEntriesRequest: [{ guard: 'isNewer', ...follow }, rejectAppend],
       AppendEntriesResponse: [

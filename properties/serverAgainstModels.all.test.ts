@@ -1,4 +1,4 @@
-/** Drives the real server actor along the paths that `@xstate/test` generates from the role models. */
+/** Drives the real server actor along the paths that `@xstate/test` finds in the role models. */
 import { createTestModel } from '@xstate/test';
 import { describe, expect, inject, it } from 'vitest';
 import { createTestModel as createGraphModel } from 'xstate/graph';

@@ -24,8 +24,8 @@
  *
  * Limits: exploration stops at `limit` states, so a machine with an unbounded context needs
  * `abstract`. Only the first state with a given abstraction is explored further. Invoked actors
- * other than machines do not run: the test supplies their results. Events are sent one at a time, so
- * races inside the SUT are not explored.
+ * other than machines do not run: the test supplies their results. Events are sent one at a time,
+ * so races inside the SUT are not explored.
  *
  * This folder also holds `createTestCluster`, a deterministic cluster that can serve as the SUT,
  * and the contract suites for the pluggable interfaces (contracts/).

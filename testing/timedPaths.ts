@@ -6,6 +6,7 @@
  * next timer, or else waits longer than any delay, which shows a timer that was not cancelled.
  */
 import type { AnyStateMachine, EventObject } from 'xstate';
+import { afterEventType } from '../machines/xstateInternals.js';
 import type { PathStep } from './explore.js';
 import type { Model, ModelState } from './model.js';
 import { PathFailed } from './pathFailed.js';
@@ -34,7 +35,7 @@ export interface TimedMove {
  * The event that only lets time pass. Its type is that of a timer, so a system that advances its
  * clock for timer events needs no code for it.
  */
-const waitEvent: EventObject = { type: 'xstate.after.0.wait' };
+const waitEvent: EventObject = { type: afterEventType('wait', 0) };
 
 /** Replays `moves` with waits between them. Returns the states that the machine went through. */
 export async function replayTimed(

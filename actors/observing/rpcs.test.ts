@@ -91,7 +91,7 @@ describe('the RPC streams of a server', () => {
     });
   });
 
-  it('show a replication round: the entry, its acknowledgement, and the new commit index', async () => {
+  it('show a replication round: entry, acknowledgement and new commit index', async () => {
     const { scheduler, servers, runFor } = await marbleCluster();
     scheduler.run(({ expectObservable }) => {
       runFor(320);

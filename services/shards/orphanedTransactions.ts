@@ -75,7 +75,8 @@ function finishOrphan(options: OrphansOptions, lock: PlacedLock, done: () => voi
   const holders = laterGroups.filter((name) => holdsLocksOf(statuses.get(name), lock));
   const finish = (isCommitted: boolean) => {
     const outcome = isCommitted ? 'commits' : 'aborts';
-    log(`transaction ${transaction} of ${from} was interrupted; it ${outcome} in ${holders.join()}`);
+    const result = `it ${outcome} in ${holders.join()}`;
+    log(`transaction ${transaction} of ${from} was interrupted; ${result}`);
     askGroups(
       holders,
       (name, onEnded) => peers.endTransaction(name, end(isCommitted), onEnded),

@@ -10,10 +10,16 @@ import {
   type Shards,
   subtractRange,
 } from '../shardable/shardRanges.js';
-import type { ShardStatus } from './shardStatus.js';
+import type { GroupRecovery } from './identityRecords.js';
+import type { OpenMove } from './openMove.js';
 
 /** What a group reports while moves are paused. */
-export type OwnershipReport = Pick<ShardStatus, 'owned' | 'open' | 'recovery' | 'nextMove'>;
+export interface OwnershipReport {
+  readonly owned: readonly Shards[];
+  readonly open: readonly OpenMove[];
+  readonly recovery?: GroupRecovery | undefined;
+  readonly nextMove?: number | undefined;
+}
 
 /** The record of a reconciliation in the plan. It also tells the operator what was lost. */
 export interface Reconciliation {

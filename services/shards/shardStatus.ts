@@ -2,17 +2,11 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder } from '../transactions/lockTable.js';
-import type { GroupIdentity, GroupRecovery } from './groupIdentity.js';
+import type { GroupIdentity, GroupRecovery } from './identityRecords.js';
+import type { OpenMove } from './openMove.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 
-/** A move that the source group has begun and not yet ended. */
-export interface OpenMove extends Shards {
-  /** The move id: the index of its `begin` entry in the source's log. */
-  readonly move: number;
-  /** When the move began, in log time (ms since 1970). */
-  readonly at: number;
-  readonly to: string;
-}
+export type { OpenMove };
 
 export interface ShardStatus {
   /** The shards that the group owns, including those that are migrating away. */

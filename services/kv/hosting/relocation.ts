@@ -124,7 +124,7 @@ class Relocation {
   }
 
   begin(names: readonly string[]): void {
-    const fetch = (name: string, done: (found: FoundGroup | undefined) => void) =>
+    const describeGroup = (name: string, done: (found: FoundGroup | undefined) => void) =>
       this.#peers.status(name, (status) =>
         this.#targets.clientOf(name).members((report: MembersReport | undefined) => {
           done(status && report && { status, servers: voterAddressesIn(report) });
@@ -133,7 +133,7 @@ class Relocation {
     askGroups<FoundGroup | undefined>(
       names,
       (name, done) =>
-        fetch(
+        describeGroup(
           name,
           withTimeout<FoundGroup | undefined>(
             this.#access.clock,
