@@ -6,13 +6,15 @@
  *
  * Parts:
  * - This file reads a chart from a machine. `names.ts` formats events, guards and actions.
- * - `partOf.ts`, `withActive.ts` and `withCoverage.ts` transform a chart: they cut it to one
- *   top-level state, or mark active states and transition counts.
+ * - `partOf.ts`, `subtree.ts` and the `with...` files transform a chart: they cut it down, or mark
+ *   active states, transition counts and instance counts.
  * - `formats/` writes Mermaid, DOT, PlantUML, SCXML and JSON. `descriptions.ts` has the text that
  *   the formats share.
  * - `drawing/` writes SVG. `stateBoxLayout.ts` sizes each state's table, and `edges.ts` merges
- * transitions into arrows. `layeredLayout.ts` places them with ELK's layered (Sugiyama) algorithm,
- * or `rowLayout.ts` in one row for an overview. `svg.ts` renders the result.
+ *   transitions into arrows. `layeredLayout.ts` places them with ELK's layered algorithm,
+ *   `compactLayout.ts` does so state by state for a large chart, and `rowLayout.ts` in one row for
+ *   an overview. `svg.ts` renders the result.
+ * - `page/` puts the SVG into an HTML page, with a script to explore it.
  *
  * Invariants:
  * - Output is deterministic: the same chart gives the same bytes.
@@ -25,7 +27,12 @@
  * charts, whose layouts ship in `drawing/ownLayouts.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
-import { type TransitionDefinition, transitionsByEvent } from '../machines/xstateInternals.js';
+import {
+  implementationsOf,
+  invokedSources,
+  type TransitionDefinition,
+  transitionsByEvent,
+} from '../machines/xstateInternals.js';
 import {
   actionName,
   conditionOf,
@@ -103,14 +110,25 @@ export interface ChartState {
   readonly states: readonly ChartState[];
   /** True if the state is marked as active. */
   readonly isActive?: boolean;
+  /** True for the root of a machine that the parent state invokes. */
+  readonly isInvoked?: boolean;
+  /** The number of instances in this state, if the chart has such counts. */
+  readonly instances?: number;
+  /** The number of descendants that `withDepth` has left out. */
+  readonly hiddenStates?: number;
 }
 
 /** A statechart as plain values, represented by its root state. */
 export type Chart = ChartState;
 
+export interface ChartOptions {
+  /** Whether each invoked machine appears inside the state that invokes it (default false). */
+  readonly children?: boolean | undefined;
+}
+
 /** Converts any XState 5 machine to a chart. Anonymous functions appear as `(unnamed)`. */
-export function chartOf(machine: AnyStateMachine): Chart {
-  return stateOf(machine.root);
+export function chartOf(machine: AnyStateMachine, options?: ChartOptions): Chart {
+  return stateOf(machine.root, options?.children === true ? [machine] : undefined);
 }
 
 /** Returns a state and all its descendants, in source order. */
@@ -118,7 +136,8 @@ export function statesOf(state: ChartState): readonly ChartState[] {
   return [state, ...state.states.flatMap(statesOf)];
 }
 
-function stateOf(node: AnyStateNode): ChartState {
+/** `invokers` lists the machines around this state, or is undefined if children are not drawn. */
+function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | undefined): ChartState {
   return {
     id: node.id,
     name: node.key,
@@ -137,7 +156,50 @@ function stateOf(node: AnyStateNode): ChartState {
         transitionOf(node, transition, i),
       ),
     ),
-    states: Object.values(node.states).map(stateOf),
+    states: [
+      ...Object.values(node.states).map((child) => stateOf(child, invokers)),
+      ...(invokers === undefined ? [] : invokedCharts(node, invokers)),
+    ],
+  };
+}
+
+/** Returns the charts of the machines that a state invokes. A recursive machine is drawn once. */
+function invokedCharts(
+  node: AnyStateNode,
+  invokers: readonly AnyStateMachine[],
+): readonly ChartState[] {
+  const { actors } = implementationsOf(invokers.at(-1)!);
+  return invokedSources(node).flatMap((source, index) => {
+    const logic = (typeof source === 'string' ? actors[source] : source) as
+      | AnyStateMachine
+      | undefined;
+    if (logic?.root === undefined || invokers.includes(logic)) return [];
+    const name = typeof source === 'string' ? source : logic.id;
+    const chart = stateOf(logic.root, [...invokers, logic]);
+    return {
+      ...prefixed(chart, `${node.id}.invoke${index}.`, `${name} > `),
+      name,
+      isInvoked: true,
+    };
+  });
+}
+
+/** Makes the ids of an invoked chart unique, and names its transitions as generated tests do. */
+function prefixed(state: ChartState, idPrefix: string, linePrefix: string): ChartState {
+  const retarget = <T extends ChartBeginning>(transition: T): T => ({
+    ...transition,
+    targets: transition.targets.map((id) => idPrefix + id),
+  });
+  return {
+    ...state,
+    id: idPrefix + state.id,
+    initial: state.initial && retarget(state.initial),
+    transitions: state.transitions.map((transition) => ({
+      ...retarget(transition),
+      line: linePrefix + transition.line,
+      type: transition.type.replace(/^xstate\.done\.state\./u, (start) => start + idPrefix),
+    })),
+    states: state.states.map((child) => prefixed(child, idPrefix, linePrefix)),
   };
 }
 

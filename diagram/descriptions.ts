@@ -1,5 +1,6 @@
 /** Builds the text that all formats share: properties of states and labels of transitions. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
+import { withoutControls } from './escaping.js';
 
 /** A property of a state: its label, such as `entry`, and its values. */
 export interface StateProperty {
@@ -9,16 +10,37 @@ export interface StateProperty {
   readonly isAction: boolean;
 }
 
-/** Returns the description, history, tags, meta, actions, invocations and output of a state. */
+/** The standard symbols of history states. */
+export const historySymbols = { shallow: 'Ⓗ', deep: 'Ⓗ*' } as const;
+
+/** Returns a state's name, with the symbol of a history state or the note that it is invoked. */
+export function titleOf({ name, history, isInvoked }: ChartState): string {
+  if (history !== undefined) return `${historySymbols[history]} ${name}`;
+  return isInvoked === true ? `${name} (invoked)` : name;
+}
+
+/** Returns the words that follow a state's name in a picture. */
+export function kindsOf({ type, isInvoked }: ChartState): readonly string[] {
+  return [...(isInvoked === true ? ['invoked'] : []), ...(type === 'parallel' ? ['parallel'] : [])];
+}
+
+/** Splits a description into its lines, without the indentation that a template literal has. */
+export function descriptionLines(description: string | undefined): readonly string[] {
+  const text = description?.trim() ?? '';
+  return text === ''
+    ? []
+    : text.split(/\r\n|[\n\r\p{Zl}\p{Zp}]/u).map((line) => withoutControls(line.trim()));
+}
+
+/** Returns the hidden children, tags, meta, actions, invocations and output of a state. */
 export function propertiesOf(state: ChartState): readonly StateProperty[] {
-  const { description, tags, meta, output, history, entry, exit, invokes } = state;
+  const { hiddenStates, tags, meta, output, entry, exit, invokes } = state;
   const textProperty = (label: string, text: string | undefined): StateProperty[] =>
     text === undefined ? [] : [{ label, texts: [text], isAction: false }];
   const actionProperty = (label: string, texts: readonly string[]): StateProperty[] =>
     texts.length === 0 ? [] : [{ label, texts, isAction: true }];
   return [
-    ...textProperty('about', description),
-    ...textProperty('history', history),
+    ...textProperty('inside', hiddenStates === undefined ? undefined : statesText(hiddenStates)),
     ...textProperty('tags', tags.length === 0 ? undefined : tags.join(', ')),
     ...textProperty('meta', meta),
     ...actionProperty('entry', entry),
@@ -36,32 +58,45 @@ export function propertiesOf(state: ChartState): readonly StateProperty[] {
  * properties or transitions of its own, or if it is not a compound state.
  */
 export function hasFrame(chart: Chart): boolean {
-  return chart.type !== 'compound' || propertiesOf(chart).length + chart.transitions.length > 0;
+  const { type, description, transitions } = chart;
+  const contents = [descriptionLines(description), propertiesOf(chart), transitions];
+  return type !== 'compound' || contents.some(({ length }) => length > 0);
 }
 
-/** Formats the properties and internal transitions of a state, one per line. */
+function statesText(count: number): string {
+  return count === 1 ? '1 state' : `${count} states`;
+}
+
+/** Formats a state's description, properties and internal transitions, as single lines. */
 export function stateLines(state: ChartState): readonly string[] {
   const internalTransitions = state.transitions.filter(({ isInternal }) => isInternal);
   return [
-    ...propertiesOf(state).map(({ label, texts }) => `${label} / ${texts.join(', ')}`),
-    ...internalTransitions.flatMap((transition) => transitionTexts([transition])),
+    ...descriptionLines(state.description),
+    ...(state.instances === undefined ? [] : [`instances / ${state.instances}`]),
+    ...propertiesOf(state).map(({ label, texts }) =>
+      withoutControls(`${label} / ${texts.join(', ')}`),
+    ),
+    ...internalTransitions.flatMap((transition) => transitionTexts([transition])[0]!.split('\n')),
   ];
 }
 
-/** Formats `event [guard] / actions (notes)`. Transitions that differ only by event are merged. */
+/**
+ * Formats `event [guard] / actions (notes)`. Transitions that differ only by event are merged. The
+ * only line breaks in a text are those of a description.
+ */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {
     const { event, guard, rules, taken } = transition;
     const notes = [...notesOf(transition), ...(taken === undefined ? [] : [longTakenText(taken)])];
     const suffix = [
-      guard === undefined ? '' : ` [${guard}]`,
-      rules.length === 0 ? '' : ` / ${rules.join(', ')}`,
+      guard === undefined ? '' : withoutControls(` [${guard}]`),
+      rules.length === 0 ? '' : withoutControls(` / ${rules.join(', ')}`),
       notes.length === 0 ? '' : ` (${notes.join('; ')})`,
     ].join('');
     eventsBySuffix.set(suffix, [...(eventsBySuffix.get(suffix) ?? []), event]);
   }
-  return [...eventsBySuffix].map(([suffix, names]) => names.join(', ') + suffix);
+  return [...eventsBySuffix].map(([suffix, names]) => withoutControls(names.join(', ')) + suffix);
 }
 
 /** Returns the annotations of a transition: its flags, description and meta. */
@@ -74,7 +109,7 @@ export function notesOf({
   return [
     ...(isForbidden ? ['forbidden'] : []),
     ...(reenters ? ['reenter'] : []),
-    ...(description === undefined ? [] : [description]),
+    ...(description === undefined ? [] : [descriptionLines(description).join('\n')]),
     ...(meta === undefined ? [] : [`meta ${meta}`]),
   ];
 }

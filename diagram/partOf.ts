@@ -55,7 +55,7 @@ function retargetState(
   return { ...state, transitions: state.transitions.map(retarget) };
 }
 
-function asFinalState({ id, name, isActive }: ChartState): ChartState {
+export function asFinalState({ id, name, isActive }: ChartState): ChartState {
   return {
     id,
     name,

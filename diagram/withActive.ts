@@ -18,7 +18,8 @@ export function withActive(chart: Chart, names: readonly string[]): Chart {
   return markActive(chart);
 }
 
-function findState(chart: Chart, name: string): ChartState {
+/** Returns the state whose id is `name` or ends with it. Throws like `withActive`. */
+export function findState(chart: Chart, name: string): ChartState {
   const states = statesOf(chart);
   const exact = states.find(({ id }) => id === name || id === `${chart.id}.${name}`);
   if (exact !== undefined) return exact;

@@ -6,6 +6,7 @@
 export {
   type Chart,
   type ChartBeginning,
+  type ChartOptions,
   type ChartState,
   type ChartTransition,
   chartOf,
@@ -18,6 +19,9 @@ export { toJson } from '../diagram/formats/toJson.js';
 export { toMermaid } from '../diagram/formats/toMermaid.js';
 export { toPlantUml } from '../diagram/formats/toPlantUml.js';
 export { toScxml } from '../diagram/formats/toScxml.js';
+export { toHtml } from '../diagram/page/toHtml.js';
 export { partOf } from '../diagram/partOf.js';
+export { subtreeOf, withDepth } from '../diagram/subtree.js';
 export { withActive } from '../diagram/withActive.js';
 export { type Coverage, withCoverage, withUntaken } from '../diagram/withCoverage.js';
+export { type InstancesByState, withInstances } from '../diagram/withInstances.js';

@@ -35,18 +35,20 @@ beforeEach(() => {
   workplace = new TempWorkspace();
   mkdirSync(pathOf('cli'));
   mkdirSync(pathOf('node_modules'));
-  for (const name of ['cli/raftchart.js', 'tools/buildCheckout.js', 'sim/page/browser']) {
+  const pages = ['sim/page/browser', 'diagram/page/browser'];
+  for (const name of ['cli/raftchart.js', 'tools/buildCheckout.js', ...pages]) {
     cpSync(path.join(root, name), pathOf(name), { recursive: true });
   }
   const pageParts = readFileSync(path.join(root, 'tools/pageParts.ts'), 'utf8');
   // Skip type checking, because loading Node's types would dominate the test's time.
   writeFileSync(pathOf('tools/pageParts.ts'), `// @ts-nocheck\n${pageParts}`);
-  writeFileSync(pathOf('sim/page/toHtml.ts'), 'export const toHtml = true;\n');
+  for (const page of pages)
+    writeFileSync(pathOf(`${page}/../toHtml.ts`), 'export const toHtml = true;\n');
   symlinkSync(path.join(root, 'node_modules/typescript'), pathOf('node_modules/typescript'));
   writeFileSync(pathOf('package.json'), '{ "type": "module" }');
   writeFileSync(
     pathOf('tsconfig.build.json'),
-    JSON.stringify({ compilerOptions, include: ['cli', 'tools', 'sim'] }),
+    JSON.stringify({ compilerOptions, include: ['cli', 'tools', 'sim', 'diagram'] }),
   );
   writeFileSync(
     pathOf('cli/main.ts'),

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -15,10 +15,11 @@ const styleNames = browserFiles.filter((name) => name.endsWith('.css'));
 function bundle(contentOf: (name: string) => string): { pageScript: string; pageStyle: string } {
   const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
+  mkdirSync(path.join(folder, 'sim/page/browser'), { recursive: true });
   for (const name of [...scriptNames, ...styleNames]) {
-    writeFileSync(path.join(folder, name), contentOf(name));
+    writeFileSync(path.join(folder, 'sim/page/browser', name), contentOf(name));
   }
-  const declarations = pageParts(folder).replaceAll(/^export /gmu, '');
+  const declarations = pageParts(folder, 'sim/page').replaceAll(/^export /gmu, '');
   return runInNewContext(`${declarations}; ({ pageScript, pageStyle })`);
 }
 

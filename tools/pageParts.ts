@@ -1,10 +1,10 @@
 /**
- * Generates `sim/page/pageParts.js`, which holds the run page's browser code (`sim/page/browser`)
+ * Generates each page's `pageParts.js`, which holds the browser code of its `browser` folder
  * as strings. The code cannot be read at run time, because pages are also generated without file
  * access. `Function.toString` would not work either, because the library may be minified in a
  * bundle.
  *
- * When this file runs as a script, it writes the module into the `dist` folder that contains the
+ * When this file runs as a script, it writes the modules into the `dist` folder that contains the
  * script. That is the last step of a build.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -12,33 +12,29 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-/** The browser scripts, in dependency order: each comes after those that it needs at load time. */
-const scriptFiles = [
-  'elements',
-  'runModel',
-  'viewport',
-  'layout',
-  'drawLanes',
-  'drawArrows',
-  'drawRun',
-  'drawMap',
-  'panel',
-  'search',
-  'keys',
-  'pointers',
-  'page',
-].map((name) => `${name}.js`);
+/** Each page's files. A script comes after those that it needs at load time. */
+const filesByPage: Readonly<Record<string, readonly string[]>> = {
+  'sim/page': [
+    ['elements', 'runModel', 'viewport', 'layout', 'drawLanes', 'drawArrows', 'drawRun', 'drawMap'],
+    ['panel', 'search', 'keys', 'pointers', 'page', 'page.css', 'panel.css'],
+  ].flat(),
+  'diagram/page': ['stepper', 'folding', 'panZoom', 'page', 'page.css'],
+};
 
-const styleFiles = ['page', 'panel'].map((name) => `${name}.css`);
+function filesOf(project: string, page: string): readonly string[] {
+  const fileName = (name: string) => (name.endsWith('.css') ? name : `${name}.js`);
+  return filesByPage[page]!.map((name) => path.join(project, page, 'browser', fileName(name)));
+}
 
-/** Returns the source of the module, built from the files in the folder `browser`. */
-export function pageParts(browser: string): string {
-  const read = (name: string) => readFileSync(path.join(browser, name), 'utf8');
-  const script = scriptFiles.map((name) => stripModuleSyntax(read(name))).join('\n');
-  const style = styleFiles.map(read).join('\n');
+/** Returns the source of a page's module. */
+export function pageParts(project: string, page: string): string {
+  const texts = (extension: string) =>
+    filesOf(project, page).flatMap((file) =>
+      file.endsWith(extension) ? readFileSync(file, 'utf8') : [],
+    );
   return [
-    `export const pageScript = ${JSON.stringify(script)};`,
-    `export const pageStyle = ${JSON.stringify(style)};`,
+    `export const pageScript = ${JSON.stringify(texts('.js').map(stripModuleSyntax).join('\n'))};`,
+    `export const pageStyle = ${JSON.stringify(texts('.css').join('\n'))};`,
     '',
   ].join('\n');
 }
@@ -50,25 +46,27 @@ function stripModuleSyntax(code: string): string {
 
 /** A Vite plugin that provides `pageParts.js` to tests, because that module has no source file. */
 export function pagePartsPlugin(project: string) {
-  const page = path.join(project, 'sim', 'page');
-  const browser = path.join(page, 'browser');
-  const module = path.join(page, 'pageParts.js');
+  const pagesByModule = new Map(
+    Object.keys(filesByPage).map((page) => [path.join(project, page, 'pageParts.js'), page]),
+  );
   return {
     name: 'page-parts',
     enforce: 'pre' as const,
-    resolveId: (name: string, importer: string | undefined) =>
-      path.resolve(importer ?? '', '..', name) === module ? module : undefined,
+    resolveId(name: string, importer: string | undefined): string | undefined {
+      const module = path.resolve(importer ?? '', '..', name);
+      return pagesByModule.has(module) ? module : undefined;
+    },
     load(this: { addWatchFile(file: string): void }, name: string): string | undefined {
-      if (name !== module) return undefined;
-      for (const file of [...scriptFiles, ...styleFiles])
-        this.addWatchFile(path.join(browser, file));
-      return pageParts(browser);
+      const page = pagesByModule.get(name);
+      if (page === undefined) return undefined;
+      for (const file of filesOf(project, page)) this.addWatchFile(file);
+      return pageParts(project, page);
     },
   };
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const dist = fileURLToPath(new URL('..', import.meta.url));
-  const browser = path.join(dist, '..', 'sim', 'page', 'browser');
-  writeFileSync(path.join(dist, 'sim', 'page', 'pageParts.js'), pageParts(browser));
+  for (const page of Object.keys(filesByPage))
+    writeFileSync(path.join(dist, page, 'pageParts.js'), pageParts(path.dirname(dist), page));
 }

@@ -8,12 +8,15 @@ import type { Theme } from '../../diagram/drawing/theme.js';
 import { toOverviewSvg, toSvg } from '../../diagram/drawing/toSvg.js';
 import { toDot } from '../../diagram/formats/toDot.js';
 import { toJson } from '../../diagram/formats/toJson.js';
-import { toMermaid } from '../../diagram/formats/toMermaid.js';
+import { mermaidSizeProblem, toMermaid } from '../../diagram/formats/toMermaid.js';
 import { toPlantUml } from '../../diagram/formats/toPlantUml.js';
 import { toScxml } from '../../diagram/formats/toScxml.js';
+import { toHtml } from '../../diagram/page/toHtml.js';
 import { partOf } from '../../diagram/partOf.js';
+import { subtreeOf, withDepth } from '../../diagram/subtree.js';
 import { withActive } from '../../diagram/withActive.js';
 import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCoverage.js';
+import { type InstancesByState, withInstances } from '../../diagram/withInstances.js';
 import { BadInput, parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
@@ -28,6 +31,14 @@ export interface DiagramOptions {
   readonly format?: DiagramFormat;
   /** The name of a top-level state. If set, only that state is drawn. */
   readonly role?: string;
+  /** The id of a state, or a suffix of it. Only that state and its descendants are drawn. */
+  readonly state?: string;
+  /** The number of levels of states to draw. */
+  readonly depth?: number;
+  /** Whether invoked machines are drawn. */
+  readonly children?: boolean;
+  /** The path of a file with counts of instances by state. */
+  readonly instances?: string;
   /** The names of the states to mark as active. */
   readonly active?: readonly string[];
   /** The path of a file with transition coverage. */
@@ -44,7 +55,18 @@ const writers: Readonly<Record<DiagramFormat, FormatWriter>> = {
     const options = { theme, ...(title !== undefined && { title }) };
     return isOverview ? toOverviewSvg(chart, options) : toSvg(chart, options);
   },
-  mermaid: toMermaid,
+  html: (chart, { title }, theme) =>
+    toHtml(chart, { theme, ...(title !== undefined && { title }) }),
+  mermaid(chart) {
+    const text = toMermaid(chart);
+    const problem = mermaidSizeProblem(chart, text);
+    const remedy = 'draw a part with --depth or --state, or use --format html';
+    if (problem !== undefined)
+      process.stderr.write(
+        `raftchart: ${chart.id} is too large for Mermaid: ${problem}; ${remedy}\n`,
+      );
+    return text;
+  },
   dot: toDot,
   json: toJson,
   scxml: toScxml,
@@ -54,6 +76,8 @@ const writers: Readonly<Record<DiagramFormat, FormatWriter>> = {
 /** The format for each file extension. */
 const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
   '.svg': 'svg',
+  '.html': 'html',
+  '.htm': 'html',
   '.mmd': 'mermaid',
   '.mermaid': 'mermaid',
   '.dot': 'dot',
@@ -68,7 +92,7 @@ const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
 export async function diagram(name: string, options: DiagramOptions): Promise<void> {
   const { out, theme, role } = options;
   const format = options.format ?? formatOf(out);
-  const source = await diagramSource(name);
+  const source = await diagramSource(name, options);
   if (source.isOverview && format !== 'svg') {
     throw badInput(`${name}: available only as --format svg; use server for other formats`);
   }
@@ -83,19 +107,15 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
 }
 
-function transformedChart(
-  source: DiagramSource,
-  { role, active, coverage }: DiagramOptions,
-): Chart {
-  const chartWithCoverage =
-    coverage === undefined ? source.chart : withCoverageFile(source, coverage);
-  const selectedPart =
-    role === undefined
-      ? chartWithCoverage
-      : withOptionErrors('--role', () => partOf(chartWithCoverage, role));
-  return active === undefined
-    ? selectedPart
-    : withOptionErrors('--active', () => withActive(selectedPart, active));
+function transformedChart(source: DiagramSource, options: DiagramOptions): Chart {
+  const { role, state, depth, active, coverage, instances } = options;
+  let chart = coverage === undefined ? source.chart : withCoverageFile(source, coverage);
+  if (instances !== undefined) chart = withInstancesFile(chart, instances);
+  if (role !== undefined) chart = withOptionErrors('--role', () => partOf(chart, role));
+  if (state !== undefined) chart = withOptionErrors('--state', () => subtreeOf(chart, state));
+  if (active !== undefined) chart = withOptionErrors('--active', () => withActive(chart, active));
+  // The levels of a subtree are counted from its own root.
+  return depth === undefined ? chart : withDepth(chart, depth + Number(state !== undefined));
 }
 
 /** Calls `transform`, and reports an unknown state name as bad input for `option`. */
@@ -129,6 +149,24 @@ const countsSchema: Schema = {
   type: 'object',
   additionalProperties: { type: 'integer', minimum: 0 },
 };
+
+const instancesSchema: Schema = {
+  type: 'object',
+  properties: { byState: countsSchema },
+  required: ['byState'],
+};
+
+/** Annotates a chart with the result of `counts` in `file`. Throws a usage error for bad input. */
+function withInstancesFile(chart: Chart, file: string): Chart {
+  const text = inputText(file);
+  const counts = parseInput(() =>
+    parseJson(text, instancesSchema, inputName(file)),
+  ) as InstancesByState;
+  const counted = withInstances(chart, counts);
+  const hasCounts = Object.values(counts.byState).some((count) => count > 0);
+  if (!hasCounts || statesOf(counted).some(({ instances = 0 }) => instances > 0)) return counted;
+  throw badInput(`${inputName(file)}: no state of ${chart.id} is listed in byState`);
+}
 
 /**
  * Annotates a chart with the coverage in `file`. The file holds either the output of `simulate

@@ -1,6 +1,14 @@
 /** The names of formats and built-in charts. The CLI shows them without loading diagram code. */
 
-export const diagramFormats = ['svg', 'mermaid', 'dot', 'json', 'scxml', 'plantuml'] as const;
+export const diagramFormats = [
+  'svg',
+  'html',
+  'mermaid',
+  'dot',
+  'json',
+  'scxml',
+  'plantuml',
+] as const;
 
 export type DiagramFormat = (typeof diagramFormats)[number];
 

@@ -2,7 +2,12 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
+import {
+  type AnyStateMachine,
+  type Chart,
+  type ChartOptions,
+  chartOf,
+} from '../../diagram/chart.js';
 import { nearestName } from '../../diagram/nearestName.js';
 import { importModule } from '../../services/mapReduce/loading/nodeImportModule.js';
 import { describeLoadError } from '../../services/mapReduce/loading/nodeLoadError.js';
@@ -26,12 +31,15 @@ const modulePattern = /\.([cm]?[jt]s)$/iu;
  * Loads the chart that `source` names: a built-in chart, a module path (`FILE`), or one export of a
  * module (`FILE#name`). Throws a usage error for bad input.
  */
-export async function diagramSource(source: string): Promise<DiagramSource> {
+export async function diagramSource(
+  source: string,
+  options: ChartOptions = {},
+): Promise<DiagramSource> {
   if (Object.hasOwn(ownCharts, source)) return ownCharts[source as OwnChartName];
   const [, file = source, name] = /^(.+?)#([^#]*)$/u.exec(source) ?? [];
   if (!existsSync(file) && !modulePattern.test(file)) throw unknownNameError(source);
   const machine = selectMachine(await loadExports(file), file, name);
-  return { chart: chartOf(machine), isSimulated: false };
+  return { chart: chartOf(machine, options), isSimulated: false };
 }
 
 /** Creates a usage error with the exit code for bad input. */

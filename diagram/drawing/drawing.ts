@@ -38,9 +38,9 @@ export interface PlacedState {
   readonly state: ChartState;
   /**
    * The CSS class of the box: a state in an overview (`step`), a leaf state, a state with children
-   * (`around`), or a final state (`end`).
+   * (`around`), a final or history state (`end`), or a stand-in for the state around it.
    */
-  readonly kind: 'step' | 'state' | 'around' | 'end';
+  readonly kind: 'step' | 'state' | 'around' | 'end' | 'connector';
   /** Whether the state is a region, which means a child of a parallel state. */
   readonly isRegion?: boolean;
   readonly box: Box;
@@ -79,6 +79,9 @@ export interface Drawing {
 export const nameFontSize = 16;
 export const textFontSize = 11.5;
 export const lineHeight = 17;
+
+/** The distance of a history state's circle from the left and top of its box. */
+export const historyCentre = 16;
 
 /** The number of characters at which an edge label wraps. */
 export const labelLengthMax = 46;

@@ -4,7 +4,7 @@
  * if this package has no precomputed layout for the chart.
  */
 
-import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
+import type { ELK, ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame } from '../descriptions.js';
 import {
@@ -13,6 +13,7 @@ import {
   type Drawing,
   labelLengthMax,
   lineHeight,
+  type PlacedState,
   type Point,
   textFontSize,
 } from './drawing.js';
@@ -21,9 +22,9 @@ import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packed
 import { cardOf } from './stateBoxLayout.js';
 import { type TextLine, widthOfAll, wrap } from './textLayout.js';
 
-const dotSize = 10;
+export const dotSize = 10;
 const dotIdPrefix = 'start of ';
-const margin = 14;
+export const margin = 14;
 /**
  * An offset that is added to the position of a state outside the main path, so that the state sorts
  * after its siblings on that path. The main path consists of the emphasized edges from each state
@@ -57,7 +58,7 @@ const compactOptions = {
 };
 
 /** An edge to lay out, with its label. `from` is the id of a state or of an initial dot. */
-interface EdgeToPlace {
+export interface EdgeToPlace {
   readonly from: string;
   readonly to: string;
   readonly lines: readonly TextLine[];
@@ -82,9 +83,12 @@ export async function computeLayout(chart: Chart): Promise<readonly [string, Pac
   return [layoutKey(graph), await runElk(graph)];
 }
 
-async function runElk(graph: ElkNode): Promise<PackedLayout> {
-  const Elk = await loadElk();
-  return packLayout(await new Elk().layout<ElkNode>(graph));
+/** The layout engine. Creating it takes longer than a small layout, so it is shared. */
+let elk: ELK | undefined;
+
+export async function runElk(graph: ElkNode): Promise<PackedLayout> {
+  elk ??= new (await loadElk())();
+  return packLayout(await elk.layout<ElkNode>(graph));
 }
 
 async function loadElk() {
@@ -218,20 +222,20 @@ function startBelowCard(
 }
 
 /** Returns the regions of a parallel state, without history states; empty for other states. */
-function regionsOf({ type, states }: ChartState): readonly ChartState[] {
+export function regionsOf({ type, states }: ChartState): readonly ChartState[] {
   return type === 'parallel' ? states.filter((child) => child.type !== 'history') : [];
 }
 
-function kindOf({ states, type }: ChartState) {
-  if (type === 'final') return 'end';
+export function kindOf({ states, type }: ChartState): PlacedState['kind'] {
+  if (type === 'final' || type === 'history') return 'end';
   return states.length > 0 ? 'around' : 'state';
 }
 
-function paddingOf(padding: number, top = padding): string {
+export function paddingOf(padding: number, top = padding): string {
   return `[top=${top},left=${padding},bottom=${padding},right=${padding}]`;
 }
 
-function initialDotId(id: string): string {
+export function initialDotId(id: string): string {
   return dotIdPrefix + id;
 }
 
@@ -257,7 +261,7 @@ function edgesToPlace(
 }
 
 /** Returns the edges from an initial dot, or from a history state to its default target. */
-function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
+export function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
   const { id, initial, type } = state;
   if (initial === undefined) return [];
   const from = type === 'history' ? id : initialDotId(id);
@@ -265,7 +269,10 @@ function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
   return initial.targets.map((to) => ({ from, to, lines, isMain: false, isNeverTaken: false }));
 }
 
-function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number): ElkExtendedEdge {
+export function elkEdgeOf(
+  { from, to, lines, isMain: main }: EdgeToPlace,
+  index: number,
+): ElkExtendedEdge {
   const label = {
     text: ' ', // ELK skips a label without text
     width: widthOfAll(lines, textFontSize),

@@ -2,8 +2,22 @@
 
 import { maxOf } from '../../machines/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';
-import { notesOf, propertiesOf, takenLengthMax, takenText } from '../descriptions.js';
-import { type Card, lineHeight, nameFontSize, type PlacedLine, textFontSize } from './drawing.js';
+import {
+  descriptionLines,
+  kindsOf,
+  notesOf,
+  propertiesOf,
+  takenLengthMax,
+  takenText,
+} from '../descriptions.js';
+import {
+  type Card,
+  historyCentre,
+  lineHeight,
+  nameFontSize,
+  type PlacedLine,
+  textFontSize,
+} from './drawing.js';
 import {
   charactersWidth,
   type TextLine,
@@ -35,7 +49,7 @@ interface TransitionRow {
 
 /** Lays out a state's name, properties and transitions. `nameOf` maps a state id to its name. */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
-  const typeLabel: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
+  const typeLabel = kindsOf(state).map((text): TextSpan => ({ text, tone: 'hint' }));
   const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
   const properties = propertyLines(state);
   const rows = rowsOf(state, nameOf);
@@ -46,6 +60,7 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
     widthOfAll(properties, textFontSize) + 2 * padding,
     columns.end,
   );
+  if (state.history !== undefined) return historyCardOf(state, state.history === 'deep');
   if (properties.length + rows.length + state.states.length === 0) {
     const texts = [centred(name, width / 2, 21, nameFontSize)];
     return { width, height: headerHeight, texts, rulers: [], neverTaken: [] };
@@ -60,6 +75,25 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   const bottomRuler = state.states.length > 0 ? [height] : [];
   const allTexts = [...header, ...texts];
   return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], neverTaken };
+}
+
+/** Lays out a history state: a letter that the SVG writer circles, and the name beside it. */
+function historyCardOf(state: ChartState, isDeep: boolean): Card {
+  const lines: readonly TextLine[] = [
+    [{ text: state.name, tone: 'hint' }],
+    ...propertyLines(state),
+  ];
+  const symbol = centred([{ text: isDeep ? 'H*' : 'H', tone: 'name' }], historyCentre, 20.5, 13);
+  const left = 2 * historyCentre + 2;
+  const texts = [symbol, ...lines.map((line, i) => leftAligned(line, left, 20 + i * lineHeight))];
+  const width = left + widthOfAll(lines, textFontSize) + padding;
+  return {
+    width,
+    height: headerHeight + (lines.length - 1) * lineHeight,
+    texts,
+    rulers: [],
+    neverTaken: [],
+  };
 }
 
 /** Places the rows downwards from `top`, with a rule above each event and padding at the end. */
@@ -114,12 +148,17 @@ function centred(line: TextLine, x: number, y: number, fontSize: number): Placed
 
 /** Formats the properties of a state as wrapped lines. */
 function propertyLines(state: ChartState): readonly TextLine[] {
-  return propertiesOf(state).flatMap(({ label, texts, isAction }) =>
-    wrap(
-      [{ text: label, tone: 'hint' }, ...commaSeparated(texts, isAction ? 'rule' : 'hint')],
-      2 * cellLengthMax,
+  const lines: readonly TextLine[] = [
+    ...descriptionLines(state.description).map((text): TextLine => [{ text, tone: 'hint' }]),
+    ...propertiesOf(state).map(
+      ({ label, texts, isAction }): TextLine => [
+        { text: label, tone: 'hint' },
+        ...commaSeparated(texts, isAction ? 'rule' : 'hint'),
+      ],
     ),
-  );
+  ];
+  // A blank line of a description wraps to nothing, but must keep its place.
+  return lines.flatMap((line) => (line[0]!.text === '' ? [[]] : wrap(line, 2 * cellLengthMax)));
 }
 
 function rowsOf(
@@ -135,7 +174,7 @@ function rowsOf(
         : wrapCell([{ text: takenText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
       isFirstOfEvent ? wrapCell([{ text: event, tone: 'event' }]) : [],
       guard === undefined ? [] : wrapCell([{ text: `[${guard}]`, tone: 'guard' }]),
-      wrapCell(actionSpans(transition)),
+      splitAtLineBreaks(actionSpans(transition)).flatMap(wrapCell),
       wrapCell(targetSpans(transition, nameOf)),
     ];
     return { cells, isFirstOfEvent, isNeverTaken: taken === 0 };
@@ -156,6 +195,17 @@ function targetSpans(
 ): readonly TextSpan[] {
   if (isInternal) return [];
   return [{ text: '→', tone: 'target' }, ...commaSeparated(targets.map(nameOf), 'target')];
+}
+
+function splitAtLineBreaks(spans: TextLine): readonly TextLine[] {
+  const lines: TextSpan[][] = [[]];
+  for (const { text, tone } of spans) {
+    for (const [i, part] of (tone === 'hint' ? text.split('\n') : [text]).entries()) {
+      if (i > 0) lines.push([]);
+      lines.at(-1)!.push({ text: part, tone });
+    }
+  }
+  return lines;
 }
 
 function wrapCell(line: TextLine): readonly TextLine[] {

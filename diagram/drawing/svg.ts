@@ -1,10 +1,13 @@
 /** Writes a drawing as SVG. Numbers are rounded to a tenth, so that the bytes are reproducible. */
 
+import { type Chart, statesOf } from '../chart.js';
+import { historySymbols, takenText } from '../descriptions.js';
 import { escapeXml as escapeText } from '../escaping.js';
 import {
   type Box,
   type Card,
   type Drawing,
+  historyCentre,
   lineHeight,
   type PlacedEdge,
   type PlacedLine,
@@ -12,6 +15,7 @@ import {
   type Point,
   textFontSize,
 } from './drawing.js';
+import { charactersWidth } from './textLayout.js';
 import { styleOf, type Theme } from './theme.js';
 
 const cornerRadius = 9;
@@ -27,8 +31,18 @@ export interface SvgOptions {
   readonly theme?: Theme;
 }
 
-/** Renders a drawing as a self-contained SVG, with no external font, script or image. */
-export function svgOf(drawing: Drawing, title: string, theme: Theme = 'auto'): string {
+/**
+ * Renders a drawing as a self-contained SVG, with no external font, script or image. With
+ * `indexedChart`, each box carries the position of its state in that chart, for scripts.
+ */
+export function svgOf(
+  drawing: Drawing,
+  title: string,
+  theme: Theme = 'auto',
+  indexedChart?: Chart,
+): string {
+  const indexes = new Map((indexedChart ? statesOf(indexedChart) : []).map(({ id }, i) => [id, i]));
+  const indexOf = ({ state }: PlacedState) => indexes.get(state.id);
   const [width, height] = [Math.ceil(drawing.width), Math.ceil(drawing.height)];
   const size = `viewBox="0 0 ${width} ${height}" width="${width}" height="${height}"`;
   return [
@@ -36,13 +50,14 @@ export function svgOf(drawing: Drawing, title: string, theme: Theme = 'auto'): s
     `<title>${escapeText(title)}</title>`,
     `<style>\n${styleOf(theme)}\n</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
-    ...drawing.states.flatMap(svgOfState),
+    ...drawing.states.flatMap((placed) => svgOfState(placed, indexOf(placed))),
     ...drawing.edges.flatMap(svgOfEdge),
     ...drawing.dots.map(
       ({ x, y }) => `<circle class="dot" cx="${formatNumber(x)}" cy="${formatNumber(y)}" r="5"/>`,
     ),
     ...drawing.edges.flatMap(svgOfLabel),
-    ...drawing.states.filter(hasChildren).flatMap(svgOfHeader),
+    ...drawing.states.filter(hasChildren).flatMap((placed) => svgOfHeader(placed, indexOf(placed))),
+    ...drawing.states.flatMap(svgOfInstances),
     '</svg>',
     '',
   ].join('\n');
@@ -54,11 +69,11 @@ function hasChildren({ kind }: PlacedState): boolean {
 }
 
 /** Draws a compound state's header. Its translucent background covers the entering edges. */
-function svgOfHeader({ box, card }: PlacedState): readonly string[] {
+function svgOfHeader({ box, card }: PlacedState, index: number | undefined): readonly string[] {
   const { x, y, width } = box;
   const backgroundRect = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
   return [
-    `<rect class="glass" ${numericAttributes(backgroundRect)}/>`,
+    `<rect class="glass" ${numericAttributes({ ...backgroundRect, ...indexAttribute(index) })}/>`,
     ...svgOfTable(box, card),
     ...svgOfTexts(box, card),
   ];
@@ -68,16 +83,58 @@ function svgOfTexts({ x, y }: Point, { texts }: Card): readonly string[] {
   return texts.map((text) => svgOfText({ ...text, x: x + text.x, y: y + text.y }));
 }
 
-function svgOfState(placed: PlacedState): readonly string[] {
+function indexAttribute(index: number | undefined): Readonly<Record<string, number>> {
+  return index === undefined ? {} : { 'data-state': index };
+}
+
+/** Draws a state's count of instances on its top right corner, outside the layout. */
+function svgOfInstances({ state: { instances }, kind, box }: PlacedState): readonly string[] {
+  if (instances === undefined || instances === 0 || kind === 'connector') return [];
+  const text = takenText(instances);
+  const width = charactersWidth(text.length, textFontSize) + 12;
+  const [x, y] = [box.x + box.width - width + 6, box.y - 8];
+  const position = numericAttributes({ x: x + width / 2, y: y + 13, 'font-size': textFontSize });
+  return [
+    `<rect class="badge" ${numericAttributes({ x, y, width, height: 18, rx: 9 })}/>`,
+    `<text class="count" ${position} text-anchor="middle">${text}</text>`,
+  ];
+}
+
+function svgOfState(placed: PlacedState, index: number | undefined): readonly string[] {
   const { state, kind, isRegion = false, box, card } = placed;
   const { x, y, width, height } = box;
   const radius = kind === 'end' ? Math.min(height / 2, finalStateRadius) : 8;
-  const classes = [kind, ...(isRegion ? ['region'] : []), ...(state.isActive ? ['active'] : [])];
-  const geometry = numericAttributes({ x, y, width, height, rx: radius });
+  const classes = [
+    kind,
+    ...(isRegion || state.isInvoked ? ['region'] : []),
+    ...(state.isActive ? ['active'] : []),
+    ...(index === undefined ? [] : ['frame']),
+  ];
+  const header = index !== undefined && hasChildren(placed) && { 'data-header': card.height };
+  const geometry = numericAttributes({
+    x,
+    y,
+    width,
+    height,
+    rx: radius,
+    ...indexAttribute(index),
+    ...header,
+  });
   const frame = `<rect class="${classes.join(' ')}" ${geometry}/>`;
   return hasChildren(placed)
     ? [frame]
-    : [frame, ...svgOfTable(box, card), ...svgOfTexts(box, card)];
+    : [frame, ...svgOfHistory(placed), ...svgOfTable(box, card), ...svgOfTexts(box, card)];
+}
+
+/** Draws the circle of Ⓗ and Ⓗ*, because many fonts lack that character. */
+function svgOfHistory({ state: { history }, kind, box }: PlacedState): readonly string[] {
+  if (history === undefined || kind !== 'end') return [];
+  const circle = numericAttributes({
+    cx: box.x + historyCentre,
+    cy: box.y + historyCentre,
+    r: 12.5,
+  });
+  return [`<circle class="state" ${circle} aria-label="${historySymbols[history]}"/>`];
 }
 
 /** Draws a transition table's separator lines, and highlights transitions never taken. */

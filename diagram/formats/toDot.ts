@@ -3,7 +3,7 @@
  * arrows end at its border. Internal transitions are listed in the state's box.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { stateLines, transitionTexts } from '../descriptions.js';
+import { stateLines, titleOf, transitionTexts } from '../descriptions.js';
 import { edgesOf, isNeverTaken, mainEdges } from '../drawing/edges.js';
 import { entityStart, withoutControls } from '../escaping.js';
 
@@ -27,7 +27,7 @@ export function toDot(chart: Chart): string {
         ...(emphasizedEdges.has(edge) ? ['color="#4338ca", penwidth=2'] : []),
         ...(isNeverTaken(edge) ? ['color="#c2410c", style=dashed'] : []),
       ];
-      const label = transitionTexts(edge.transitions);
+      const label = transitionTexts(edge.transitions).flatMap((text) => text.split('\n'));
       return arrowLines(statesById.get(edge.from)!, statesById.get(edge.to)!, label, style);
     }),
     '}',
@@ -36,7 +36,7 @@ export function toDot(chart: Chart): string {
 }
 
 function linesOf(state: ChartState): readonly string[] {
-  const name = [state.name, ...(state.type === 'parallel' ? ['(parallel)'] : [])].join(' ');
+  const name = [titleOf(state), ...(state.type === 'parallel' ? ['(parallel)'] : [])].join(' ');
   const label = `label=${formatLabel([name, ...stateLines(state)])}`;
   const isActive = state.isActive === true;
   if (state.states.length === 0) {

@@ -2,10 +2,10 @@
  * Writes a statechart as Mermaid text (`stateDiagram-v2`), which GitHub and many editors render. A
  * change of state is an arrow. Internal transitions are listed in the state's box, or in a note if
  * the state has children. Mermaid has no history states, so each one becomes an ordinary state with
- * the label "history".
+ * the symbol Ⓗ.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { hasFrame, stateLines, transitionTexts } from '../descriptions.js';
+import { hasFrame, stateLines, titleOf, transitionTexts } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { safeIdentifiers, withoutControls } from '../escaping.js';
 
@@ -21,7 +21,7 @@ export function toMermaid(chart: Chart): string {
   const body = hasFrame(chart) ? linesOf(chart, names) : childLines(chart, names);
   const edges = edgesOf(chart).flatMap(({ from, to, transitions }) =>
     transitionTexts(transitions).map(
-      (label) => `${names.get(from)} --> ${names.get(to)} : ${escapeText(label)}`,
+      (label) => `${names.get(from)} --> ${names.get(to)} : ${labelText(label)}`,
     ),
   );
   const historyArrows = historyDefaults(chart).map(
@@ -31,10 +31,27 @@ export function toMermaid(chart: Chart): string {
   return ['stateDiagram-v2', ...lines.map(indented), ''].join('\n');
 }
 
+/** Mermaid's default limits. Beyond them, it shows an error instead of the diagram. */
+const mermaidLimits = { characters: 50_000, arrows: 500 } as const;
+/** With more states than this, Mermaid's picture is too small to read on a page. */
+const readableStatesMax = 50;
+
+/** Returns why a chart's Mermaid text is too large, or undefined if it is not. */
+export function mermaidSizeProblem(chart: Chart, text: string): string | undefined {
+  const sizes = { characters: text.length, arrows: text.split(' --> ').length - 1 };
+  for (const unit of ['characters', 'arrows'] as const) {
+    const limit = mermaidLimits[unit];
+    if (sizes[unit] > limit)
+      return `it has ${sizes[unit]} ${unit}, and Mermaid draws at most ${limit}`;
+  }
+  const count = statesOf(chart).length - 1;
+  return count > readableStatesMax ? `its ${count} states will be hard to read` : undefined;
+}
+
 function linesOf(state: ChartState, names: ReadonlyMap<string, string>): readonly string[] {
   const id = names.get(state.id)!;
-  const declaration = `state "${escapeText(state.name)}" as ${id}`;
-  const lines = stateLines(state).map(escapeText);
+  const declaration = `state "${escapeText(titleOf(state))}" as ${id}`;
+  const lines = stateLines(state).map((line) => escapeText(line) || '#160;');
   const finalArrow = state.type === 'final' ? [`${id} --> [*]`] : [];
   if (state.states.length === 0) {
     return [declaration, ...lines.map((line) => `${id} : ${line}`), ...finalArrow];
@@ -71,13 +88,19 @@ function activeLines(chart: Chart, names: ReadonlyMap<string, string>): readonly
   ];
 }
 
+function labelText(label: string): string {
+  return label.split('\n').map(escapeText).join('<br/>');
+}
+
 function indented(line: string): string {
   return `  ${line}`;
 }
 
 /** Escapes the characters that are syntax in Mermaid. */
 function escapeText(text: string): string {
-  return withoutControls(text).replace(/[#&:;"<>{}\\]/g, (character) => {
+  // Mermaid finds `end note` and `direction LR` anywhere in a line, so their spaces are escaped.
+  const syntax = /[#&:;"<>{}\\%]|(?<=end|direction) (?= *(?:note|TB|BT|RL|LR))/giu;
+  return withoutControls(text).replace(syntax, (character) => {
     return `#${character.codePointAt(0)};`;
   });
 }

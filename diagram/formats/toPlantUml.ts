@@ -4,7 +4,7 @@
  * parallel state). Such transitions are therefore listed in the box too.
  */
 import { type Chart, type ChartState, statesOf } from '../chart.js';
-import { hasFrame, stateLines, transitionTexts } from '../descriptions.js';
+import { hasFrame, stateLines, titleOf, transitionTexts } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
 import { safeIdentifiers, withoutControls } from '../escaping.js';
 
@@ -70,9 +70,13 @@ function regionsOf(state: ChartState, region: string | undefined): [string, stri
 
 function linesOf(state: ChartState, context: WriteContext): readonly string[] {
   const id = context.names.get(state.id)!;
-  const texts = [...stateLines(state), ...undrawnArrowTexts(state, context)].map(escapeText);
+  const texts = [...stateLines(state), ...undrawnArrowTexts(state, context)]
+    .flatMap((text) => text.split('\n'))
+    .map((line) => escapeText(line) || '<U+00a0>');
   const finalArrow = state.type === 'final' ? [`${id} --> [*]`] : [];
-  const declaration = `state "${escapeText(state.name)}" as ${id}${styleOf(state)}`;
+  // PlantUML draws the symbol of a history state itself.
+  const title = state.history === undefined ? titleOf(state) : state.name;
+  const declaration = `state "${escapeText(title)}" as ${id}${styleOf(state)}`;
   if (state.states.length > 0) {
     // PlantUML accepts a region's arrows only inside the region's braces.
     const inside = [...childLines(state, context), ...arrowLines(state.id, context)];
@@ -117,7 +121,7 @@ function arrowLines(region: string | undefined, context: WriteContext): readonly
   return arrows
     .filter((arrow) => isDrawn(arrow, context) && regions.get(arrow.from) === region)
     .map(({ from, to, text }) => {
-      const label = text === '' ? '' : ` : ${escapeText(text)}`;
+      const label = text === '' ? '' : ` : ${text.split('\n').map(escapeText).join('\\n')}`;
       return `${names.get(from)} --> ${names.get(to)}${label}`;
     });
 }
@@ -141,7 +145,7 @@ function styleOf({ history, isActive }: ChartState): string {
 
 /** Replaces the characters that are syntax in PlantUML with their code points. */
 function escapeText(text: string): string {
-  return withoutControls(text).replace(/[\\"<>~|#{}*&]|([_/-])(?=\1)/g, (character) => {
+  return withoutControls(text).replace(/[\\"<>~|#{}*&]|^=|([_/.-])(?=\1)/g, (character) => {
     return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;
   });
 }

@@ -5,7 +5,7 @@
  */
 import { parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
-import { stateLines } from '../descriptions.js';
+import { descriptionLines, stateLines } from '../descriptions.js';
 import { escapeXml, safeIdentifiers } from '../escaping.js';
 import { type GuardCondition, parseCancel, parseRaise } from '../names.js';
 
@@ -18,7 +18,8 @@ interface WriteContext {
 }
 
 /** Returns the SCXML text of a chart, with a final newline. */
-export function toScxml(chart: Chart): string {
+export function toScxml(source: Chart): string {
+  const chart = withoutInvokedMachines(source);
   const context = { chart, ids: scxmlIds(chart) };
   const isFramed = chart.type !== 'compound' || stateLines(chart).length > 0;
   const hasRootElement = isFramed || (chart.initial?.rules.length ?? 0) > 0;
@@ -40,6 +41,12 @@ export function toScxml(chart: Chart): string {
   return `${lines.join('\n')}\n`;
 }
 
+/** As substates, invoked machines would change the document's behaviour. Their `invoke` stays. */
+function withoutInvokedMachines(state: ChartState): ChartState {
+  const children = state.states.filter(({ isInvoked }) => isInvoked !== true);
+  return { ...state, states: children.map(withoutInvokedMachines) };
+}
+
 function stateElement(state: ChartState, context: WriteContext): readonly string[] {
   const { id, type, initial, output } = state;
   const targets = scxmlIdList(initial?.targets ?? [], context);
@@ -55,6 +62,8 @@ function stateElement(state: ChartState, context: WriteContext): readonly string
     'raftchart:tags': state.tags.length > 0 ? state.tags.join(' ') : undefined,
     'raftchart:meta': state.meta,
     'raftchart:output': output,
+    'raftchart:instances': state.instances?.toString(),
+    'raftchart:hiddenStates': state.hiddenStates?.toString(),
     'raftchart:active': state.isActive === true ? 'true' : undefined,
   };
   const tag = { atomic: 'state', compound: 'state' }[type as string] ?? type;
@@ -184,13 +193,19 @@ function isJson(output: string | undefined): output is string {
 }
 
 /** Formats an element with one tag per line. Undefined attributes are omitted. */
+/** Escapes an attribute. A parser keeps a line break only if it is a character reference. */
+function attributeText(name: string, value: string): string {
+  const lines = name === 'raftchart:description' ? descriptionLines(value) : [value];
+  return lines.map(escapeXml).join('&#10;');
+}
+
 function element(
   tag: string,
   attributes: Attributes,
   childLines: readonly string[] = [],
 ): readonly string[] {
   const formatted = Object.entries(attributes).flatMap(([name, value]) =>
-    value === undefined ? [] : ` ${name}="${escapeXml(value)}"`,
+    value === undefined ? [] : ` ${name}="${attributeText(name, value)}"`,
   );
   const openingTag = `<${tag}${formatted.join('')}`;
   if (childLines.length === 0) return [`${openingTag}/>`];

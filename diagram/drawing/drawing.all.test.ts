@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { type AnyStateMachine, createMachine } from 'xstate';
 import { clientMachine } from '../../machines/client/client.js';
 import { installationMachine } from '../../machines/installation.js';
@@ -7,12 +7,14 @@ import { progressMachine } from '../../machines/progress.js';
 import { roleMachine, server } from '../../machines/server.js';
 import { chartOf, statesOf } from '../chart.js';
 import { everything, hostile } from '../everything.fixture.js';
+import { chain, regions, star, workflow, wristwatch } from '../largeCharts.fixture.js';
 import { withActive } from '../withActive.js';
 import { withCoverage } from '../withCoverage.js';
 import type { Box, Drawing, PlacedState, Point } from './drawing.js';
 import { layeredLayout } from './layeredLayout.js';
 import { rowLayout } from './rowLayout.js';
 import { widthOf } from './textLayout.js';
+import { layoutOf } from './toSvg.js';
 
 const charts = [
   server,
@@ -53,8 +55,8 @@ describe('a drawing', () => {
         states: Object.fromEntries(names.map((name, i) => [name, { on: on(i) }])),
       };
     };
-    const regions = { d: region(2), b: region(5), a: region(1), c: region(3) };
-    const machine = createMachine({ id: 'm', type: 'parallel', states: regions } as never);
+    const fourRegions = { d: region(2), b: region(5), a: region(1), c: region(3) };
+    const machine = createMachine({ id: 'm', type: 'parallel', states: fourRegions } as never);
     const { states } = await layeredLayout(chartOf(machine));
     const placed = states.filter(({ isRegion }) => isRegion);
     const inOrder = [...placed].sort((a, b) => a.box.x - b.box.x);
@@ -72,6 +74,21 @@ describe('a drawing', () => {
       }),
       { seed: 1, numRuns: 200 },
     );
+  });
+});
+
+describe('the drawing of a large chart', () => {
+  const machines = inject('triesAll')
+    ? [wristwatch, workflow, chain, star, regions]
+    : [chain, star];
+  it.each(machines.map((machine) => chartOf(machine)))('is compact for $id', async (chart) => {
+    const drawing = await layoutOf(chart);
+    const { width, height, states } = drawing;
+    expect(layoutProblems(drawing)).toEqual([]);
+    expect(Math.max(width / height, height / width)).toBeLessThan(2);
+    expect((width * height) / states.length).toBeLessThan(60_000);
+    const shown = new Set(states.map(({ state }) => state.id));
+    expect(statesOf(chart).filter(({ id }) => !shown.has(id) && id !== chart.id)).toEqual([]);
   });
 });
 

@@ -1,0 +1,326 @@
+/**
+ * Lays out a large chart from the inside out. Each state's children are placed on their own, in
+ * layers and in rows, and the smallest one that is not too narrow wins.
+ *
+ * An arrow therefore never crosses the border of a state. A transition between states with
+ * different parents is drawn between their outermost differing ancestors, and its label names the
+ * real ends. One between a state and its descendant starts or ends at a connector inside the state.
+ */
+import type { ElkNode } from 'elkjs/lib/elk-api.js';
+import { type Chart, type ChartState, statesOf } from '../chart.js';
+import { hasFrame, notesOf } from '../descriptions.js';
+import {
+  type Box,
+  type Card,
+  type Drawing,
+  type PlacedEdge,
+  type PlacedState,
+  type Point,
+  textFontSize,
+} from './drawing.js';
+import { type Edge, edgesOf, isNeverTaken, labelOf } from './edges.js';
+import { type Grid, gridLayout } from './gridLayout.js';
+import {
+  dotSize,
+  type EdgeToPlace,
+  elkEdgeOf,
+  initialDotId,
+  initialEdgesOf,
+  kindOf,
+  margin,
+  paddingOf,
+  regionsOf,
+  runElk,
+} from './layeredLayout.js';
+import { unpackLayout } from './packedLayout.js';
+import { cardOf } from './stateBoxLayout.js';
+import { type TextLine, widthOf, wrap } from './textLayout.js';
+
+const labelLengthMax = 26;
+/** The preferred ratio of width to height, and the ratios beyond which a shape is avoided. */
+const aspect = { best: 1.3, min: 0.55, max: 1.9 } as const;
+/** With more children than this, a layered layout takes too long and is too narrow. */
+const layeredChildrenMax = 60;
+/** From this many children, rows are tried if every layered layout is too narrow. */
+const gridChildrenMin = 4;
+
+type ElkOptions = Readonly<Record<string, string>>;
+
+const baseOptions: ElkOptions = {
+  'elk.algorithm': 'layered',
+  'elk.edgeRouting': 'ORTHOGONAL',
+  'elk.padding': paddingOf(margin),
+  'elk.spacing.nodeNode': '16',
+  'elk.spacing.componentComponent': '14',
+  'elk.spacing.edgeNode': '12',
+  'elk.spacing.edgeEdge': '9',
+  'elk.spacing.edgeLabel': '4',
+  'elk.spacing.nodeSelfLoop': '16',
+  'elk.layered.spacing.nodeNodeBetweenLayers': '12',
+  'elk.layered.spacing.edgeNodeBetweenLayers': '12',
+  'elk.layered.spacing.edgeEdgeBetweenLayers': '8',
+  'elk.layered.cycleBreaking.strategy': 'DEPTH_FIRST',
+  'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
+};
+
+interface Size {
+  readonly width: number;
+  readonly height: number;
+}
+
+/** One arrangement of a state: its size, and its content relative to its top left corner. */
+type Shape = Drawing;
+type Parts = ReadonlyMap<string, Shape>;
+
+/** Positions every state, edge and label of a chart. Rejects if `elkjs` is not installed. */
+export async function compactLayout(chart: Chart): Promise<Drawing> {
+  const [best] = await new CompactLayout(chart).shapesOf(chart);
+  return hasFrame(chart) ? framed(best!) : best!;
+}
+
+class CompactLayout {
+  readonly #chart: Chart;
+  /** Each state's ancestors, from the root down to the state itself. */
+  readonly #paths = new Map<string, readonly ChartState[]>();
+  readonly #edgesByParent = new Map<string, EdgeToPlace[]>();
+
+  constructor(chart: Chart) {
+    this.#chart = chart;
+    const visit = (path: readonly ChartState[]): void => {
+      const state = path.at(-1)!;
+      this.#paths.set(state.id, path);
+      this.#edgesByParent.set(state.id, []);
+      for (const child of state.states) visit([...path, child]);
+    };
+    visit([chart]);
+    for (const state of statesOf(chart)) {
+      for (const edge of initialEdgesOf(state)) {
+        const parent = state.type === 'history' ? this.#paths.get(state.id)!.at(-2)! : state;
+        const to = this.#childOf(parent, edge.to);
+        const lines = [...edge.lines, ...this.#endLabel('to', to, edge.to)];
+        if (to !== undefined) this.#edgesByParent.get(parent.id)!.push({ ...edge, to, lines });
+      }
+    }
+    for (const edge of edgesOf(chart)) this.#addEdge(edge);
+  }
+
+  /** Returns a few arrangements of a state, the best one first. */
+  async shapesOf(state: ChartState): Promise<readonly Shape[]> {
+    const card = this.#cardOf(state);
+    if (state.states.length === 0) return [this.#withCard(state, card, emptyShape)];
+    const options: (readonly Shape[])[] = [];
+    for (const child of state.states) options.push(await this.shapesOf(child));
+    const isBare = state === this.#chart && !hasFrame(state);
+    const finish = (content: Shape) => (isBare ? content : this.#withCard(state, card, content));
+    const edges = this.#edgesByParent.get(state.id)!;
+    const choices = childChoices(options).map((children) => partsOf(state, children, edges));
+    const shapes: Shape[] = [];
+    for (const parts of state.states.length > layeredChildrenMax ? [] : choices)
+      for (const elkOptions of arrangementsOf(state))
+        shapes.push(finish(await inLayers(parts, edges, elkOptions)));
+    // Layers are easier to read than rows, so only the whole picture must be well proportioned.
+    const isGood = state === this.#chart ? isWellProportioned : (shape: Shape) => skewOf(shape) < 1;
+    if (state.states.length >= gridChildrenMin && !shapes.some(isGood)) {
+      for (const parts of choices)
+        for (const content of inGrids(parts, edges)) shapes.push(finish(content));
+    }
+    const isRoot = state === this.#chart;
+    const sorted = shapes.toSorted((a, b) => costOf(a, isRoot) - costOf(b, isRoot));
+    const [wide, tall] = [(s: Shape) => s.width > s.height, (s: Shape) => s.width <= s.height];
+    return [sorted[0]!, sorted.find(wide) ?? sorted[0]!, sorted.find(tall) ?? sorted[0]!];
+  }
+
+  /** Assigns an edge to the innermost state that contains both of its ends. */
+  #addEdge(edge: Edge): void {
+    const [fromPath, toPath] = [this.#paths.get(edge.from)!, this.#paths.get(edge.to)!];
+    const common = fromPath.findLast((state, depth) => toPath[depth] === state)!;
+    const parent = edge.from === edge.to ? (fromPath.at(-2) ?? common) : common;
+    const [from, to] = [this.#childOf(parent, edge.from), this.#childOf(parent, edge.to)];
+    const lines = [
+      ...this.#endLabel('from', from, edge.from),
+      ...labelOf(edge),
+      ...this.#endLabel('to', to, edge.to),
+    ].flatMap((line) => wrap(line, labelLengthMax));
+    const ends = { from: from ?? connectorId(parent), to: to ?? connectorId(parent) };
+    const style = { isMain: false, isNeverTaken: isNeverTaken(edge) };
+    this.#edgesByParent.get(parent.id)!.push({ ...ends, lines, ...style });
+  }
+
+  /** Returns the id of the child of `parent` that is or contains the state `id`. */
+  #childOf(parent: ChartState, id: string): string | undefined {
+    const path = this.#paths.get(id) ?? [];
+    return path.includes(parent) ? path[path.indexOf(parent) + 1]?.id : undefined;
+  }
+
+  /** Names the real end of an edge, if the edge is drawn to an ancestor of that end. */
+  #endLabel(word: string, drawnId: string | undefined, id: string): readonly TextLine[] {
+    if (drawnId === undefined || drawnId === id) return [];
+    return [[{ text: `${word} ${this.#nameOf(id)}`, tone: 'target' }]];
+  }
+
+  #nameOf(id: string): string {
+    return this.#paths.get(id)!.at(-1)!.name;
+  }
+
+  /** Returns a state's card, without the rows that an arrow to a sibling shows in full. */
+  #cardOf(state: ChartState): Card {
+    const parentOf = (id: string) => this.#paths.get(id)!.at(-2);
+    const isArrowEnough = (transition: ChartState['transitions'][number]): boolean =>
+      !transition.isInternal &&
+      transition.guard === undefined &&
+      transition.taken === undefined &&
+      transition.rules.length + notesOf(transition).length === 0 &&
+      transition.targets.every((id) => parentOf(id) === parentOf(state.id));
+    const tabled = new Set(state.transitions.filter((t) => !isArrowEnough(t)).map((t) => t.event));
+    const transitions = state.transitions.filter(({ event }) => tabled.has(event));
+    return cardOf({ ...state, transitions }, (id) => this.#nameOf(id));
+  }
+
+  /** Puts a state's box around its card and its arranged children. */
+  #withCard(state: ChartState, card: Card, content: Shape): Shape {
+    const width = Math.max(card.width, content.width);
+    const box = { x: 0, y: 0, width, height: card.height + content.height };
+    const parent = this.#paths.get(state.id)!.at(-2);
+    const isRegion = parent !== undefined && regionsOf(parent).includes(state);
+    const inner = moved(content, { x: (width - content.width) / 2, y: card.height });
+    const placed: PlacedState = { state, kind: kindOf(state), isRegion, box, card };
+    return { ...inner, width, height: box.height, states: [placed, ...inner.states] };
+  }
+}
+
+/** Returns the boxes inside a state by id: its initial dot, its children, and its connector. */
+function partsOf(
+  state: ChartState,
+  children: readonly Shape[],
+  edges: readonly EdgeToPlace[],
+): Parts {
+  const isUsed = (id: string) => edges.some(({ from, to }) => from === id || to === id);
+  const [dotId, ownId] = [initialDotId(state.id), connectorId(state)];
+  return new Map<string, Shape>([
+    ...(isUsed(dotId) ? [[dotId, dotShape] as const] : []),
+    ...state.states.map(({ id }, i) => [id, children[i]!] as const),
+    ...(isUsed(ownId) ? [[ownId, connectorShape(state)] as const] : []),
+  ]);
+}
+
+async function inLayers(
+  parts: Parts,
+  edges: readonly EdgeToPlace[],
+  options: ElkOptions,
+): Promise<Shape> {
+  const graph: ElkNode = {
+    id: '',
+    layoutOptions: { ...baseOptions, ...options },
+    children: [...parts].map(([id, { width, height }]) => ({ id, width, height })),
+    edges: edges.map(elkEdgeOf),
+  };
+  const layout = unpackLayout(graph, await runElk(graph));
+  const placedEdges = edges.map((edge, i): PlacedEdge => ({ ...edge, ...layout.edges[i]! }));
+  return assembled(parts, { ...layout.boxes.get('')!, boxes: layout.boxes, edges: placedEdges });
+}
+
+/** Returns arrangements in rows of several widths, around that of a square. */
+function inGrids(parts: Parts, edges: readonly EdgeToPlace[]): readonly Shape[] {
+  const area = [...parts.values()].reduce((sum, { width, height }) => sum + width * height, 0);
+  return [0.8, 1, 1.2, 1.5, 1.8, 2.2, 2.7, 3.3, 4, 5].map((factor) =>
+    assembled(parts, gridLayout(parts, edges, factor * Math.sqrt(area))),
+  );
+}
+
+function assembled(parts: Parts, { width, height, boxes, edges }: Grid): Shape {
+  const placed = [...parts].map(([id, shape]) =>
+    moved(widened(shape, boxes.get(id)!), boxes.get(id)!),
+  );
+  return {
+    width,
+    height,
+    states: placed.flatMap((shape) => shape.states),
+    dots: placed.flatMap((shape) => shape.dots),
+    edges: [...placed.flatMap((shape) => shape.edges), ...edges],
+  };
+}
+
+/** Stretches a state's box to `width`, and keeps a centred name in its middle. */
+function widened(shape: Shape, { width }: Size): Shape {
+  const [own, ...descendants] = shape.states;
+  if (own === undefined || width < shape.width + 1) return shape;
+  const texts = own.card.texts.map((text) =>
+    text.anchor === 'middle' ? { ...text, x: width / 2 } : text,
+  );
+  const stretched = { ...own, box: { ...own.box, width }, card: { ...own.card, texts } };
+  return { ...shape, width, states: [stretched, ...descendants] };
+}
+
+const emptyShape: Shape = { width: 0, height: 0, states: [], dots: [], edges: [] };
+const dotCentre = { x: dotSize / 2, y: dotSize / 2 };
+const dotShape: Shape = { ...emptyShape, width: dotSize, height: dotSize, dots: [dotCentre] };
+
+function connectorId({ id }: ChartState): string {
+  return `border of ${id}`;
+}
+
+/** A small box inside a state that stands for the state itself. */
+function connectorShape(owner: ChartState): Shape {
+  const state = { ...owner, id: connectorId(owner), transitions: [], states: [] };
+  const line: TextLine = [{ text: owner.name, tone: 'hint' }];
+  const width = widthOf(line, textFontSize) + 16;
+  const texts = [{ line, x: width / 2, y: 14, fontSize: textFontSize, anchor: 'middle' } as const];
+  const card: Card = { width, height: 20, texts, rulers: [], neverTaken: [] };
+  const box = { x: 0, y: 0, width, height: card.height };
+  return { ...emptyShape, ...box, states: [{ state, kind: 'connector', box, card }] };
+}
+
+/** Returns the distinct ways to pick the children's shapes: all best, all wide, or all tall. */
+function childChoices(options: readonly (readonly Shape[])[]): readonly (readonly Shape[])[] {
+  const choices = [0, 1, 2].map((kind) => options.map((shapes) => shapes[kind] ?? shapes[0]!));
+  return choices.filter(
+    (choice, i) => !choices.slice(0, i).some((other) => other.every((s, k) => s === choice[k])),
+  );
+}
+
+/** Regions are packed in rows of several widths. Other children are layered down or across. */
+function arrangementsOf({ type }: ChartState): readonly ElkOptions[] {
+  return type === 'parallel'
+    ? [0.5, 0.8, 1.1, 1.5, 2.2].map((ratio) => ({ 'elk.aspectRatio': `${ratio}` }))
+    : ['DOWN', 'RIGHT'].map((direction) => ({ 'elk.direction': direction }));
+}
+
+function isWellProportioned({ width, height }: Size): boolean {
+  return width / height >= aspect.min && width / height <= aspect.max;
+}
+
+/** Returns 0 for the preferred shape, and 1 for one that is four times as wide or as tall. */
+function skewOf({ width, height }: Size): number {
+  const ratio = width / height / aspect.best;
+  return Math.sqrt(Math.max(ratio, 1 / ratio)) - 1;
+}
+
+/** The area of a shape, with a penalty for being narrow. The whole picture must not be narrow. */
+function costOf(size: Size, isRoot: boolean): number {
+  const skew = skewOf(size);
+  const weight = isRoot && !isWellProportioned(size) ? 30 : 0.5;
+  return size.width * size.height * (1 + weight * skew);
+}
+
+function framed(shape: Shape): Shape {
+  const inner = moved(shape, { x: margin, y: margin });
+  return { ...inner, width: shape.width + 2 * margin, height: shape.height + 2 * margin };
+}
+
+function moved(shape: Shape, by: Point): Shape {
+  const move = <T extends Point | Box>(item: T): T => ({
+    ...item,
+    x: item.x + by.x,
+    y: item.y + by.y,
+  });
+  return {
+    ...shape,
+    states: shape.states.map((placed) => ({ ...placed, box: move(placed.box) })),
+    dots: shape.dots.map(move),
+    edges: shape.edges.map((edge) => ({
+      ...edge,
+      route: edge.route.map(move),
+      label: move(edge.label),
+    })),
+  };
+}

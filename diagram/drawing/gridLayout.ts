@@ -1,0 +1,189 @@
+/**
+ * Arranges boxes in rows, like words in a paragraph. It suits long chains and wide fans, which a
+ * layered layout would make very narrow.
+ *
+ * An edge to the next box of a row is a straight arrow. Every other edge leaves and enters at the
+ * bottom of a box, and runs through the channel below its row and, between rows, along the right
+ * margin. Edges that share their busier end share one track, like a bus.
+ */
+import { maxOf } from '../../machines/arrays.js';
+import { type Box, lineHeight, type PlacedEdge, type Point, textFontSize } from './drawing.js';
+import { type EdgeToPlace, margin } from './layeredLayout.js';
+import { widthOfAll } from './textLayout.js';
+
+const trackGap = 9;
+const boxGap = 22;
+/** The distance of a straight arrow from the top of its row. */
+const arrowY = 16;
+
+type Size = Pick<Box, 'width' | 'height'>;
+
+export interface Grid extends Size {
+  /** Each box. It is wider than requested if its arrows and their labels need the space. */
+  readonly boxes: ReadonlyMap<string, Box>;
+  readonly edges: readonly PlacedEdge[];
+}
+
+/** A vertical line from the bottom of a box to a track. `slot` is its share of the box's width. */
+interface Stub {
+  readonly id: string;
+  readonly slot: number;
+  x: number;
+}
+
+/** Edges with a common end (`hub`), each with a stub at its other end. */
+interface Bus {
+  readonly hub: Stub;
+  readonly isHubSource: boolean;
+  readonly spokes: Map<EdgeToPlace, Stub>;
+}
+
+/** Places the boxes in rows of about `rowWidth`, in depth-first order from the first one. */
+export function gridLayout(
+  sizes: ReadonlyMap<string, Size>,
+  edges: readonly EdgeToPlace[],
+  rowWidth: number,
+): Grid {
+  const order = depthFirst([...sizes.keys()], edges);
+  const nextOf = new Map(order.map((id, i) => [id, order[i + 1]]));
+  const straight = new Map<string, EdgeToPlace>();
+  for (const edge of edges.toReversed())
+    if (nextOf.get(edge.from) === edge.to) straight.set(edge.from, edge);
+  const gapAfter = (id: string) => boxGap + labelSize(straight.get(id)).width;
+  const rows: string[][] = [];
+  let usedWidth = Number.POSITIVE_INFINITY;
+  for (const id of order) {
+    // The first box may be an initial dot, which must stay beside its state.
+    if (usedWidth + sizes.get(id)!.width > rowWidth && id !== order[1]) {
+      straight.delete(rows.at(-1)?.at(-1) ?? '');
+      rows.push([]);
+      usedWidth = 0;
+    }
+    rows.at(-1)!.push(id);
+    usedWidth += sizes.get(id)!.width + gapAfter(id);
+  }
+  const buses = busesOf(edges.filter((edge) => straight.get(edge.from) !== edge));
+  const { boxes, channels, width, height } = placeRows(rows, sizes, buses, straight);
+  const placed = [...straight.values()].map((edge): PlacedEdge => {
+    const [from, to] = [boxes.get(edge.from)!, boxes.get(edge.to)!];
+    const y = to.y + Math.min(arrowY, to.height / 2);
+    const route = [
+      { x: from.x + from.width, y },
+      { x: to.x, y },
+    ];
+    return { ...edge, route, label: { x: route[0]!.x + 7, y: y + 3, ...labelSize(edge) } };
+  });
+  let sideX = width;
+  for (const bus of buses) {
+    const hubChannel = channels.get(bus.hub.id)!;
+    const spokes = [...bus.spokes];
+    if (spokes.some(([, { id }]) => channels.get(id) !== hubChannel)) sideX += trackGap;
+    const pathOf = ({ id, x }: Stub): readonly Point[] => [
+      { x, y: boxes.get(id)!.y + boxes.get(id)!.height },
+      { x, y: channels.get(id)!.tracks.get(bus)! },
+    ];
+    for (const [edge, stub] of spokes) {
+      const [start, end] = [pathOf(bus.hub), pathOf(stub)];
+      const { labelsY } = channels.get(stub.id)!;
+      const isSameRow = channels.get(stub.id) === hubChannel;
+      const detour = isSameRow ? [] : [start, end].map((path) => ({ x: sideX, y: path[1]!.y }));
+      const outward = [...start, ...detour, ...end.toReversed()];
+      const label = { x: stub.x + 6, y: labelsY, ...labelSize(edge) };
+      placed.push({ ...edge, route: bus.isHubSource ? outward : outward.toReversed(), label });
+    }
+  }
+  return { boxes, edges: placed, width: sideX + margin, height };
+}
+
+/** The space below a row: first the labels of its stubs, then a track for each bus. */
+interface Channel {
+  readonly labelsY: number;
+  readonly tracks: ReadonlyMap<Bus, number>;
+}
+
+/** Positions the boxes, their stubs and the channels. */
+function placeRows(
+  rows: readonly (readonly string[])[],
+  sizes: ReadonlyMap<string, Size>,
+  buses: readonly Bus[],
+  straight: ReadonlyMap<string, EdgeToPlace>,
+) {
+  const stubsById = new Map([...sizes.keys()].map((id) => [id, [] as [Stub, Bus, number][]]));
+  for (const bus of buses) {
+    stubsById.get(bus.hub.id)!.push([bus.hub, bus, 0]);
+    for (const [edge, stub] of bus.spokes)
+      stubsById.get(stub.id)!.push([stub, bus, labelSize(edge).height]);
+  }
+  const boxes = new Map<string, Box>();
+  const channels = new Map<string, Channel>();
+  let [width, y] = [0, margin];
+  for (const row of rows) {
+    let x = margin;
+    for (const id of row) {
+      const size = sizes.get(id)!;
+      let stubX = x + Math.min(16, size.width / 2);
+      for (const [stub] of stubsById.get(id)!) [stub.x, stubX] = [stubX, stubX + stub.slot];
+      const boxWidth =
+        stubsById.get(id)!.length === 0 ? size.width : Math.max(size.width, stubX - x);
+      const top = y + Math.max(0, arrowY - size.height / 2);
+      boxes.set(id, { x, y: top, width: boxWidth, height: size.height });
+      width = Math.max(width, x + boxWidth);
+      x += boxWidth + boxGap + labelSize(straight.get(id)).width;
+    }
+    const stubs = row.flatMap((id) => stubsById.get(id)!);
+    const heightOf = (id: string) =>
+      Math.max(sizes.get(id)!.height, arrowY + 3 + labelSize(straight.get(id)).height);
+    const labelsY = y + maxOf(row.map(heightOf)) + 6;
+    y = labelsY + maxOf([8, ...stubs.map(([, , labelHeight]) => labelHeight)]);
+    const tracks = new Map<Bus, number>();
+    for (const [, bus] of stubs) if (!tracks.has(bus)) tracks.set(bus, (y += trackGap));
+    const channel = { labelsY, tracks };
+    for (const id of row) channels.set(id, channel);
+    y += margin;
+  }
+  return { boxes, channels, width: width + trackGap, height: y };
+}
+
+/** Groups edges by their end with more edges. */
+function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
+  const counts = new Map<string, number>();
+  const keysOf = ({ from, to }: EdgeToPlace) => [`from ${from}`, `to ${to}`] as const;
+  for (const key of edges.flatMap(keysOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  const buses = new Map<string, Bus>();
+  for (const edge of edges) {
+    const [fromKey, toKey] = keysOf(edge);
+    const isHubSource = counts.get(fromKey)! > counts.get(toKey)!;
+    const [key, hubId, id] = isHubSource
+      ? [fromKey, edge.from, edge.to]
+      : [toKey, edge.to, edge.from];
+    const bus = buses.get(key) ?? {
+      hub: { id: hubId, slot: 16, x: 0 },
+      isHubSource,
+      spokes: new Map(),
+    };
+    buses.set(key, bus);
+    bus.spokes.set(edge, { id, slot: 16 + labelSize(edge).width, x: 0 });
+  }
+  return [...buses.values()];
+}
+
+/** Orders the boxes so that each is followed by a successor, if it has one that is not placed. */
+function depthFirst(ids: readonly string[], edges: readonly EdgeToPlace[]): readonly string[] {
+  const rank = new Map(ids.map((id, i) => [id, i]));
+  const successors = new Map(ids.map((id) => [id, [] as string[]]));
+  for (const { from, to } of edges) successors.get(from)!.push(to);
+  const order = new Set<string>();
+  const stack = ids.toReversed();
+  for (let id = stack.pop(); id !== undefined; id = stack.pop()) {
+    if (order.has(id)) continue;
+    order.add(id);
+    for (const next of successors.get(id)!.sort((a, b) => rank.get(b)! - rank.get(a)!))
+      stack.push(next);
+  }
+  return [...order];
+}
+
+function labelSize(edge: EdgeToPlace | undefined): Size {
+  const lines = edge?.lines ?? [];
+  return { width: widthOfAll(lines, textFontSize), height: lines.length * lineHeight };
+}

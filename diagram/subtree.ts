@@ -1,0 +1,68 @@
+/** Cuts a large chart down: to its upper levels, or to one state and its descendants. */
+import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
+import { asFinalState } from './partOf.js';
+import { findState } from './withActive.js';
+
+/**
+ * Returns the chart with only `depth` levels of states; 1 keeps the top-level states. A state whose
+ * children are hidden says how many there are, and takes over their transitions to other states.
+ */
+export function withDepth(chart: Chart, depth: number): Chart {
+  if (!(Number.isInteger(depth) && depth >= 1))
+    throw new RangeError(`${depth} is not a whole number of at least 1`);
+  const shownIdOf = new Map<string, string>();
+  const findHidden = (state: ChartState, level: number): void => {
+    if (level < depth) for (const child of state.states) findHidden(child, level + 1);
+    else for (const { id } of statesOf(state)) shownIdOf.set(id, state.id);
+  };
+  findHidden(chart, 0);
+  const retarget = <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
+    ...transition,
+    targets: [...new Set(transition.targets.map((id) => shownIdOf.get(id) ?? id))],
+  });
+  const cut = (state: ChartState): ChartState => {
+    const own = { ...state, transitions: state.transitions.map(retarget) };
+    if (!shownIdOf.has(state.id) || state.states.length === 0) {
+      const initial = state.initial && retarget(state.initial);
+      return { ...own, initial, states: state.states.map(cut) };
+    }
+    const hidden = statesOf(state).slice(1);
+    const leaving = hidden
+      .flatMap(({ transitions }) => transitions.map(retarget))
+      .filter(({ targets }) => targets.some((id) => id !== state.id));
+    const transitions = groupedByEvent([...leaving, ...own.transitions]);
+    const hiddenStates = hidden.length;
+    return { ...own, type: 'atomic', initial: undefined, transitions, states: [], hiddenStates };
+  };
+  return cut(chart);
+}
+
+/**
+ * Returns a chart of one state and its descendants. `name` is the state's id or a suffix of it. The
+ * states outside that its transitions lead to appear as final states. Throws a RangeError if the
+ * name is unknown or ambiguous.
+ */
+export function subtreeOf(chart: Chart, name: string): Chart {
+  const subtree = findState(chart, name);
+  if (subtree === chart) return chart;
+  const inside = statesOf(subtree);
+  const targets = new Set(
+    inside.flatMap(({ transitions, initial }) =>
+      [...transitions, ...(initial ? [initial] : [])].flatMap((transition) => transition.targets),
+    ),
+  );
+  for (const { id } of [chart, ...inside]) targets.delete(id);
+  const exits = statesOf(chart).filter(({ id }) => targets.has(id));
+  return {
+    ...asFinalState(chart),
+    type: 'compound',
+    initial: { rules: [], targets: [subtree.id] },
+    states: [subtree, ...exits.map(asFinalState)],
+  };
+}
+
+function groupedByEvent(transitions: readonly ChartTransition[]): readonly ChartTransition[] {
+  const order = new Map<string, number>();
+  for (const { event } of transitions) if (!order.has(event)) order.set(event, order.size);
+  return transitions.toSorted((a, b) => order.get(a.event)! - order.get(b.event)!);
+}
