@@ -63,7 +63,8 @@ class ServerUnderTest {
     harness.clock.settle();
   }
 
-  check(role: unknown, { event: _, hasHeardLeader: __, ...expected }: RoleModelContext) {
+  check(role: unknown, context: RoleModelContext) {
+    const { event: _, hasHeardLeader: __, ...expected } = context;
     const { status, actor, sent, failures } = this.#harness;
     const { votedFor, leaderId } = actor.snapshot!.context;
     const [response] = sent.slice(this.#before.sent).flatMap(({ message }) => {

@@ -7,6 +7,7 @@
 import {
   type AnyActorLogic,
   type AnyActorRef,
+  type AnyEventObject,
   type AnyMachineSnapshot,
   type AnyStateMachine,
   type AnyTransitionDefinition,
@@ -49,7 +50,7 @@ interface ChildEvent extends EventObject {
  * Returns a test event that goes directly to a child machine, named by its `id` or `systemId`. The
  * system under test gets `{ type: 'raftchart.toChild', child, event }`.
  */
-export function toChild<E extends EventObject>(child: string, event: E): never {
+export function toChild(child: string, event: AnyEventObject): never {
   return { type: toChildType, child, event } satisfies ChildEvent as never;
 }
 

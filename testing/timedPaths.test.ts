@@ -32,20 +32,20 @@ function program(bug = '', limitMs = 30_000) {
     state = 'open';
   };
   return {
-    pass(ms: number) {
+    pass: (ms: number) => {
       nowMs += ms;
       const isDue = deadlines.some((deadline) => deadline <= nowMs);
       deadlines = deadlines.filter((deadline) => deadline > nowMs);
       if (isDue && (state === 'open' || bug === 'expires while paused')) state = 'expired';
     },
-    act(type: string) {
+    act: (type: string) => {
       if (type === 'open' && (state === 'idle' || state === 'paused')) arm();
       else if (state !== 'open') return;
       else if (type === 'pause') state = 'paused';
       else if (type === 'touch' && bug !== 'ignores a touch') arm();
       else if (type === 'look' && bug === 'restarts on any event') arm();
     },
-    check({ value }: { value: unknown }) {
+    check: ({ value }: { value: unknown }) => {
       if (value !== state) throw new Error(`it is ${state}`);
     },
   };

@@ -180,6 +180,7 @@ export class ActorSystem implements SystemHost {
   /** Packs a state that an upgrade has adapted, and starts children in its active states. */
   invoke(base: StepBase, invocations: readonly NewInvocation[]): StepResult {
     const restored = this.#restore(base);
+    // oxlint-disable-next-line typescript/unbound-method -- `input` does not use `this`
     const children = invocations.map(({ parent: number, id, src, systemId, isSynced, input }) => {
       const { actor: parent, logic } = this.#members.get(number)!;
       const snapshot = parent.getSnapshot() as AnyMachineSnapshot;

@@ -65,6 +65,7 @@ export class DraftedInstance {
     return draft;
   }
 
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- allows any payload
   send<Event extends EventObject>(event: Event): Draft {
     return this.deliver({ event: pack(event, 'event') });
   }

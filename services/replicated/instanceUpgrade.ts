@@ -401,7 +401,8 @@ const childRemedy = 'keep it, or change or remove the child in `migrate`';
 
 function replacedError({ id, src }: PackedActor, { node, definition }: Invocation): Error {
   const label = (source: unknown) => (isInline(source) ? 'inline logic' : source);
-  const problem = `${node.id} invokes ${label(definition.src)} while ${id} runs ${label(src)}`;
+  const [wanted, running] = [String(label(definition.src)), String(label(src))];
+  const problem = `${node.id} invokes ${wanted} while ${id} runs ${running}`;
   return new Error(`${problem}; wait for its end, or change or remove the child in \`migrate\``);
 }
 

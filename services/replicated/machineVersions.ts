@@ -228,7 +228,7 @@ class Migration {
   }
 
   #packChild(number: number, migrated: OldChild): void {
-    const actor = { ...this.#actors.get(number)!, src: `${migrated.src}` };
+    const actor = { ...this.#actors.get(number)!, src: String(migrated.src as unknown) };
     if (actor.state !== undefined) {
       const { order: _, history: _history, childIds: _ids, ...kept } = actor.state;
       const { history } = migrated;

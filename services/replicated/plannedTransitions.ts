@@ -59,6 +59,7 @@ export function withPlannedTransitions(machine: AnyStateMachine): AnyActorLogic 
     for (const action of actions) next = runBuiltInAction(action, next, event, scope);
     return target === undefined ? next : inStatesOf(target, next);
   };
+  // oxlint-disable-next-line typescript/unbound-method -- a machine binds its own methods
   const { getInitialSnapshot, getPersistedSnapshot, start } = machine;
   return { transition, getInitialSnapshot, getPersistedSnapshot, start } as AnyActorLogic;
 }

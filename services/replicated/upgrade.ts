@@ -72,7 +72,9 @@ export async function upgrade(
     try {
       await connection.execute({ duty: 'upgrade', release, since } as never, callOptions);
     } catch (cause) {
-      const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(`${cause}`)?.[0];
+      const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(
+        String(cause),
+      )?.[0];
       if (refusal === undefined) throw cause;
       throw new RaftError('RAFT_VERSION', 'notDone', refusal, { cause });
     }

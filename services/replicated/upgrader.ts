@@ -200,5 +200,8 @@ function scheduleOf(instance: Pick<Instance, 'timers' | 'activities' | 'failure'
     event === undefined ? [] : [[event, dueMs]],
   );
   const parts = [...pending, ...activities.map(({ id, source }) => [id, source])];
-  return `${parts.map((part) => JSON.stringify(part)).sort()}`;
+  return parts
+    .map((part) => JSON.stringify(part))
+    .sort()
+    .join();
 }

@@ -83,7 +83,8 @@ export function isForeignPlan(theirs: ShardConfiguration, ours: ShardConfigurati
 }
 
 /** Replaces the id. It stays the first field, so that all servers encode the identity alike. */
-export function withId({ id: _, ...rest }: GroupIdentity, id: string | undefined): GroupIdentity {
+export function withId(identity: GroupIdentity, id: string | undefined): GroupIdentity {
+  const { id: _, ...rest } = identity;
   return { id, ...rest };
 }
 

@@ -1,5 +1,5 @@
 /** Tests the reconciliation of ownership after groups have lost the ends of their logs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { triesAll } from '../../properties/support/sampling.js';
 import { ownerOf } from '../shardable/shardRanges.js';

@@ -165,7 +165,7 @@ export class RollbackGroup {
     const snapshot = [...this.#machine.snapshot()];
     this.#machine = this.#createMachine();
     this.#machine.restore(snapshot);
-    const textOf = ({ transactions: _, ...status }: ShardStatus) => JSON.stringify(status);
+    const textOf = (status: ShardStatus) => JSON.stringify({ ...status, transactions: undefined });
     if (textOf(this.status) !== textOf(JSON.parse(statusText)))
       throw new Error(`the snapshot of ${this.name} has changed its status`);
     const { clock, notices } = this.#cluster;
@@ -206,6 +206,7 @@ export class RollbackGroup {
     const execute = (name: string, command: unknown) =>
       ({
         // biome-ignore lint/suspicious/noThenProperty: the object stands in for a promise
+        // oxlint-disable-next-line unicorn/no-thenable -- a promise that settles in virtual time
         then: (resolve: (result: unknown) => void, reject: () => void) =>
           this.#cluster.send(
             name,

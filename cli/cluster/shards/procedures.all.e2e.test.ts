@@ -20,8 +20,12 @@ describe.runIf(inject('triesAll'))('four groups of one process each', () => {
   const serve = (i: number, ...args: readonly string[]) =>
     workspace.run(
       'serve',
-      ...[`--id=s${i}`, `--cluster=${names[i]}`, `--data=s${i}`, `--redis=${redisAt(i)}`],
-      ...[`--servers=s${i}=${raftAt(i)}`, ...args],
+      `--id=s${i}`,
+      `--cluster=${names[i]}`,
+      `--data=s${i}`,
+      `--redis=${redisAt(i)}`,
+      `--servers=s${i}=${raftAt(i)}`,
+      ...args,
     );
   const at = (i: number, ...args: readonly string[]) =>
     runInProcess(...args, '--connect', redisAt(i));

@@ -6,7 +6,11 @@ import { crossGroupLimitError } from './crossGroupLimits.js';
 
 const key = latin1Bytes('k');
 const command = (opcode: number, count: number) =>
-  commandFromFields(opcode, 0, new Array<Uint8Array>(count).fill(key));
+  commandFromFields(
+    opcode,
+    0,
+    Array.from({ length: count }, () => key),
+  );
 const errorOf = (bytes: Uint8Array) => latin1(crossGroupLimitError(bytes) ?? new Uint8Array(0));
 
 function exec(queued: Uint8Array, count: number): Uint8Array {

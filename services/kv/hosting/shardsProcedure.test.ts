@@ -59,6 +59,7 @@ interface Processes {
 }
 
 /** Runs a procedure against scripted processes, starting at `a:1`. */
+// oxlint-disable-next-line typescript/unbound-method -- these are plain functions
 function run(request: PlanRequest, { report, plan = () => json({ number: 2 }) }: Processes) {
   const clock = new ManualClock();
   const startMs = clock.monotonicMs();
@@ -69,7 +70,7 @@ function run(request: PlanRequest, { report, plan = () => json({ number: 2 }) }:
     const reply = name === 'PLAN' ? plan(planCount++) : current && json(current);
     clock.schedule(1, () => done(reply ?? silent));
   });
-  new ShardsProcedure(request, { client, clock }, (outcome) => outcomes.push(outcome));
+  void new ShardsProcedure(request, { client, clock }, (outcome) => outcomes.push(outcome));
   for (let step = 0; step < 3_000 && clock.timers > 0; step++) clock.advance(100);
   expect(outcomes).toHaveLength(1);
   expect(clock.timers).toBe(0);

@@ -48,7 +48,8 @@ const openErrors = new Set<Error>();
 
 function errorFields(error: Error, path: string, packPart: PackPart): Packed {
   if (openErrors.has(error)) throw new NotPackable(path, 'a circular error');
-  const fields: Record<string, Packed> = { name: `${error.name}`, message: `${error.message}` };
+  const { name, message }: Readonly<Record<'name' | 'message', unknown>> = error;
+  const fields: Record<string, Packed> = { name: String(name), message: String(message) };
   openErrors.add(error);
   try {
     for (const name of [...Object.keys(error), 'cause', 'errors']) {
@@ -70,8 +71,8 @@ const builtInErrors = [TypeError, RangeError, SyntaxError, ReferenceError, URIEr
 /** Builds an error. Its stack has no frames, because they would differ between servers. */
 function reviveError({ name, message, cause, ...fields }: Record<string, unknown>): Error {
   const Class = builtInErrors.find((builtIn) => builtIn.name === name) ?? Error;
-  const error = new Class(`${message}`, cause === undefined ? undefined : { cause });
-  if (error.name !== name) error.name = `${name}`;
+  const error = new Class(String(message), cause === undefined ? undefined : { cause });
+  if (error.name !== name) error.name = String(name);
   error.stack = `${error.name}: ${error.message}`;
   return Object.assign(error, fields);
 }

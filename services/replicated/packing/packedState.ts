@@ -76,7 +76,7 @@ export function templateOf(machine: AnyStateMachine, value: Packed): AnyMachineS
 /** How the references in a state are resolved. */
 export interface References {
   readonly extension: Extension;
-  referenceTo(actorNumber: number): object;
+  readonly referenceTo: (actorNumber: number) => object;
 }
 
 /** Builds the snapshot of one actor. Throws if the machine lacks its state. */
@@ -188,7 +188,10 @@ class ChildView {
 }
 
 /** Packs the values of a snapshot from `resolveSnapshot`, including its references. */
-export const withChildViews: Extension = withActors(ChildView.numberOf, () => ({}));
+export const withChildViews: Extension = withActors(
+  (value) => ChildView.numberOf(value),
+  () => ({}),
+);
 
 const statesByChildren = new WeakMap<object, PackedState>();
 

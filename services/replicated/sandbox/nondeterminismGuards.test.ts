@@ -116,7 +116,7 @@ describe('with log time', () => {
     const draw = () => [
       Math.random(),
       crypto.randomUUID(),
-      `${crypto.getRandomValues(new Uint32Array(2))}`,
+      crypto.getRandomValues(new Uint32Array(2)).join(),
     ];
     expect(inStep(draw)).toEqual(inStep(draw));
     const draws = [inStep(draw), inStep(draw, 2), inStep(draw, 1, 'other'), draw()];
@@ -136,7 +136,7 @@ describe('with log time', () => {
         date.getHours(),
         date.getDay(),
         date.getTimezoneOffset(),
-        `${date}`,
+        String(date),
         date.toDateString(),
         date.toLocaleString('en-US'),
         new Intl.DateTimeFormat('en-US').format(date),
@@ -158,7 +158,7 @@ describe('with log time', () => {
   it('the platform is restored afterwards, even after an error or a nested step', () => {
     const platform = () => [
       Date,
-      Date.prototype.getHours,
+      Reflect.get(Date.prototype, 'getHours'),
       Math.random,
       Intl.DateTimeFormat,
       process.hrtime,

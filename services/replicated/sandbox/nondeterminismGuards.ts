@@ -330,10 +330,10 @@ function dateArguments(args: readonly unknown[]): readonly unknown[] {
   return typeof args[0] === 'string' ? [parseDate(args[0])] : args;
 }
 
-function parseDate(value: string): number {
+function parseDate(value: unknown): number {
   const text = String(value).trim();
   const hasZone = zoneIndependentPattern.test(text) || /\b[ECMP][SD]T$/u.test(text);
-  if (hasZone || current?.isUtc !== true) return RealDate.parse(value);
+  if (hasZone || current?.isUtc !== true) return RealDate.parse(value as string);
   return RealDate.parse(/\dT\d/iu.test(text) ? `${text}Z` : `${text} UTC`);
 }
 
