@@ -25,7 +25,7 @@ describe('the orders', () => {
 describe('the @xstate/test model of a counter', () => {
   it('drives the test cluster through leader crashes', () => {
     const { status, stdout } = runNodeTest('testing/clusterModel.test.js');
-    expect(stdout).toMatch(/crashLeader.*restart.*addWhileLeaderCrashes/u);
+    expect(stdout).toMatch(/addWhileLeaderCrashes.*restart.*crashLeader/u);
     expect(stdout).toContain('fail 0');
     expect(status).toBe(0);
   });

@@ -28,13 +28,14 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     bug: 'a leave of several groups that removes only the first',
     part: {
       target: HostedMachine.prototype,
-      method: 'step',
-      wrap: (step) =>
-        function (this: HostedMachine, state, event, ...rest) {
-          const { type, ...fields } = event as ShardsEvent;
+      method: 'deliver',
+      wrap: (deliver) =>
+        function (this: HostedMachine, base, delivery, ...rest) {
+          const { type, ...fields } = delivery.event as ShardsEvent;
           const firstGroupOnly =
             type === 'leave' ? { groups: (fields as any).groups.slice(0, 1) } : {};
-          return step.call(this, state, { type, ...fields, ...firstGroupOnly }, ...rest);
+          const event = { type, ...fields, ...firstGroupOnly };
+          return deliver.call(this, base, { ...delivery, event }, ...rest);
         },
     },
     failure: /these groups are there/u,

@@ -8,7 +8,7 @@ import { type CronContext, type CronEvent, cron } from '../services/recipes/cron
 import { map } from '../services/recipes/map.js';
 import { type QueueEvent, queue } from '../services/recipes/queue.js';
 import { type SemaphoreEvent, semaphore } from '../services/recipes/semaphore.js';
-import { isOwnedBy } from '../services/shardable/shardRanges.js';
+import { balanceShards, isOwnedBy } from '../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
 import { shards } from '../services/shards/shardController.js';
@@ -56,8 +56,9 @@ describe('a hosted instance matches its machine on every transition', () => {
       // Events that name an unknown group throw, and the chart has no transition for that.
       events: ({ context }) => claims.flatMap((group) => shardsEvents(context.latest, group)),
       abstract: ({ value, context: { latest } }) => {
-        const { ranges, leaving = {}, lost = {}, takeovers } = latest;
-        return JSON.stringify([value, ranges, Object.keys(leaving), Object.keys(lost), takeovers]);
+        const { ranges, groups, leaving = {}, lost = {}, takeovers } = latest;
+        const names = [groups, leaving, lost].map((set) => Object.keys(set).toSorted());
+        return JSON.stringify([value, ranges, names, takeovers]);
       },
     });
   });
@@ -144,12 +145,21 @@ function shardsEvents(latest: ShardConfiguration, group: string): readonly Shard
   const { groups, leaving = {}, lost = {}, ranges, seeking, takeovers = [] } = latest;
   const [name, address] = [[group], { [group]: [`${groups[group]?.[0] ?? ''}1`] }];
   const range = { first: 0, last: 1, group };
+  const names = Object.keys(groups);
+  const isUneven =
+    names.length > 1 && !balanceShards(ranges, names, 4).every((one) => isOwnedBy(ranges, one));
+  const hasLeaving = Object.keys(leaving).length > 0;
   const events: (ShardsEvent | false)[] = [
     group in groups && { type: 'leave', groups: name },
     group in groups && { type: 'locate', groups: address },
     group in groups && !isOwnedBy(ranges, range) && { type: 'move', ...range },
     group in groups && Object.keys(groups).length > 1 && { type: 'lose', groups: name },
     !(group in groups) && !(group in lost) && { type: 'join', groups: address },
+    isUneven && { type: 'rebalance' },
+    group in groups &&
+      seeking === undefined &&
+      hasLeaving && { type: 'cancel', number: latest.number, owners: [range] },
+    latest.moveBytesPerSecond === undefined && { type: 'limit', bytesPerSecond: 1_000 },
     group in leaving && { type: 'emptied', groups: name },
     seeking !== undefined && {
       type: 'found',

@@ -44,7 +44,7 @@ describe('the source group of a shard move', () => {
           check: ({ value }) => expect(actor.getSnapshot().value).toEqual(value),
         };
       },
-      events: () => [...types, 'wake'].map((type) => ({ type }) as RebalanceEvent),
+      events: () => [...types, 'throttled', 'wake'].map((type) => ({ type }) as RebalanceEvent),
     });
     expect(coverage.untaken).toEqual([]);
   });

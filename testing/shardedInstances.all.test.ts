@@ -119,6 +119,7 @@ function createGroups(seed: number) {
 
 describe('sharded instances', () => {
   const seeds = inject('triesAll') ? [1, 2, 3] : [];
+  if (seeds.length === 0) it.skip('are tested by test:all only', () => {});
 
   it.for(seeds)('keep their guarantees through moves and crashes, seed %i', async (seed) => {
     const { below, groups, calls, machines, advance, settled, client } = createGroups(seed);

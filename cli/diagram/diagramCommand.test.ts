@@ -37,7 +37,9 @@ describe('the diagram command', () => {
   });
 
   it('rejects an unknown format and a missing machine', async () => {
-    expect(await parse('leader', '--format', 'png')).toContain('svg, mermaid, dot, json, scxml');
+    expect(await parse('leader', '--format', 'png')).toContain(
+      'svg, html, mermaid, dot, json, scxml',
+    );
     expect(await parse()).toContain("missing required argument 'machine'");
   });
 });

@@ -48,7 +48,7 @@ describe('the box around states', () => {
     const properties = { description: 'counts sheep', tags: ['night'], meta: 7, output: 9 };
     const textsWith = async (overrides: object) =>
       textsOf(await toSvg(chartOf(createMachine({ id: 'm', initial: 'a', states, ...overrides }))));
-    const shown = ['m', 'about', 'counts sheep', 'tags', 'night', 'meta', '7'];
+    const shown = ['m', 'counts sheep', 'tags', 'night', 'meta', '7'];
     expect(await textsWith(properties)).toEqual(['a', ...shown, 'output', '9']);
     expect(await textsWith({})).toEqual(['a']);
   });

@@ -27,7 +27,7 @@ describe.skipIf(!isInstalled)('the DOT text of a chart', () => {
     },
   );
 
-  it('shows HTML entities literally, and line breaks as spaces', () => {
+  it('shows HTML entities literally, and keeps line breaks', () => {
     const described = { description: 'one\ntwo &#946; a & b' };
     const machine = createMachine({
       id: 'm',
@@ -37,6 +37,6 @@ describe.skipIf(!isInstalled)('the DOT text of a chart', () => {
     const input = toDot(chartOf(machine));
     const { stdout } = spawnSync('dot', ['-Tsvg'], { input, encoding: 'utf8' });
     expect(stdout).toContain('>c&amp;beta;<');
-    expect(stdout).toContain('one two &amp;#946; a &amp; b<');
+    expect(stdout).toMatch(/>one<.*>two &amp;#946; a &amp; b</su);
   });
 });

@@ -39,7 +39,7 @@ async function bootstrap(id: string) {
       return stateMachine;
     },
     // Compact the log, so that the late server needs a snapshot.
-    settings: { snapshotAfterEntries: 0.3 * count, trailingEntriesMax: 100 },
+    settings: { trailingEntriesMax: 1 },
   });
 }
 
@@ -58,6 +58,7 @@ it(`${count} instances are identical on all servers, including one that starts l
     );
     await Promise.all(gates.map((gate) => gate.execute({ type: 'coin' })));
   }
+  await Promise.all([first.takeSnapshot(), second.takeSnapshot()]);
   await late.start();
   const sizes = () => [...instancesById.values()].map(({ size }) => size.instances);
   await eventually(() => expect(sizes()).toEqual([count, count, count]));

@@ -178,10 +178,7 @@ export class GroupsSlotMap implements SlotMap {
       const hostedGroup = this.#hostedGroup(name);
       const { fronts = {}, leader: announcedLeader } = statuses.get(name) ?? {};
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
-      const isServed =
-        hostedGroup === undefined
-          ? this.#remoteStatuses.recent(name) !== undefined
-          : leader !== undefined;
+      const isServed = this.#isServed(name);
       // This process is known to be up, and it holds the clients' commands until there is a leader.
       const leading = processAt(leader === undefined ? undefined : fronts[leader]);
       const first = leading === undefined || leading.isFailed === true ? thisProcess : leading;
@@ -191,14 +188,22 @@ export class GroupsSlotMap implements SlotMap {
     });
   }
 
+  /** Whether a group is known to have a leader. */
+  #isServed(name: string): boolean {
+    const hostedGroup = this.#hostedGroup(name);
+    if (hostedGroup === undefined) return this.#remoteStatuses.recent(name) !== undefined;
+    return hostedGroup.leaderId() !== undefined;
+  }
+
   /** Returns the addresses of the processes that have recently answered the leader of a group. */
   #liveAddresses(statuses: ReadonlyMap<string, ShardStatus>): ReadonlySet<string> {
     const addresses = new Set<string>();
     for (const [name, { fronts }] of statuses) {
       const health = this.#health.recent(name);
-      if (health === undefined) continue;
+      // A leader that reports no health, such as one of 0.2.0, is no reason to mark servers failed.
+      if (health === undefined && !this.#isServed(name)) continue;
       for (const [server, address] of Object.entries(fronts)) {
-        if (health.silentServers?.includes(server) !== true) addresses.add(address);
+        if (health?.silentServers?.includes(server) !== true) addresses.add(address);
       }
     }
     return addresses;

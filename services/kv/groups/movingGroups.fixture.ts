@@ -39,7 +39,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
     this.clock = clock;
     this.delayMs = delayMs;
     this.groups = names.map((name, index) => new MovingGroup(name, this, index + 1));
-    const groups = Object.fromEntries(names.map((name) => [name, [`${name}:1`]]));
+    const groups = Object.fromEntries(names.map((name) => [name, ['127.0.0.1:1']]));
     const ranges = [{ first: 0, last: slotCount - 1, group: names[0]! }];
     this.plan = { number: names.length - 1, groups, ranges };
   }
