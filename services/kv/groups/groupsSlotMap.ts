@@ -200,8 +200,9 @@ export class GroupsSlotMap implements SlotMap {
     const addresses = new Set<string>();
     for (const [name, { fronts }] of statuses) {
       const health = this.#health.recent(name);
-      // A leader that reports no health, such as one of 0.2.0, is no reason to mark servers failed.
-      if (health === undefined && !this.#isServed(name)) continue;
+      // A group that never reports its health, as under 0.2.0, is healthy while it is served.
+      const isUnreported = this.#health.latest(name) === undefined && this.#isServed(name);
+      if (health === undefined && !isUnreported) continue;
       for (const [server, address] of Object.entries(fronts)) {
         if (health?.silentServers?.includes(server) !== true) addresses.add(address);
       }
