@@ -17,7 +17,7 @@ const files = new Map([...blocks].map(([, name, text]) => [name!, text!]));
 
 describe('the server of the manual', () => {
   it('has at most 15 lines', () => {
-    expect(files.get('server.js')!.split('\n').length).toBeLessThanOrEqual(15);
+    expect(files.get('pollServer.js')!.split('\n').length).toBeLessThanOrEqual(15);
   });
 
   it.skipIf(!triesAll)('keeps its state when all three are killed and two restart', async () => {
@@ -31,7 +31,12 @@ describe('the server of the manual', () => {
     }
     let servers: readonly ChildProcess[] = [];
     const start = (indexes: readonly number[], option: string) => {
-      const argsOf = (index: number) => ['server.js', `s${index + 1}`, `${ports[index]}`, option];
+      const argsOf = (index: number) => [
+        'pollServer.js',
+        `s${index + 1}`,
+        `${ports[index]}`,
+        option,
+      ];
       servers = indexes.map((index) => spawn(process.execPath, argsOf(index), { cwd }));
     };
     const killAll = () =>
@@ -41,7 +46,7 @@ describe('the server of the manual', () => {
       rmSync(cwd, { recursive: true, force: true });
     });
     const vote = async () =>
-      (await promisify(execFile)(process.execPath, ['client.js'], { cwd })).stdout;
+      (await promisify(execFile)(process.execPath, ['pollClient.js'], { cwd })).stdout;
 
     start([0, 1, 2], '--create');
     expect(await vote()).toBe('{ votes: 1 }\n');
