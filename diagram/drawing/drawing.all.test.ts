@@ -140,10 +140,12 @@ function stateProblems(
     if (!isInside(index, { ...box, x: 0, y: 0 }))
       problems.push(`${line[0]?.text} leaves ${state.id}`);
   }
-  const inside = new Set(statesOf(state));
+  // A connector is drawn inside the state that it stands for.
+  const contains = (outer: typeof state, inner: typeof state) =>
+    statesOf(outer).some((one) => one === inner || `border of ${one.id}` === inner.id);
   for (const other of states) {
-    if (other.state === state || inside.has(other.state)) continue;
-    if (statesOf(other.state).includes(state)) {
+    if (contains(state, other.state)) continue;
+    if (contains(other.state, state)) {
       if (overlap(box, cardArea(other))) problems.push(`${state.id} covers ${other.state.id}`);
     } else if (overlap(box, other.box)) problems.push(`${state.id} is over ${other.state.id}`);
   }
