@@ -73,6 +73,6 @@ export {
 } from '../services/recipes/semaphore.js';
 export { type ShardController, shardsOf } from '../services/recipes/shardsOf.js';
 export { ownerOf, type ShardRange } from '../services/shardable/shardRanges.js';
-export type { ShardsEvent } from '../services/shards/nextConfiguration.js';
+export type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
+export { type ShardsContext, shards } from '../services/shards/planning/shardController.js';
 export type { ShardConfiguration } from '../services/shards/shardConfiguration.js';
-export { type ShardsContext, shards } from '../services/shards/shardController.js';

@@ -22,7 +22,7 @@ import { semaphoreLaw } from '../services/recipes/semaphoreLaw.fixture.js';
 import { shardsLaw } from '../services/recipes/shardsLaw.fixture.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { now } from '../services/replicated/validation/stepContext.js';
-import { type ShardsContext, shards } from '../services/shards/shardController.js';
+import { type ShardsContext, shards } from '../services/shards/planning/shardController.js';
 import { equalState } from './laws/raft/equalState.js';
 import { assertLaws } from './search/assertLaws.js';
 

@@ -9,9 +9,9 @@ import { map } from '../services/recipes/map.js';
 import { type QueueEvent, queue } from '../services/recipes/queue.js';
 import { type SemaphoreEvent, semaphore } from '../services/recipes/semaphore.js';
 import { balanceShards, isOwnedBy } from '../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
+import { shards } from '../services/shards/planning/shardController.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
-import { shards } from '../services/shards/shardController.js';
 import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 

@@ -1,8 +1,11 @@
 /** Model-based tests of the charts for shard moves and cross-group transactions. */
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { moveMachine } from '../services/shards/moveMachine.js';
-import { type RebalanceEvent, rebalanceMachine } from '../services/shards/rebalanceMachine.js';
+import { moveMachine } from '../services/shards/moves/moveMachine.js';
+import {
+  type RebalanceEvent,
+  rebalanceMachine,
+} from '../services/shards/moves/rebalanceMachine.js';
 import {
   type CoordinatorEvent,
   coordinatorMachine,

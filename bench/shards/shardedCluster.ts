@@ -4,7 +4,7 @@ import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/s
 import { latin1Bytes } from '../../services/kv/protocol/latin1.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import type { Shards } from '../../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
 import { withClient } from '../cluster/respLoad.js';
 import { keyName } from '../cluster/workload.js';

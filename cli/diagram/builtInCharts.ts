@@ -13,9 +13,9 @@ import { cron } from '../../services/recipes/cron.js';
 import { map } from '../../services/recipes/map.js';
 import { queue } from '../../services/recipes/queue.js';
 import { lock } from '../../services/recipes/semaphore.js';
-import { moveMachine } from '../../services/shards/moveMachine.js';
-import { rebalanceMachine } from '../../services/shards/rebalanceMachine.js';
-import { shards } from '../../services/shards/shardController.js';
+import { moveMachine } from '../../services/shards/moves/moveMachine.js';
+import { rebalanceMachine } from '../../services/shards/moves/rebalanceMachine.js';
+import { shards } from '../../services/shards/planning/shardController.js';
 import { coordinatorMachine } from '../../services/transactions/coordinatorMachine.js';
 import type { OwnChartName } from './diagramNames.js';
 

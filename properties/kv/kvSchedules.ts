@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import { groupName } from '../../services/kv/hosting/groupName.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { serverAddresses } from '../../sim/groups/sites.js';

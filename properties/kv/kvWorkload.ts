@@ -1,6 +1,6 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/sites.js';

@@ -4,8 +4,8 @@ import type { KvSchedule } from '../kv/kvSchedules.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 
-const routerFile = 'services/shards/shardRouter.ts';
-const sequencerFile = 'services/shards/shardSequencer.ts';
+const routerFile = 'services/shards/routing/shardRouter.ts';
+const sequencerFile = 'services/shards/routing/shardSequencer.ts';
 const pipelineFile = 'services/kv/redis/pipeline.ts';
 
 const serializability = 'Strict Serializability';

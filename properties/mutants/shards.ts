@@ -3,10 +3,10 @@
 import type { Mutant } from './mutant.js';
 import { shardMoveSpace } from './searchSpace.js';
 
-const moveFile = 'services/shards/moveMachine.ts';
+const moveFile = 'services/shards/moves/moveMachine.ts';
 const tableFile = 'services/shards/shardTable.ts';
-const arrivalsFile = 'services/shards/incomingMoves.ts';
-const moverFile = 'services/shards/shardMover.ts';
+const arrivalsFile = 'services/shards/moves/incomingMoves.ts';
+const moverFile = 'services/shards/moves/shardMover.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
 /** The test file that tries all event orders. It catches bugs that random runs rarely hit. */

@@ -103,7 +103,7 @@ export const transactionMutants: readonly Mutant[] = [
     'Locked shards can be moved.',
     [serializabilityLaw, atomicityLaw],
     {
-      file: 'services/shards/shardMover.ts',
+      file: 'services/shards/moves/shardMover.ts',
       find: 'if (isLocked(this.#move)) return',
       replace: 'if (isLocked === undefined) return',
     },

@@ -5,7 +5,7 @@
  */
 import * as fc from 'fast-check';
 import type { Shardable } from '../../services/shardable/shardable.js';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import { sharded } from '../../services/shards/sharded.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';

@@ -7,13 +7,13 @@ import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import { parseRedirect, type Shardable } from '../../services/shardable/shardable.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import {
   MachineRouter,
   type Settled,
   TransactionRefused,
-} from '../../services/shards/machineRouter.js';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
-import { OwnerLoader } from '../../services/shards/ownerLoader.js';
+} from '../../services/shards/routing/machineRouter.js';
+import { OwnerLoader } from '../../services/shards/routing/ownerLoader.js';
 import { jsonShardCodec, type ShardCodec } from '../../services/shards/shardCodec.js';
 import type { ShardStatus } from '../../services/shards/shardStatus.js';
 import { GroupClient } from '../../sim/groups/groupClients.js';

@@ -3,7 +3,7 @@
  * end up where the plan assigns it.
  */
 import { describe, expect, it } from 'vitest';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { ShardStatus } from '../../services/shards/shardStatus.js';
 import type { Fault } from '../../sim/faults/fault.js';

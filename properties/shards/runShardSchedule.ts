@@ -3,7 +3,7 @@ import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import { parseRedirect } from '../../services/shardable/shardable.js';
 import type { Shards } from '../../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../../services/shards/sharded.js';
 import { type Directions } from '../../sim/groups/groupClients.js';

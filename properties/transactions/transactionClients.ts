@@ -1,8 +1,8 @@
 /** Simulated clients that coordinate their transactions, may crash, and record their history. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { parseRedirect, type ShardObjection } from '../../services/shardable/shardable.js';
-import { GroupSplit } from '../../services/shards/groupSplit.js';
-import { RoutingTable } from '../../services/shards/routingTable.js';
+import { GroupSplit } from '../../services/shards/routing/groupSplit.js';
+import { RoutingTable } from '../../services/shards/routing/routingTable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { SendCommand } from '../../services/transactions/coordinator.js';
 import { LivenessProbe } from '../../services/transactions/livenessProbe.js';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { replicate } from '../replicated/replicate.js';
 import { shardsAt } from '../shards/moveShards.js';
-import { shards } from '../shards/shardController.js';
+import { shards } from '../shards/planning/shardController.js';
 import { sharded } from '../shards/sharded.js';
 import { counterShards, shardedCounters } from '../shards/shardedCounters.fixture.js';
 import { followShards } from './followShards.js';

@@ -5,8 +5,8 @@
  */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardConnection } from '../shards/moveShards.js';
+import type { shards } from '../shards/planning/shardController.js';
 import { jsonShardCodec, type ShardCodec } from '../shards/shardCodec.js';
-import type { shards } from '../shards/shardController.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface FollowShardsOptions<C> extends OwnerOptions {

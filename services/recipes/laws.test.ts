@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateMachine } from 'xstate';
 import type { Law } from '../../sim/law.js';
-import { shards } from '../shards/shardController.js';
+import { shards } from '../shards/planning/shardController.js';
 import { counter } from './counter.js';
 import { cron } from './cron.js';
 import { cronLaw } from './cronLaw.fixture.js';

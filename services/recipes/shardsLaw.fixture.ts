@@ -2,8 +2,8 @@
 
 import type { Law } from '../../sim/law.js';
 import { countShardsByGroup, ownerOf } from '../shardable/shardRanges.js';
-import type { ShardsEvent } from '../shards/nextConfiguration.js';
-import type { ShardsContext } from '../shards/shardController.js';
+import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
+import type { ShardsContext } from '../shards/planning/shardController.js';
 import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
 
 /** Returns the invariant for the controller with this name and number of shards. */

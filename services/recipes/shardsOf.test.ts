@@ -3,8 +3,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import { countShardsByGroup, ownerOf } from '../shardable/shardRanges.js';
+import { shards } from '../shards/planning/shardController.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
-import { shards } from '../shards/shardController.js';
 import { shardsOf } from './shardsOf.js';
 import { SimulatedClients } from './simulatedClients.fixture.js';
 

@@ -1,8 +1,8 @@
 /** The client of the shard controller, which assigns shards to groups but moves no data. */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
-import type { ShardsEvent } from '../shards/nextConfiguration.js';
+import type { ShardsEvent } from '../shards/planning/nextConfiguration.js';
+import type { shards } from '../shards/planning/shardController.js';
 import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';
-import type { shards } from '../shards/shardController.js';
 
 /** The client of the shard controller. Its methods reject with a `RaftError`. */
 export interface ShardController {

@@ -4,9 +4,9 @@
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
-import type { PlanAmendment } from './amendPlan.js';
-import type { SiteReport } from './groupIdentity.js';
-import type { ShardsEvent } from './nextConfiguration.js';
+import type { SiteReport } from './identity/groupIdentity.js';
+import type { PlanAmendment } from './planning/amendPlan.js';
+import type { ShardsEvent } from './planning/nextConfiguration.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 

@@ -6,12 +6,13 @@ import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
 import type { ShardHolder } from '../shardable/shardable.js';
-import { amendPlan, type PlanAmendment } from './amendPlan.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './controlCommands.js';
-import { isRecovering } from './groupIdentity.js';
-import type { ShardsEvent } from './nextConfiguration.js';
+import { isRecovering } from './identity/groupIdentity.js';
+import { amendPlan, type PlanAmendment } from './planning/amendPlan.js';
+import type { ShardsEvent } from './planning/nextConfiguration.js';
+import { type ShardsContext, shards } from './planning/shardController.js';
+import { validatePlanEvent } from './planning/validatePlanEvent.js';
 import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
-import { type ShardsContext, shards } from './shardController.js';
 import type { ShardStatus } from './shardStatus.js';
 import {
   initialShardTable,
@@ -19,7 +20,6 @@ import {
   ShardTable,
   upgradeAdvice,
 } from './shardTable.js';
-import { validatePlanEvent } from './validatePlanEvent.js';
 
 export interface ShardPlannerOptions {
   readonly group: string;

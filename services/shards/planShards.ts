@@ -2,7 +2,7 @@
 
 import type { ShardVerdict } from './controlCommands.js';
 import type { ShardConnection } from './moveShards.js';
-import type { ShardsEvent } from './nextConfiguration.js';
+import type { ShardsEvent } from './planning/nextConfiguration.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 

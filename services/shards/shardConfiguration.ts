@@ -1,6 +1,6 @@
 /** The shard plan: numbered configurations that assign shards to groups. */
 import type { ShardRange } from '../shardable/shardRanges.js';
-import type { Reconciliation } from './reconcileOwners.js';
+import type { Reconciliation } from './identity/reconcileOwners.js';
 
 /** Groups by name, each with the addresses (`host:port`) of its servers. */
 export type ShardGroups = Readonly<Record<string, readonly string[]>>;

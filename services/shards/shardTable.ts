@@ -34,9 +34,9 @@ import {
   plannedIdOf,
   withId,
   withSite,
-} from './groupIdentity.js';
-import { type PackedArrivals, ShardArrivals } from './incomingMoves.js';
-import type { Reconciliation } from './reconcileOwners.js';
+} from './identity/groupIdentity.js';
+import type { Reconciliation } from './identity/reconcileOwners.js';
+import { type PackedArrivals, ShardArrivals } from './moves/incomingMoves.js';
 import {
   isGroupLost,
   isMember,

@@ -59,18 +59,18 @@ import type { ShardSlicing } from '../shardable/shardSlicing.js';
 import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
-import { Destinations, type ProbeDestination } from './destinations.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
-import { leaderRouter } from './leaderRouter.js';
-import { PlanBroadcaster } from './planBroadcaster.js';
-import { PlanExchange, type ShardNeighbours } from './planExchange.js';
-import { Rebalancer } from './rebalancer.js';
+import { Destinations, type ProbeDestination } from './moves/destinations.js';
+import { Rebalancer } from './moves/rebalancer.js';
+import { ShardMover } from './moves/shardMover.js';
+import { PlanBroadcaster } from './planning/planBroadcaster.js';
+import { PlanExchange, type ShardNeighbours } from './planning/planExchange.js';
+import { leaderRouter } from './routing/leaderRouter.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
 import { ShardedSlicing } from './shardedSlicing.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 import { ShardedWatches } from './shardedWatches.js';
-import { ShardMover } from './shardMover.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface ShardLeaderOptions<C> {

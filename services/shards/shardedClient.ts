@@ -8,12 +8,12 @@ import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { Shardable } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
-import { MachineRouter, type Settled } from './machineRouter.js';
 import { moveShards, type ShardConnection, shardsAt } from './moveShards.js';
-import { OwnerLoader } from './ownerLoader.js';
+import { MachineRouter, type Settled } from './routing/machineRouter.js';
+import { OwnerLoader } from './routing/ownerLoader.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 
-export { TransactionRefused } from './machineRouter.js';
+export { TransactionRefused } from './routing/machineRouter.js';
 
 export interface ShardedClientOptions<C, Q = never> {
   /** A connection to each group, by name: a cluster, a server or a client. */

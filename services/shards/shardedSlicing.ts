@@ -8,7 +8,7 @@ import type { ShardSlicing } from '../shardable/shardSlicing.js';
 import type { PackedTransactions } from '../transactions/participant.js';
 import type { TransactionCommand } from '../transactions/transactionCommand.js';
 import type { ShardOrderOf } from './controlCommands.js';
-import type { PackedArrivals } from './incomingMoves.js';
+import type { PackedArrivals } from './moves/incomingMoves.js';
 import type { ShardCodec } from './shardCodec.js';
 
 export interface ShardedSlicingOptions<C, R> {

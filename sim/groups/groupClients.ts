@@ -7,8 +7,8 @@ import { type OutcomeCallback, SessionClient } from '../../actors/client/session
 import type { Clock } from '../../actors/time/clock.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { ShardObjection } from '../../services/shardable/shardable.js';
-import { RoutingTable } from '../../services/shards/routingTable.js';
-import { ShardRouter } from '../../services/shards/shardRouter.js';
+import { RoutingTable } from '../../services/shards/routing/routingTable.js';
+import { ShardRouter } from '../../services/shards/routing/shardRouter.js';
 import { ClientPort } from '../clients/clientPort.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
 import type { Operation } from '../run.js';

@@ -6,7 +6,7 @@ import {
   type Shards,
   subtractRange,
 } from '../../../services/shardable/shardRanges.js';
-import { isRecovering } from '../../../services/shards/groupIdentity.js';
+import { isRecovering } from '../../../services/shards/identity/groupIdentity.js';
 import { supersedes } from '../../../services/shards/shardConfiguration.js';
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';

@@ -7,13 +7,13 @@ import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import type { InstanceView } from '../../../services/replicated/state/instanceCommand.js';
 import { ownerOf } from '../../../services/shardable/shardRanges.js';
-import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../../services/shards/planning/nextConfiguration.js';
+import type { ShardsContext } from '../../../services/shards/planning/shardController.js';
 import {
   type ShardConfiguration,
   type ShardGroups,
   unplanned,
 } from '../../../services/shards/shardConfiguration.js';
-import type { ShardsContext } from '../../../services/shards/shardController.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabTime } from '../../../sim/scenarios/lab/labTime.js';

@@ -7,7 +7,7 @@ import type { MakeStateMachine, StateMachine } from '../../../actors/applying/st
 import { bytesCodec, shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { replicate } from '../../../services/replicated/replicate.js';
-import { shards as shardsMachine } from '../../../services/shards/shardController.js';
+import { shards as shardsMachine } from '../../../services/shards/planning/shardController.js';
 import { sharded } from '../../../services/shards/sharded.js';
 import { Digest } from '../../../sim/digest.js';
 import { GroupLinks } from '../../../sim/groups/groupLinks.js';

@@ -2,7 +2,7 @@
  * Request routing: the `CommandPort` of a process in a sharded cluster. Each command runs in the
  * Raft group that owns its slots, whether or not this process hosts a server of that group.
  *
- * - The shard router (`services/shards/shardRouter.ts`) finds the owner, follows redirects, keeps
+ * - The shard router (`services/shards/routing/shardRouter.ts`) finds the owner, follows redirects, keeps
  *   the order within each slot and batches commands. `slotRouter.ts` sets it up for the store.
  * - For keys of several groups, `splitCommand.ts` splits the command. Writes then use two-phase
  *   commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
@@ -23,8 +23,8 @@
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
-import { OwnerLoader } from '../../shards/ownerLoader.js';
-import type { RoutingTable } from '../../shards/routingTable.js';
+import { OwnerLoader } from '../../shards/routing/ownerLoader.js';
+import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
-import { RoutingTable } from '../../shards/routingTable.js';
+import { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import type { ClientLocation, SlotGroup } from '../redis/slotMap.js';

@@ -9,7 +9,7 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { isLoopback } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { coalesceRanges, type Shards } from '../../shardable/shardRanges.js';
-import type { RoutingTable } from '../../shards/routingTable.js';
+import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, type Reply } from '../protocol/reply.js';

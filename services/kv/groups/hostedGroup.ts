@@ -1,5 +1,5 @@
 /** The interfaces through which routing reaches local and remote groups. */
-import type { LocalGroup } from '../../shards/routingTable.js';
+import type { LocalGroup } from '../../shards/routing/routingTable.js';
 import type { CommandPort, PortResult } from '../redis/commandPort.js';
 
 /** Access to one group's log and state. Commands take effect in submission order. */

@@ -7,7 +7,7 @@
  * group redirects its batch, those commands run one after another instead.
  */
 import { clipRanges, type Shards } from '../../shardable/shardRanges.js';
-import type { RoutingTable } from '../../shards/routingTable.js';
+import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import { replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome, RunRole } from '../redis/commandPort.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';

@@ -4,7 +4,7 @@
  * group owns every slot in that request. A rejected request is split in half and retried.
  */
 import type { Shards } from '../../shardable/shardRanges.js';
-import type { RoutingTable } from '../../shards/routingTable.js';
+import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';

@@ -1,7 +1,7 @@
 /** Sets up the shard router for the store's commands: their redirects, errors and batches. */
 import type { ShardObjection } from '../../shardable/shardable.js';
-import { ShardRouter, type ShardRouterOptions } from '../../shards/shardRouter.js';
-import type { Batching } from '../../shards/shardSequencer.js';
+import { ShardRouter, type ShardRouterOptions } from '../../shards/routing/shardRouter.js';
+import type { Batching } from '../../shards/routing/shardSequencer.js';
 import { FieldReader } from '../protocol/fields.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 import type { PortOutcome, PortResult } from '../redis/commandPort.js';

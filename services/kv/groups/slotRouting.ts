@@ -1,7 +1,7 @@
 /** Sends each command or query of the store to the part of the routing that handles its shape. */
 import type { ShardObjection } from '../../shardable/shardable.js';
-import type { RoutingTable } from '../../shards/routingTable.js';
-import type { ShardRequest } from '../../shards/shardRequest.js';
+import type { RoutingTable } from '../../shards/routing/routingTable.js';
+import type { ShardRequest } from '../../shards/routing/shardRequest.js';
 import { crossSlot } from '../protocol/errors.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { commandFromFields, operation } from '../store/kvCommand.js';

@@ -4,7 +4,7 @@
  * the whole scan is returned exactly once, even if its slot migrates.
  */
 import { clipRanges, type ShardRange, type Shards } from '../../shardable/shardRanges.js';
-import type { RoutingTable } from '../../shards/routingTable.js';
+import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';

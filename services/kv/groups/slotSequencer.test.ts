@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { ShardRequest } from '../../shards/shardRequest.js';
-import { ShardSequencer } from '../../shards/shardSequencer.js';
+import type { ShardRequest } from '../../shards/routing/shardRequest.js';
+import { ShardSequencer } from '../../shards/routing/shardSequencer.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';

@@ -3,7 +3,7 @@
  * other group, the process connects as a Raft client to the addresses that the plan lists for that
  * group.
  */
-import type { ShardNeighbours } from '../../shards/planExchange.js';
+import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { KvPlatform } from './platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';

@@ -3,7 +3,7 @@ import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import { Subject } from '../../../actors/observing/rxjsImports.js';
 import type { Status } from '../../../actors/observing/status.js';
 import { ManualClock } from '../../../properties/support/manualClock.js';
-import type { ShardsEvent } from '../../shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { GroupReconciler, type ReconciledGroup } from './groupReconciler.js';

@@ -15,11 +15,11 @@ import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/tr
 import { proposal, type ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
-import type { ProbeDestination } from '../../shards/destinations.js';
-import { identityLevel } from '../../shards/groupIdentity.js';
-import { needsLevel4 } from '../../shards/nextConfiguration.js';
-import { PeerMonitor } from '../../shards/peerMonitor.js';
-import type { ShardNeighbours } from '../../shards/planExchange.js';
+import { identityLevel } from '../../shards/identity/groupIdentity.js';
+import { PeerMonitor } from '../../shards/identity/peerMonitor.js';
+import type { ProbeDestination } from '../../shards/moves/destinations.js';
+import { needsLevel4 } from '../../shards/planning/nextConfiguration.js';
+import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { upgradeAdvice } from '../../shards/shardTable.js';

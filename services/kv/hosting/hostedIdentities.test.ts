@@ -1,6 +1,6 @@
 /** Tests when a server counts as moved, and when its group counts as a possible copy. */
 import { describe, expect, it } from 'vitest';
-import { type GroupIdentity, isDisplaced, withSite } from '../../shards/groupIdentity.js';
+import { type GroupIdentity, isDisplaced, withSite } from '../../shards/identity/groupIdentity.js';
 import { siteOf } from './hostedIdentities.js';
 
 it.each([

@@ -1,6 +1,6 @@
 /**
  * Decides which hosted groups are the groups that the plan means, and whether they may be copies.
- * It also records their ids and sites (`../../shards/groupIdentity.ts`).
+ * It also records their ids and sites (`../../shards/identity/groupIdentity.ts`).
  */
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
@@ -15,8 +15,8 @@ import {
   plannedIdOf,
   type SiteReport,
   withSite,
-} from '../../shards/groupIdentity.js';
-import type { GroupPeers } from '../../shards/groupPeers.js';
+} from '../../shards/identity/groupIdentity.js';
+import type { GroupPeers } from '../../shards/identity/groupPeers.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { KvGroupOptions } from '../server/kvServerOptions.js';

@@ -1,13 +1,13 @@
 /**
  * Identity stamps. A request to a remote group is prefixed with checksums of the id and the epoch
- * that the sender's plan has for that group (`../../shards/groupIdentity.ts`). The group's state
+ * that the sender's plan has for that group (`../../shards/identity/groupIdentity.ts`). The group's state
  * machine checks the stamp in log order, so a request that reaches the wrong group has no effect.
  *
  * Layout: opcode, CRC-32 of the id, CRC-32 of the epoch (both big-endian), then the request.
  */
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import { crc32 } from '../../../actors/wire/crc32.js';
-import { plannedIdOf } from '../../shards/groupIdentity.js';
+import { plannedIdOf } from '../../shards/identity/groupIdentity.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { Reply } from '../protocol/reply.js';

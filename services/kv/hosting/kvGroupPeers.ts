@@ -1,6 +1,6 @@
 /** Implements the requests between groups (`GroupPeers`) for the key-value store. */
 import type { ShardVerdict } from '../../shards/controlCommands.js';
-import type { GroupPeers } from '../../shards/groupPeers.js';
+import type { GroupPeers } from '../../shards/identity/groupPeers.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { slotCodec } from '../store/slots.js';

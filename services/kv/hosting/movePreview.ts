@@ -5,7 +5,7 @@ import {
   type ShardRange,
   type Shards,
 } from '../../shardable/shardRanges.js';
-import { nextConfiguration, type ShardsEvent } from '../../shards/nextConfiguration.js';
+import { nextConfiguration, type ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import { slotCount } from '../store/keySlot.js';
 import { decodeSizes, encodeSizesQuery } from '../store/slotSizes.js';

@@ -7,9 +7,9 @@ import {
   type Shards,
   subtractRange,
 } from '../../shardable/shardRanges.js';
-import type { ShardsEvent } from '../../shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
+import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../../shards/shardConfiguration.js';
-import { validatePlanEvent } from '../../shards/validatePlanEvent.js';
 import { type ClusterSurvey, unreachableError } from './clusterSurvey.js';
 import { firstGroup, groupName } from './groupName.js';
 

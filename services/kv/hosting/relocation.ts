@@ -9,8 +9,8 @@
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
-import { isDisplaced, memberNames, plannedIdOf } from '../../shards/groupIdentity.js';
-import { askGroups } from '../../shards/groupPeers.js';
+import { isDisplaced, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
+import { askGroups } from '../../shards/identity/groupPeers.js';
 import {
   addressesOf,
   isMember,

@@ -6,9 +6,9 @@
  * A `join` of a member that does not answer at its planned addresses is a `locate`, too.
  */
 import { validateAddress } from '../../../actors/transport/address.js';
+import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { validatePlanEvent } from '../../shards/validatePlanEvent.js';
 import { withTimeout } from './clusterSurvey.js';
 import { type PlanCallback, probeTimeoutMs, relocate } from './relocation.js';
 import { repairGroups, type ShardsCheckOptions } from './shardsCheck.js';

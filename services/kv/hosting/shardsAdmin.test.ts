@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
-import type { ShardsEvent } from '../../shards/nextConfiguration.js';
+import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, integer } from '../protocol/reply.js';

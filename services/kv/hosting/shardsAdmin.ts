@@ -5,8 +5,8 @@
  */
 import { isSameAddress } from '../../../actors/transport/address.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
-import { isForeignPlan } from '../../shards/groupIdentity.js';
-import type { ShardsEvent } from '../../shards/nextConfiguration.js';
+import { isForeignPlan } from '../../shards/identity/groupIdentity.js';
+import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import {
   addressesOf,
   isGroupLost,

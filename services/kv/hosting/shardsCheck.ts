@@ -1,16 +1,16 @@
 /** Implements `raftchart shards check` and `raftchart shards repair`. */
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
-import { describeLosses, rangesText } from '../../shards/describeLosses.js';
-import { isRecovering, memberNames, plannedIdOf } from '../../shards/groupIdentity.js';
-import { askGroups, type GroupPeers } from '../../shards/groupPeers.js';
+import { describeLosses, rangesText } from '../../shards/identity/describeLosses.js';
+import { isRecovering, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
+import { askGroups, type GroupPeers } from '../../shards/identity/groupPeers.js';
 import {
   isSuspicious,
   type OwnershipProblem,
   ownershipProblems,
   type Survey,
-} from '../../shards/ownershipProblems.js';
-import { recoveryObstacle } from '../../shards/peerMonitor.js';
+} from '../../shards/identity/ownershipProblems.js';
+import { recoveryObstacle } from '../../shards/identity/peerMonitor.js';
 import { addressesOf, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { upgradeAdvice } from '../../shards/shardTable.js';

@@ -7,7 +7,7 @@
  * ends: it waits only while slots keep arriving.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { planChangedMessage } from '../../shards/nextConfiguration.js';
+import { planChangedMessage } from '../../shards/planning/nextConfiguration.js';
 import type { AdminClient, AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';
 import { areSlotsMoving, findObstacle, hasTakenEffect, isStillPlanned } from './shardsProgress.js';

@@ -20,7 +20,7 @@
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { DestinationReport } from '../../shards/destinations.js';
+import type { DestinationReport } from '../../shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
 import type { DataMemory } from '../redis/commandPort.js';
 import { CommandReader, commandFromFields, reservedOpcodes } from '../store/kvCommand.js';

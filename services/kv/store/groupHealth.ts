@@ -3,7 +3,7 @@
  * the answer is not replicated state (`../server/healthQuery.ts`).
  */
 import type { ServerId } from '../../../machines/entry.js';
-import type { DestinationReport } from '../../shards/destinations.js';
+import type { DestinationReport } from '../../shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
 import { CommandReader, encodeCommand, reservedOpcodes } from './kvCommand.js';
 

@@ -1,0 +1,36 @@
+/** Describes for the operator what a reconciliation has cost. */
+import type { ShardRange, Shards } from '../../shardable/shardRanges.js';
+import type { Reconciliation } from './reconcileOwners.js';
+
+const listedRangesMax = 8;
+
+/** Returns one sentence for each loss. `noun` is the plural for shards, such as `slots`. */
+export function describeLosses(reconciled: Reconciliation, noun: string): readonly string[] {
+  const rollbacks = Object.entries(reconciled.groups).flatMap(([group, { asOfMs }]) => {
+    if (asOfMs === undefined) return [];
+    const writes = `writes that ${group} acknowledged after ${new Date(asOfMs).toISOString()}`;
+    return `${writes} are lost, also where they were part of a transaction`;
+  });
+  const perGroup = (ranges: readonly ShardRange[], text: (group: string) => string) =>
+    [...new Set(ranges.map(({ group }) => group))].map((name) => {
+      const own = ranges.filter(({ group }) => group === name);
+      return `${noun} ${rangesText(own)} ${text(name)}`;
+    });
+  return [
+    ...rollbacks,
+    ...perGroup(reconciled.emptied, (group) => `lost all data, and start empty in ${group}`),
+    ...perGroup(
+      reconciled.discarded,
+      (group) => `belong to other groups; ${group} has dropped its outdated copy`,
+    ),
+  ];
+}
+
+/** Formats ranges as `0-99, 200`, and abbreviates a long list. */
+export function rangesText(ranges: readonly Shards[]): string {
+  const listed = ranges
+    .slice(0, listedRangesMax)
+    .map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`));
+  const restCount = ranges.length - listed.length;
+  return listed.join(', ') + (restCount > 0 ? ` and ${restCount} more ranges` : '');
+}

@@ -1,0 +1,102 @@
+/**
+ * Group identity and recovery: how a group proves who it is, and how it rejoins the others after
+ * its log has been rolled back.
+ *
+ * A name and an address do not identify a group: a second group can be bootstrapped under the same
+ * name, and a backup can be started beside its original. Three replicated facts tell them apart:
+ *
+ * - The group's *id* is random and permanent. The plan records it, and requests from other groups
+ *   state the id that they expect.
+ * - The plan's *epoch* is renewed when the operator gives groups new addresses. Requests state it
+ *   too, so a relocated copy and its original reject each other.
+ * - A server's *site* is the address at which it last ran. A group whose servers have all changed
+ *   their sites may be a copy. It is *displaced*, and contacts no other group until a relocation.
+ *
+ * A group that has lost committed entries is *recovering*: it serves no shard, and neither sends
+ * nor accepts a move. Its leader settles its transactions and asks the planner to reconcile
+ * (`peerMonitor.ts`). The planner pauses all moves, collects every group's claims, and assigns each
+ * shard to one group (`reconcileOwners.ts`). With that plan the group gets a new incarnation
+ * number, because its log indexes, which identify its moves and transactions, are used again.
+ *
+ * All of this needs feature level 4. A group has an identity record only after an entry that lower
+ * levels cannot read, so the record also proves that all its servers apply the rules of level 4.
+ */
+import type { ServerId } from '../../../machines/entry.js';
+import { type ShardConfiguration, supersedes } from '../shardConfiguration.js';
+import type { ShardStatus } from '../shardStatus.js';
+import type { GroupIdentity, GroupRecovery } from './identityRecords.js';
+
+export type { GroupIdentity, GroupRecovery };
+
+/** The feature level that introduced identities and reconciliation. */
+export const identityLevel = 4;
+
+/** A server's report of the address at which it runs. */
+export interface SiteReport {
+  readonly server: ServerId;
+  readonly site: string;
+  /** Whether the site is the expected one, in case none is recorded for the server. */
+  readonly isExpected: boolean;
+  /** The epoch that the server knew. A report from before a relocation is ignored. */
+  readonly epoch?: string | undefined;
+}
+
+/**
+ * Whether a group must reconcile ownership before it serves. A recovered group that knows no plan
+ * serves once it is settled, and stops again if another group sends it a plan.
+ */
+export function isRecovering({ recovery, plan }: Pick<ShardStatus, 'recovery' | 'plan'>): boolean {
+  return recovery !== undefined && !(recovery.isSettled === true && plan.number === 0);
+}
+
+/** Whether a server of the group runs at a site that no other server has confirmed. */
+export function isDisplaced({ identity }: Pick<ShardStatus, 'identity'>): boolean {
+  return Object.keys(identity?.displaced ?? {}).length > 0;
+}
+
+/** A group's incarnation number. */
+export function incarnationOf(plan: ShardConfiguration, group: string): number {
+  return plan.emptied?.[group] ?? 0;
+}
+
+/** The id that the plan records for the current incarnation of a group, if any. */
+export function plannedIdOf(plan: ShardConfiguration, group: string): string | undefined {
+  const record = plan.identities?.[group];
+  return record?.life === incarnationOf(plan, group) ? record.id : undefined;
+}
+
+/** The names of the groups that may own shards: the active ones, then the leaving ones. */
+export function memberNames({ groups, leaving }: ShardConfiguration): readonly string[] {
+  return Object.keys({ ...groups, ...leaving });
+}
+
+/**
+ * Whether a group that asks to join has been part of a different cluster, judging by the plan that
+ * it knows. That plan could otherwise replace the plan of this cluster.
+ */
+export function isForeignPlan(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
+  const idsOf = ({ identities = {} }: ShardConfiguration) =>
+    Object.values(identities).map(({ id }) => id);
+  const [theirIds, ourIds] = [idsOf(theirs), idsOf(ours)];
+  if (theirIds.length === 0 || ourIds.length === 0) return supersedes(theirs, ours);
+  return theirs.epoch !== ours.epoch || !theirIds.some((id) => ourIds.includes(id));
+}
+
+/** Replaces the id. It stays the first field, so that all servers encode the identity alike. */
+export function withId(identity: GroupIdentity, id: string | undefined): GroupIdentity {
+  const { id: _, ...rest } = identity;
+  return { id, ...rest };
+}
+
+/** Applies a server's report. A server at its recorded site confirms those that have moved. */
+export function withSite(identity: GroupIdentity, report: SiteReport): GroupIdentity {
+  const { server, site, isExpected } = report;
+  const { sites = {}, displaced = {} } = identity;
+  const recordedSite = Object.hasOwn(sites, server) ? sites[server] : undefined;
+  if (recordedSite === site) {
+    return { ...identity, sites: { ...sites, ...displaced, [server]: site }, displaced: {} };
+  }
+  return recordedSite === undefined && isExpected && !isDisplaced({ identity })
+    ? { ...identity, sites: { ...sites, [server]: site } }
+    : { ...identity, displaced: { ...displaced, [server]: site } };
+}

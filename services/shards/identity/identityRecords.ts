@@ -1,0 +1,27 @@
+/** A group's replicated records of its identity and its recovery; see `groupIdentity.ts`. */
+import type { ServerId } from '../../../machines/entry.js';
+
+export interface GroupIdentity {
+  /** Absent in a group that was recovered from a log that ends before the id was chosen. */
+  readonly id?: string | undefined;
+  /** The confirmed site of each server. */
+  readonly sites?: Readonly<Record<ServerId, string>>;
+  /** The new sites of servers that have moved, until a server at its old site confirms them. */
+  readonly displaced?: Readonly<Record<ServerId, string>>;
+}
+
+/** The state of a group between the rollback of its log and the reconciliation of ownership. */
+export interface GroupRecovery {
+  /** A random name of this recovery. The same backup may be recovered several times. */
+  readonly id: string;
+  /** The log time of the last surviving entry, in ms since 1970. Absent if it is not known. */
+  readonly asOfMs?: number | undefined;
+  /** The number of the newest plan in the surviving log. */
+  readonly plan: number;
+  /** Whether the transactions that the rollback has interrupted are finished. */
+  readonly isSettled?: boolean;
+  /** Whether this group, as the planner, has begun a new line of plans. */
+  readonly hasTakenOver?: boolean;
+  /** The incoming moves that the surviving log has accepted, by source group. */
+  readonly taken: Readonly<Record<string, readonly number[]>>;
+}

@@ -1,0 +1,99 @@
+/**
+ * Finishes the transactions that a rolled-back log has orphaned. A lock is an orphan if the first
+ * participant has no record of its transaction: either that group has lost the record, or the
+ * lock's group has lost the entry that released it. No coordinator would ever release such a lock.
+ *
+ * This is the cooperative termination protocol of two-phase commit: the transaction commits if any
+ * other group has committed it. The question is an abort, which returns the results of an earlier
+ * commit, and otherwise prevents a later one.
+ */
+
+import type { ShardConfiguration } from '../shardConfiguration.js';
+import type { ShardStatus } from '../shardStatus.js';
+import { incarnationOf } from './groupIdentity.js';
+import { askGroups, type GroupPeers } from './groupPeers.js';
+
+/** The locks of one transaction in the group `holder`. `from` is its first participant. */
+export interface PlacedLock {
+  readonly holder: string;
+  readonly from: string;
+  readonly transaction: number;
+}
+
+export interface OrphansOptions {
+  readonly peers: GroupPeers;
+  readonly plan: ShardConfiguration;
+  /** The status of every group. */
+  readonly statuses: ReadonlyMap<string, ShardStatus>;
+  /** Locks that were seen before `statuses` was read, so their records were written before, too. */
+  readonly earlierLocks: readonly PlacedLock[];
+  readonly log: (line: string) => void;
+}
+
+/** Returns the locks that `group` holds, and those of the transactions that it has begun. */
+export function locksInvolving(
+  group: string,
+  statuses: ReadonlyMap<string, ShardStatus>,
+): readonly PlacedLock[] {
+  return [...statuses].flatMap(([holder, { transactions = [] }]) =>
+    transactions
+      .filter(({ from }) => holder === group || from === group)
+      .map(({ from, transaction }) => ({ holder, from, transaction })),
+  );
+}
+
+/** Whether a group has locks of a transaction. The first participant has them until the end. */
+export function holdsLocksOf(
+  status: ShardStatus | undefined,
+  { from, transaction }: Omit<PlacedLock, 'holder'>,
+): boolean {
+  const { transactions = [] } = status ?? {};
+  return transactions.some((lock) => lock.from === from && lock.transaction === transaction);
+}
+
+/** Tries to finish the orphans among the earlier locks, and then calls `done`. */
+export function finishOrphans(options: OrphansOptions, done: () => void): void {
+  const { statuses, earlierLocks } = options;
+  const orphans = earlierLocks.filter(
+    (lock) =>
+      holdsLocksOf(statuses.get(lock.holder), lock) && !holdsLocksOf(statuses.get(lock.from), lock),
+  );
+  const byTransaction = new Map(orphans.map((lock) => [`${lock.transaction} ${lock.from}`, lock]));
+  askGroups<void>(
+    [...byTransaction.keys()],
+    (key, onFinished) => finishOrphan(options, byTransaction.get(key)!, onFinished),
+    done,
+  );
+}
+
+function finishOrphan(options: OrphansOptions, lock: PlacedLock, done: () => void): void {
+  const { peers, plan, statuses, log } = options;
+  const { from, transaction } = lock;
+  const life = incarnationOf(plan, from);
+  const end = (isDone: boolean) =>
+    ({ order: 'end', from, transaction, life, floor: 0, isDone }) as const;
+  const laterGroups = [...statuses.keys()].filter((name) => name > from).sort();
+  const holders = laterGroups.filter((name) => holdsLocksOf(statuses.get(name), lock));
+  const finish = (isCommitted: boolean) => {
+    const outcome = isCommitted ? 'commits' : 'aborts';
+    const result = `it ${outcome} in ${holders.join()}`;
+    log(`transaction ${transaction} of ${from} was interrupted; ${result}`);
+    askGroups(
+      holders,
+      (name, onEnded) => peers.endTransaction(name, end(isCommitted), onEnded),
+      done,
+    );
+  };
+  // The last participant decides, so it is asked before any abort can reach another participant.
+  const witnesses = laterGroups.filter((name) => !holders.includes(name));
+  const askNext = (): void => {
+    const witness = witnesses.pop();
+    if (witness === undefined) return finish(false);
+    peers.endTransaction(witness, end(false), (result) => {
+      if (result === undefined) done();
+      else if (result.verdict === 'ended' && result.answers !== undefined) finish(true);
+      else askNext();
+    });
+  };
+  askNext();
+}

@@ -1,0 +1,133 @@
+/** Finds the faults in the groups' shard tables and locks that do not heal on their own. */
+import {
+  clipRanges,
+  coalesceRanges,
+  type ShardRange,
+  type Shards,
+  subtractRange,
+} from '../../shardable/shardRanges.js';
+import type { ShardConfiguration } from '../shardConfiguration.js';
+import type { ShardStatus } from '../shardStatus.js';
+import { isRecovering } from './groupIdentity.js';
+import { holdsLocksOf } from './orphanedTransactions.js';
+import { servedShards } from './peerMonitor.js';
+
+/** The status of every group of the plan; undefined for a group that did not answer. */
+export type Survey = ReadonlyMap<string, ShardStatus | undefined>;
+
+export interface OwnershipProblem {
+  readonly type: 'noOwner' | 'twoOwners' | 'stuckMove' | 'stuckTransaction';
+  readonly shards: readonly Shards[];
+  /**
+   * The planned owner; the two owners, the planned one first; the source and the destination; or
+   * the first participant and the group with the locks.
+   */
+  readonly groups: readonly string[];
+  /** The group whose log seems to be rolled back. */
+  readonly suspect: string;
+  /** The group that does not answer or is recovering, if the problem lasts only because of that. */
+  readonly waitsFor?: string | undefined;
+}
+
+/** A move or transaction between groups that answer is stuck after this long, in ms. */
+const stuckMs = 10_000;
+
+/**
+ * Returns the problems that both surveys show. One survey is not enough, because groups answer at
+ * different times: a shard in transit may be seen twice, or not at all. `nowMs` is Unix time.
+ */
+export function ownershipProblems(
+  plan: ShardConfiguration,
+  [earlier, later]: readonly [Survey, Survey],
+  nowMs: number,
+): readonly OwnershipProblem[] {
+  const unowned = intersect(unownedShards(plan, earlier), unownedShards(plan, later));
+  const noOwner = [...new Set(unowned.map(({ group }) => group))].map(
+    (group): OwnershipProblem => ({
+      type: 'noOwner',
+      shards: bare(unowned.filter((range) => range.group === group)),
+      groups: [group],
+      suspect: group,
+    }),
+  );
+  return [
+    ...doubleOwners(plan, earlier, later),
+    ...noOwner,
+    ...stuckMoves(earlier, later, nowMs),
+    ...stuckTransactions(earlier, later, nowMs),
+  ];
+}
+
+/** Whether a survey shows anything that a second survey could confirm as a problem. */
+export function isSuspicious(plan: ShardConfiguration, survey: Survey): boolean {
+  return ownershipProblems(plan, [survey, survey], Number.POSITIVE_INFINITY).length > 0;
+}
+
+function isUnavailable(status: ShardStatus | undefined): boolean {
+  return status === undefined || isRecovering(status);
+}
+
+function unownedShards(plan: ShardConfiguration, survey: Survey): readonly ShardRange[] {
+  const statuses = [...survey.values()];
+  if (statuses.some(isUnavailable) || plan.seeking !== undefined) return [];
+  return statuses.flatMap((status) => status!.owned).reduce(subtractRange, plan.ranges);
+}
+
+function doubleOwners(plan: ShardConfiguration, earlier: Survey, later: Survey) {
+  const servedIn = (status: ShardStatus | undefined) =>
+    isUnavailable(status) ? [] : servedShards(status!);
+  const served = [...later].map(
+    ([name, status]) => [name, intersect(servedIn(earlier.get(name)), servedIn(status))] as const,
+  );
+  const planNumber = (name: string) => later.get(name)!.plan.number;
+  return served.flatMap(([a, ofA], index) =>
+    served.slice(index + 1).flatMap(([b, ofB]): OwnershipProblem | [] => {
+      const shards = intersect(ofA, ofB);
+      if (shards.length === 0) return [];
+      const planned = intersect(plan.ranges, shards);
+      const plannedCount = (name: string) => countOf(planned.filter(({ group }) => group === name));
+      const lead = plannedCount(a) - plannedCount(b) || planNumber(a) - planNumber(b);
+      const groups = lead < 0 ? [b, a] : [a, b];
+      return { type: 'twoOwners', shards: bare(shards), groups, suspect: groups[1]! };
+    }),
+  );
+}
+
+function stuckMoves(earlier: Survey, later: Survey, nowMs: number): OwnershipProblem[] {
+  return [...later].flatMap(([source, status]) =>
+    (isUnavailable(status) ? [] : status!.open).flatMap((open): OwnershipProblem | [] => {
+      if (!earlier.get(source)?.open.some(({ move }) => move === open.move)) return [];
+      const waitsFor = isUnavailable(later.get(open.to)) ? open.to : undefined;
+      if (waitsFor === undefined && nowMs - open.at < stuckMs) return [];
+      const groups = [source, open.to];
+      return { type: 'stuckMove', shards: bare([open]), groups, suspect: source, waitsFor };
+    }),
+  );
+}
+
+function stuckTransactions(earlier: Survey, later: Survey, nowMs: number): OwnershipProblem[] {
+  return [...later].flatMap(([holder, status]) =>
+    (status?.transactions ?? []).flatMap((lock): OwnershipProblem | [] => {
+      if (!holdsLocksOf(earlier.get(holder), lock)) return [];
+      const { from, groups: participants = [from], at } = lock;
+      const waitsFor = participants.find((name) => isUnavailable(later.get(name)));
+      const isOrphan = !holdsLocksOf(later.get(from), lock);
+      if (waitsFor === undefined && !isOrphan && nowMs - at < stuckMs) return [];
+      const shards = coalesceRanges(lock.shards.map((shard) => ({ first: shard, last: shard })));
+      const suspect = later.has(from) ? from : holder;
+      return { type: 'stuckTransaction', shards, groups: [from, holder], suspect, waitsFor };
+    }),
+  );
+}
+
+function intersect<T extends Shards>(left: readonly T[], right: readonly Shards[]): readonly T[] {
+  return right.flatMap((shards) => clipRanges(left, shards));
+}
+
+function bare(ranges: readonly Shards[]): readonly Shards[] {
+  return coalesceRanges(ranges.map(({ first, last }) => ({ first, last })));
+}
+
+function countOf(ranges: readonly Shards[]): number {
+  return ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+}

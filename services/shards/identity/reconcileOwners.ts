@@ -1,0 +1,110 @@
+/**
+ * Assigns every shard to one group after some groups have lost committed entries. Pure, so every
+ * server of the planner computes the same result. `groupIdentity.ts` describes the protocol.
+ */
+import { pushAll } from '../../../machines/arrays.js';
+import {
+  clipRanges,
+  coalesceRanges,
+  type ShardRange,
+  type Shards,
+  subtractRange,
+} from '../../shardable/shardRanges.js';
+import type { OpenMove } from '../moves/openMove.js';
+import type { GroupRecovery } from './identityRecords.js';
+
+/** What a group reports while moves are paused. */
+export interface OwnershipReport {
+  readonly owned: readonly Shards[];
+  readonly open: readonly OpenMove[];
+  readonly recovery?: GroupRecovery | undefined;
+  readonly nextMove?: number | undefined;
+}
+
+/** The record of a reconciliation in the plan. It also tells the operator what was lost. */
+export interface Reconciliation {
+  /** The recovered groups, each with the id of its recovery and the time of its last entry. */
+  readonly groups: Readonly<
+    Record<string, { readonly id: string; readonly asOfMs?: number | undefined }>
+  >;
+  /** For each intact group, the id below which all its moves have ended. */
+  readonly floors: Readonly<Record<string, number>>;
+  /** The shards of which no group had a copy, with the groups in which they restart empty. */
+  readonly emptied: readonly ShardRange[];
+  /** The outdated copies that recovered groups have dropped in favour of newer ones. */
+  readonly discarded: readonly ShardRange[];
+}
+
+/** The ranks of claims. A copy of a higher rank is newer than every copy of a lower rank. */
+const rank = {
+  /** The source's copy of shards that a recovered destination has accepted. */
+  superseded: 0,
+  recovered: 1,
+  /** An intact group has frozen the shards for a move whose destination has forgotten it. */
+  frozen: 2,
+  served: 3,
+} as const;
+
+interface Claim extends ShardRange {
+  /** Sort keys, most significant first: the rank, the plan's number, the log time. */
+  readonly age: readonly [rank: number, plan: number, atMs: number];
+}
+
+/**
+ * Gives each shard to the group with its newest copy, or to its planned owner if no copy is left.
+ * The reports must contain no open move between two intact groups.
+ */
+export function reconcileOwners(
+  planned: readonly ShardRange[],
+  reports: Readonly<Record<string, OwnershipReport>>,
+): { readonly ranges: readonly ShardRange[]; readonly reconciled: Reconciliation } {
+  // Of two claims of the same age, the planned owner's comes first: the sort is stable.
+  const allClaims = Object.keys(reports).flatMap((group) => claimsOf(group, reports));
+  const partsOf = (isPlanned: boolean) =>
+    allClaims.flatMap((claim) =>
+      clipRanges(planned, claim)
+        .filter(({ group }) => (group === claim.group) === isPlanned)
+        .map(({ first, last }) => ({ ...claim, first, last })),
+    );
+  const claims = [...partsOf(true), ...partsOf(false)];
+  const owners: ShardRange[] = [];
+  const discarded: ShardRange[] = [];
+  let unclaimed = planned;
+  for (const { age: _, ...claim } of claims.sort(newestFirst)) {
+    const won = clipRanges(unclaimed, claim).map((shards) => ({ ...shards, group: claim.group }));
+    pushAll(owners, won);
+    unclaimed = subtractRange(unclaimed, claim);
+    if (reports[claim.group]!.recovery !== undefined)
+      pushAll(discarded, won.reduce<readonly ShardRange[]>(subtractRange, [claim]));
+  }
+  const groups: Record<string, Reconciliation['groups'][string]> = {};
+  const floors: Record<string, number> = {};
+  for (const [group, { recovery, nextMove = 0 }] of Object.entries(reports)) {
+    if (recovery === undefined) floors[group] = nextMove;
+    else groups[group] = { id: recovery.id, asOfMs: recovery.asOfMs };
+  }
+  return {
+    ranges: coalesceRanges([...owners, ...unclaimed]),
+    reconciled: { groups, floors, emptied: unclaimed, discarded: coalesceRanges(discarded) },
+  };
+}
+
+function claimsOf(group: string, reports: Readonly<Record<string, OwnershipReport>>): Claim[] {
+  const { owned, open, recovery } = reports[group]!;
+  const plan = recovery?.plan ?? 0;
+  const claim = ({ first, last }: Shards, age: Claim['age']) => ({ first, last, group, age });
+  const settledRank = recovery === undefined ? rank.served : rank.recovered;
+  const settled = open
+    .reduce<readonly Shards[]>(subtractRange, owned)
+    .map((shards) => claim(shards, [settledRank, plan, recovery?.asOfMs ?? 0]));
+  const moving = open.map((move) => {
+    const isTaken = reports[move.to]?.recovery?.taken[group]?.includes(move.move) === true;
+    const movingRank = recovery === undefined ? rank.frozen : rank.recovered;
+    return claim(move, isTaken ? [rank.superseded, 0, move.at] : [movingRank, plan, move.at]);
+  });
+  return [...settled, ...moving];
+}
+
+function newestFirst({ age: a }: Claim, { age: b }: Claim): number {
+  return b[0] - a[0] || b[1] - a[1] || b[2] - a[2];
+}

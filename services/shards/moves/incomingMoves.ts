@@ -1,0 +1,135 @@
+/**
+ * Holds the destination group's state for incoming moves: the chunks received so far, and its
+ * decision to accept or reject each move. A decision is kept until the source reports that the move
+ * has ended. Late and duplicate commands are therefore harmless.
+ */
+import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
+
+interface SourceState {
+  /**
+   * The source group's incarnation number: how many times it has left the plan and been drained of
+   * shards. A later incarnation may be a new group with the same name.
+   */
+  life: number;
+  /** The source's low watermark: all of its moves with lower ids have ended. */
+  floor: number;
+  readonly decided: Map<number, 'taken' | 'refused'>;
+  readonly staged: Map<number, StagedAttempt>;
+}
+
+/** The chunks that one attempt of a move has staged, by chunk index. */
+interface StagedAttempt {
+  readonly attempt: number;
+  readonly pieces: Map<number, Uint8Array>;
+}
+
+/** The state of the incoming moves from one source group, as stored in snapshots. */
+export interface PackedArrivals {
+  readonly group: string;
+  readonly life?: number;
+  readonly floor: number;
+  readonly decided: readonly (readonly [move: number, verdict: 'taken' | 'refused'])[];
+  readonly staged: readonly {
+    readonly move: number;
+    readonly attempt: number;
+    readonly pieces: readonly (readonly [place: number, bytes: Uint8Array])[];
+  }[];
+}
+
+export class ShardArrivals {
+  readonly #sources = new Map<string, SourceState>();
+
+  constructor(packed: readonly PackedArrivals[]) {
+    for (const { group, life = 0, floor, decided, staged } of packed) {
+      const pieces = staged.map(
+        ({ move, attempt, pieces }) => [move, { attempt, pieces: new Map(pieces) }] as const,
+      );
+      const source = { life, floor, decided: new Map(decided), staged: new Map(pieces) };
+      this.#sources.set(group, source);
+    }
+  }
+
+  pack(): readonly PackedArrivals[] {
+    return [...this.#sources].map(([group, { life, floor, decided, staged }]) => ({
+      group,
+      ...(life === 0 ? {} : { life }),
+      floor,
+      decided: [...decided],
+      staged: [...staged].map(([move, { attempt, pieces }]) => ({
+        move,
+        attempt,
+        pieces: [...pieces],
+      })),
+    }));
+  }
+
+  /** Stores a chunk, unless the move is decided or a later attempt has superseded this one. */
+  stage(command: ShardOrderOf<'stage'>): ShardVerdict {
+    const { move, attempt, place, bytes } = command;
+    const source = this.#sourceOf(command);
+    if (source === undefined) return { verdict: 'over' };
+    const decided = source.decided.get(move);
+    if (decided !== undefined) return { verdict: decided };
+    const staged = source.staged.get(move);
+    if (staged !== undefined && attempt < staged.attempt) return { verdict: 'over' };
+    const isSameAttempt = staged?.attempt === attempt;
+    const pieces = isSameAttempt ? staged.pieces : new Map<number, Uint8Array>();
+    source.staged.set(move, { attempt, pieces: pieces.set(place, bytes) });
+    return { verdict: 'staged' };
+  }
+
+  /**
+   * Accepts or rejects a move, at most once. `tryInstall` tries to install the chunks, and returns
+   * whether the shards were accepted.
+   */
+  decide(
+    command: ShardOrderOf<'decide'>,
+    tryInstall: (pieces: Iterable<Uint8Array>) => boolean,
+  ): ShardVerdict {
+    const { move, attempt, pieces, bytes } = command;
+    const source = this.#sourceOf(command);
+    if (source === undefined) return { verdict: 'over' };
+    const decision = source.decided.get(move);
+    if (decision !== undefined) return { verdict: decision };
+    const staged = source.staged.get(move);
+    const stagedChunks =
+      staged?.attempt === attempt ? staged.pieces : new Map<number, Uint8Array>();
+    if (stagedChunks.size !== pieces - 1) return { verdict: 'incomplete' };
+    const verdict = tryInstall([...stagedChunks.values(), bytes]) ? 'taken' : 'refused';
+    source.decided.set(move, verdict);
+    source.staged.delete(move);
+    return { verdict };
+  }
+
+  forget(group: string): void {
+    this.#sources.delete(group);
+  }
+
+  /**
+   * Returns the state for the source group, after advancing its low watermark. Returns undefined if
+   * the move has ended or is from an earlier incarnation.
+   */
+  #sourceOf({
+    from,
+    life = 0,
+    move,
+    floor,
+  }: ShardOrderOf<'stage' | 'decide'>): SourceState | undefined {
+    const existing = this.#sources.get(from);
+    if (existing !== undefined && life < existing.life) return undefined;
+    const isSameIncarnation = existing !== undefined && life === existing.life;
+    const source = isSameIncarnation
+      ? existing
+      : { life, floor: 0, decided: new Map(), staged: new Map() };
+    if (!isSameIncarnation) this.#sources.set(from, source);
+    if (floor > source.floor) advanceLowWatermark(source, floor);
+    return move < source.floor ? undefined : source;
+  }
+}
+
+function advanceLowWatermark(source: SourceState, floor: number): void {
+  source.floor = floor;
+  for (const moves of [source.decided, source.staged]) {
+    for (const move of moves.keys()) if (move < floor) moves.delete(move);
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Amendments: the changes of the plan that record identities, addresses and reconciliations
+ * (`groupIdentity.ts`). They never reassign a shard in the plan, and need feature level 4.
+ */
+import { incarnationOf, memberNames, plannedIdOf } from '../identity/groupIdentity.js';
+import { type OwnershipReport, reconcileOwners } from '../identity/reconcileOwners.js';
+import { isMember, type ShardConfiguration, type ShardGroups } from '../shardConfiguration.js';
+
+export type PlanAmendment =
+  /** Records the ids of groups. The first id of a group is final. */
+  | { readonly type: 'identify'; readonly ids: Readonly<Record<string, string>> }
+  /** Replaces the addresses of groups, and starts a new epoch. */
+  | { readonly type: 'relocate'; readonly groups: ShardGroups; readonly epoch: string }
+  /** Pauses all moves. The sender has seen that no group knows a plan after number `plan`. */
+  | { readonly type: 'reconcile'; readonly plan: number }
+  /** Ends the pause that began with plan number `seeking`, given every group's report. */
+  | {
+      readonly type: 'reconciled';
+      readonly seeking: number;
+      readonly reports: Readonly<Record<string, OwnershipReport>>;
+    };
+
+type AmendmentOf<T extends PlanAmendment['type']> = Extract<PlanAmendment, { type: T }>;
+type Change = Partial<ShardConfiguration> | string;
+
+/** Returns the next configuration, or the reason why the amendment is rejected. */
+export function amendPlan(
+  latest: ShardConfiguration,
+  amendment: PlanAmendment,
+): ShardConfiguration | string {
+  const change = changeFor(latest, amendment);
+  if (typeof change === 'string') return change;
+  const changed = { ...latest, ...change, passedOnBy: undefined, number: latest.number + 1 };
+  const fields = Object.entries(changed).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(fields) as unknown as ShardConfiguration;
+}
+
+function changeFor(latest: ShardConfiguration, amendment: PlanAmendment): Change {
+  switch (amendment.type) {
+    case 'identify':
+      return applyIdentify(latest, amendment);
+    case 'relocate':
+      return applyRelocate(latest, amendment);
+    case 'reconcile':
+      return amendment.plan === latest.number
+        ? { seeking: latest.number + 1 }
+        : 'the plan has changed meanwhile';
+    default:
+      return applyReconciled(latest, amendment);
+  }
+}
+
+function applyIdentify(latest: ShardConfiguration, { ids }: AmendmentOf<'identify'>): Change {
+  const records = Object.entries(ids)
+    .filter(([group]) => isMember(latest, group) && plannedIdOf(latest, group) === undefined)
+    .map(([group, id]) => [group, { id, life: incarnationOf(latest, group) }]);
+  if (records.length === 0) return 'the ids are already recorded';
+  return { identities: { ...latest.identities, ...Object.fromEntries(records) } };
+}
+
+function applyRelocate(latest: ShardConfiguration, amendment: AmendmentOf<'relocate'>): Change {
+  const relocated = (groups: ShardGroups) =>
+    Object.fromEntries(
+      Object.entries(groups).map(([name, servers]) => [name, amendment.groups[name] ?? servers]),
+    );
+  const { groups, leaving, lost } = latest;
+  return {
+    groups: relocated(groups),
+    leaving: leaving && relocated(leaving),
+    lost: lost && relocated(lost),
+    epoch: amendment.epoch,
+  };
+}
+
+function applyReconciled(latest: ShardConfiguration, amendment: AmendmentOf<'reconciled'>): Change {
+  const { seeking, reports } = amendment;
+  if (seeking !== latest.seeking) return 'no such reconciliation is in progress';
+  const unreported = memberNames(latest).find((name) => !Object.hasOwn(reports, name));
+  if (unreported !== undefined) return `${unreported} has not reported its shards`;
+  const { ranges, reconciled } = reconcileOwners(latest.ranges, reports);
+  const [emptied, identities] = [{ ...latest.emptied }, { ...latest.identities }];
+  for (const group of Object.keys(reconciled.groups)) {
+    const [id, life] = [plannedIdOf(latest, group), incarnationOf(latest, group) + 1];
+    emptied[group] = life;
+    if (id !== undefined) identities[group] = { id, life };
+  }
+  const anew = { number: latest.number + 1, ranges, reconciled };
+  return { seeking: undefined, anew, emptied, identities };
+}

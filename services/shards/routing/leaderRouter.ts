@@ -1,0 +1,56 @@
+/** The shard router for a group's leader, whose state machine sends commands to other groups. */
+import type { Clock } from '../../../actors/time/clock.js';
+import { parseRedirect, type Shardable } from '../../shardable/shardable.js';
+import type { ShardNeighbours } from '../planning/planExchange.js';
+import type { ShardStatus } from '../shardStatus.js';
+import type { Settled } from './machineRouter.js';
+import { RoutingTable } from './routingTable.js';
+import { ShardRouter } from './shardRouter.js';
+
+export interface LeaderRouterOptions<C> {
+  readonly group: string;
+  readonly machine: Pick<Shardable<C, unknown>, 'shardsOf'>;
+  readonly neighbours: ShardNeighbours<C>;
+  readonly clock: Clock;
+  readonly status: () => ShardStatus;
+  /** Returns the group to which this one redirects a request for the shard; empty if none. */
+  readonly redirectTargetOf: (shard: number) => string;
+}
+
+const timeoutMs = 1_000;
+
+/** Returns a function that executes a command in the other group that owns its shards. */
+export function leaderRouter<C>(options: LeaderRouterOptions<C>): (command: C) => Promise<unknown> {
+  const { group, machine, neighbours, clock, status, redirectTargetOf } = options;
+  const hosted = [{ name: group, serverId: '', shardStatus: status, leaderId: () => '' }];
+  const routingTable = new RoutingTable({ hosted, defaultGroup: () => group });
+  const router = new ShardRouter<C, Settled>({
+    routingTable,
+    clock,
+    timeoutMs,
+    redirectOf: (outcome) => ('error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined),
+    send(to, { message, shards }, done) {
+      const target = to === group ? redirectTargetOf(shards[0]!) : to;
+      if (target === '') return done({ error: new Error('no other group is known to own it') });
+      const onError = (error: unknown) => {
+        // A group that does not answer may be gone. Start from this group's knowledge next time.
+        if (parseRedirect(error ?? {}) === undefined) routingTable.learnOwner(shards[0]!, group);
+        done({ error });
+      };
+      new Promise((resolve) => resolve(neighbours.execute(target, message))).then(
+        (value) => done({ value }),
+        onError,
+      );
+    },
+  });
+  return (message) =>
+    new Promise((resolve, reject) => {
+      const shards = machine.shardsOf(message);
+      router.route({
+        kind: 'execute',
+        message,
+        shards: shards === 'all' || shards.length === 0 ? [0] : shards,
+        done: (outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.value)),
+      });
+    });
+}

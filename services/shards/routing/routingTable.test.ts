@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { unplanned } from '../shardConfiguration.js';
+import { type LocalGroup, RoutingTable } from './routingTable.js';
+
+/** A group whose local server, s1, believes that it owns slot 7. */
+function owner(name: string, leader: string, migratesTo?: string): LocalGroup {
+  const slots = { first: 7, last: 7 };
+  const open = migratesTo === undefined ? [] : [{ ...slots, to: migratesTo, move: 1, at: 0 }];
+  const status = { owned: [slots], open, plan: unplanned, fronts: {} };
+  return { name, serverId: 's1', shardStatus: () => status, leaderId: () => leader };
+}
+
+const groupOf = (...hosted: LocalGroup[]) =>
+  new RoutingTable({ hosted, defaultGroup: () => 'none' }).groupOf(7);
+
+it('routes to the source group until the destination is known to own the slot', () => {
+  expect(groupOf(owner('west', 's1', 'east'))).toBe('west');
+  expect(groupOf(owner('west', 's1', 'east'), owner('east', 's2'))).toBe('east');
+});
+
+it('trusts a leader over a follower, which may not have seen a migration', () => {
+  expect(groupOf(owner('west', 's2'), owner('east', 's1'))).toBe('east');
+});

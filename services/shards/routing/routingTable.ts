@@ -1,0 +1,219 @@
+/**
+ * A cache of which group owns each shard. It is filled from three sources, in order of priority:
+ * the groups hosted here, the responses of remote groups, and the plan. An entry may be stale. A
+ * request then reaches the wrong group, and that group redirects the request.
+ */
+
+import type { ServerId } from '../../../machines/entry.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
+import {
+  ownerOf,
+  rangeContaining,
+  type Shards,
+  subtractRange,
+} from '../../shardable/shardRanges.js';
+import { isMember, type ShardConfiguration, supersedes, unplanned } from '../shardConfiguration.js';
+import type { OpenMove, ShardStatus } from '../shardStatus.js';
+
+/** A group that has a server in this process. */
+export interface LocalGroup {
+  readonly name: string;
+  /** The id of the group's server in this process. */
+  readonly serverId: ServerId;
+  /**
+   * Returns the group's shard status as of the last entry that this server has applied. The same
+   * object is returned until the status changes.
+   */
+  shardStatus(): ShardStatus;
+  /** The group's leader, as far as this server knows. */
+  leaderId(): ServerId | undefined;
+}
+
+export interface RoutingTableOptions {
+  /** The groups that this process hosts. The list may change while the table is in use. */
+  readonly hosted?: readonly LocalGroup[];
+  /** The number of shards, if it is known. Lookups are cached only for these shards. */
+  readonly shardCount?: number;
+  /** Returns the group to try for a shard whose owner is unknown. */
+  readonly defaultGroup: () => string;
+  /**
+   * Called when a redirect shows the table to be stale. `to` is empty if the group does not know
+   * the shard's owner.
+   */
+  readonly onMoved?: (shard: number, to: string) => void;
+}
+
+export class RoutingTable {
+  /** The number of shards, or 0 if it is unknown. */
+  readonly shardCount: number;
+  readonly #options: RoutingTableOptions;
+  readonly #hosted: readonly LocalGroup[];
+  /** The statuses of the hosted groups at the last refresh. */
+  #statuses: ShardStatus[] = [];
+  #plan = unplanned;
+  #hasMoves = false;
+  /**
+   * The cached owner of each shard. An entry is valid only if it was written in the current
+   * generation of the cache.
+   */
+  readonly #owners: string[];
+  readonly #generations: Uint32Array;
+  #generation = 1;
+  /** For each shard, the `version` in which its cached owner last changed. */
+  readonly #changeVersions: Float64Array;
+  #version = 0;
+  /** Owners learned from remote groups, by shard. */
+  readonly #learnedOwners = new Map<number, string>();
+
+  constructor(options: RoutingTableOptions) {
+    const { hosted = [], shardCount = 0 } = options;
+    this.shardCount = shardCount;
+    this.#options = options;
+    this.#hosted = hosted;
+    this.#owners = Array.from<string>({ length: shardCount }).fill('');
+    this.#generations = new Uint32Array(shardCount);
+    this.#changeVersions = new Float64Array(shardCount);
+  }
+
+  /** The newest plan (assignment of shards to groups) known to this process. */
+  get plan(): ShardConfiguration {
+    this.#refresh();
+    return this.#plan;
+  }
+
+  groupOf(shard: number): string {
+    this.#refresh();
+    return this.cachedGroupOf(shard);
+  }
+
+  /** Like `groupOf`, but as of the latest lookup: it does not check the hosted groups again. */
+  cachedGroupOf(shard: number): string {
+    if (this.#generations[shard] === this.#generation) return this.#owners[shard]!;
+    const owner = this.#findOwner(shard);
+    this.#cacheOwner(shard, owner);
+    return owner;
+  }
+
+  /** A number that grows whenever a lookup or a redirect gives a shard another owner. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Whether any of the shards has got another owner since the table had this `version`. */
+  hasChangedSince(version: number, shards: readonly number[]): boolean {
+    if (version === this.#version) return false;
+    for (const shard of shards) if (this.#changeVersions[shard]! > version) return true;
+    return false;
+  }
+
+  /** Whether, as of the latest lookup, a shard is migrating away from a hosted group. */
+  isMoving(shard: number): boolean {
+    return this.#hasMoves && this.moveOf(shard) !== undefined;
+  }
+
+  /** Returns the migration that is moving a shard away from a hosted group, if there is one. */
+  moveOf(shard: number): OpenMove | undefined {
+    this.#refresh();
+    for (const { open } of this.#statuses) {
+      const move = rangeContaining(open, shard);
+      if (move !== undefined) return move;
+    }
+    return undefined;
+  }
+
+  /** Records what a redirect says about the owner of its shard. */
+  learnRedirect({ why, shard, to }: ShardObjection): void {
+    if (why !== 'moved') return;
+    if (to !== '') this.learnOwner(shard, to);
+    this.#options.onMoved?.(shard, to);
+  }
+
+  learnOwner(shard: number, group: string): void {
+    this.#learnedOwners.set(shard, group);
+    this.#cacheOwner(shard, group);
+  }
+
+  /** Records the shards that a remote group reports as its own. */
+  learnStatus(group: string, { owned, open }: ShardStatus): void {
+    const retainedRanges = open.reduce((remaining, move) => subtractRange(remaining, move), owned);
+    for (const { first, last } of retainedRanges) {
+      for (let shard = first; shard <= last; shard++) this.#learnedOwners.set(shard, group);
+    }
+    // The destination may have reported a migrating shard already.
+    for (const { first, last, to } of open) {
+      for (let shard = first; shard <= last; shard++) {
+        if (this.#learnedOwners.get(shard) !== to) this.#learnedOwners.set(shard, group);
+      }
+    }
+    this.#generation++;
+  }
+
+  /** Returns the shard ranges of every group. */
+  rangesByGroup(): ReadonlyMap<string, readonly Shards[]> {
+    this.#refresh();
+    const byGroup = new Map<string, Shards[]>();
+    for (let shard = 0; shard < this.shardCount; shard++) {
+      const group = this.cachedGroupOf(shard);
+      const ranges = byGroup.get(group) ?? [];
+      byGroup.set(group, ranges);
+      const isAdjacent = ranges.at(-1)?.last === shard - 1;
+      ranges.push({ first: isAdjacent ? ranges.pop()!.first : shard, last: shard });
+    }
+    return byGroup;
+  }
+
+  /** Invalidates the cache if a hosted group's status has changed. The check is cheap. */
+  #refresh(): void {
+    const hosted = this.#hosted;
+    let isUnchanged = this.#statuses.length === hosted.length;
+    for (let index = 0; isUnchanged && index < hosted.length; index++) {
+      isUnchanged = hosted[index]!.shardStatus() === this.#statuses[index];
+    }
+    if (isUnchanged) return;
+    this.#statuses = hosted.map((group) => group.shardStatus());
+    this.#hasMoves = this.#statuses.some(({ open }) => open.length > 0);
+    const plans = this.#statuses.map(({ plan }) => plan);
+    this.#plan = plans.reduce(
+      (best, plan) => (supersedes(plan, best) ? plan : best),
+      plans[0] ?? this.#plan,
+    );
+    this.#generation++;
+  }
+
+  #findOwner(shard: number): string {
+    const owner = this.#hostedOwner(shard);
+    if (owner !== undefined) return owner;
+    const plan = this.#plan;
+    const learnedOwner = this.#learnedOwners.get(shard);
+    const isUsable =
+      learnedOwner !== undefined && (plan.number === 0 || isMember(plan, learnedOwner));
+    return (isUsable ? learnedOwner : ownerOf(plan.ranges, shard)) ?? this.#options.defaultGroup();
+  }
+
+  /**
+   * Returns the hosted group that owns a shard, if any. During a migration, two hosted groups may
+   * both claim the shard. A group that is migrating the shard away is then chosen last. Among the
+   * others, a group led by this process is preferred.
+   */
+  #hostedOwner(shard: number): string | undefined {
+    let stableOwner: string | undefined;
+    let migratingOwner: string | undefined;
+    for (let index = 0; index < this.#hosted.length; index++) {
+      const { owned, open } = this.#statuses[index]!;
+      if (rangeContaining(owned, shard) === undefined) continue;
+      const group = this.#hosted[index]!;
+      if (rangeContaining(open, shard) !== undefined) migratingOwner ??= group.name;
+      else if (group.leaderId() === group.serverId) return group.name;
+      else stableOwner ??= group.name;
+    }
+    return stableOwner ?? migratingOwner;
+  }
+
+  #cacheOwner(shard: number, group: string): void {
+    if (!(shard < this.shardCount)) return;
+    const previous = this.#owners[shard];
+    if (previous !== group && previous !== '') this.#changeVersions[shard] = ++this.#version;
+    this.#owners[shard] = group;
+    this.#generations[shard] = this.#generation;
+  }
+}

@@ -1,0 +1,248 @@
+/**
+ * Keeps commands on the same shard in order, although a group may redirect one command and accept
+ * the next a moment later.
+ *
+ * Each shard has at most one log entry in flight, so a redirected entry can be retried without
+ * being overtaken. Commands submitted in one event-loop tick, or while an entry is in flight, are
+ * batched into one entry: a thousand commands on one shard take one round trip.
+ *
+ * Short commands for the same group share a batch even across shards, because an entry costs more
+ * than such a command. If the group redirects the batch, each shard is retried separately, so that
+ * shards do not block each other.
+ */
+import type { Clock } from '../../../actors/time/clock.js';
+import { pushAll } from '../../../machines/arrays.js';
+import type { ShardRequest } from './shardRequest.js';
+
+/**
+ * Maximum size of a batch, in bytes. The size is limited because a server applies a whole batch
+ * without interruption.
+ */
+const batchBytesMax = 256 * 1024;
+/** Maximum number of commands in a batch. */
+const batchLengthMax = 1000;
+/**
+ * Maximum size, in bytes, of a command that shares a batch with commands on other shards. Copying a
+ * longer command into a batch costs more than batching saves.
+ */
+const shortCommandBytesMax = 4 * 1024;
+
+/** Describes how several commands become one. Only commands on a single shard are batched. */
+export interface Batching<M, O> {
+  /** The size of a command, in bytes. */
+  sizeOf(command: M): number;
+  /** Whether a command may share an entry with commands on the same shard. */
+  mayBatch(command: M): boolean;
+  /** Whether a command may also share an entry with commands on other shards. */
+  mayMixShards(command: M): boolean;
+  join(commands: readonly M[]): M;
+  /**
+   * Returns the outcomes of the leading commands that have one. The other commands must have had no
+   * effect, and are sent again. If no command has an outcome, they are sent in smaller batches.
+   */
+  split(outcome: O, length: number): readonly O[];
+}
+
+export interface ShardSequencerOptions<M, O> {
+  /** Sends a request to the group that owns its shards. */
+  readonly route: (request: ShardRequest<M, O>) => void;
+  /** Called after all commands of an event-loop tick have been routed. */
+  readonly flush?: (() => void) | undefined;
+  /** Returns the group that is expected to serve a shard, or undefined while the shard migrates. */
+  readonly groupOf: (shard: number) => string | undefined;
+  /** The number of shards, or 0 if it is unknown. */
+  readonly shardCount: number;
+  readonly batching: Batching<M, O> | undefined;
+  readonly clock: Pick<Clock, 'defer'>;
+}
+
+interface QueuedCommand<M, O> {
+  readonly command: M;
+  readonly shards: readonly number[];
+  readonly done: (outcome: O) => void;
+  /** The number of shard queues in which this command is still behind another command. */
+  blockedCount: number;
+  /** Maximum length of a batch that starts with this command. A rejected batch lowers it. */
+  lengthMax: number;
+  isCompleted: boolean;
+}
+
+/**
+ * The commands that will form one log entry. They are taken from the front of one or more per-shard
+ * queues, and are grouped by shard.
+ */
+interface Batch<M, O> {
+  readonly commands: QueuedCommand<M, O>[];
+  readonly shards: number[];
+  bytes: number;
+}
+
+export class ShardSequencer<M, O> {
+  readonly #options: ShardSequencerOptions<M, O>;
+  /** For each shard, the commands in flight followed by those that wait. */
+  readonly #queues: (QueuedCommand<M, O>[] | undefined)[];
+  /** The commands that wait for no earlier command, and are sent at the end of this tick. */
+  #readyCommands: QueuedCommand<M, O>[] = [];
+  #isSending = false;
+
+  constructor(options: ShardSequencerOptions<M, O>) {
+    this.#options = options;
+    this.#queues = Array.from({ length: options.shardCount });
+  }
+
+  /** Queues a command on each of its shards. `shards` must be non-empty and free of duplicates. */
+  submit(command: M, shards: readonly number[], done: (outcome: O) => void): void {
+    const queued: QueuedCommand<M, O> = {
+      command,
+      shards,
+      done,
+      blockedCount: 0,
+      lengthMax: batchLengthMax,
+      isCompleted: false,
+    };
+    for (const shard of shards) {
+      const queue = this.#queues[shard];
+      if (queue === undefined) this.#queues[shard] = [queued];
+      else {
+        queue.push(queued);
+        queued.blockedCount++;
+      }
+    }
+    if (queued.blockedCount === 0) this.#sendLater(queued);
+  }
+
+  #sendLater(head: QueuedCommand<M, O>): void {
+    if (this.#readyCommands.push(head) === 1) this.#options.clock.defer(this.#sendReady);
+  }
+
+  readonly #sendReady = (): void => {
+    const ready = this.#readyCommands;
+    this.#readyCommands = [];
+    this.#sendHeads(ready);
+    this.#options.flush?.();
+  };
+
+  /**
+   * Sends commands that are first in all of their shards' queues. Commands queued behind them may
+   * join the same batch.
+   */
+  #sendHeads(heads: readonly QueuedCommand<M, O>[]): void {
+    this.#isSending = true;
+    const batches = new Map<string | undefined, Batch<M, O>>();
+    for (const head of heads) {
+      const commands = this.#batchablePrefix(head.shards[0]!);
+      const group = this.#options.groupOf(head.shards[0]!);
+      const bytes = group === undefined ? undefined : this.#mixableBytesOf(commands);
+      const openBatch = batches.get(group);
+      if (bytes !== undefined && openBatch !== undefined && tryAdd(openBatch, commands, bytes))
+        continue;
+      // Send the batch that is being filled first, to preserve submission order.
+      if (openBatch !== undefined) this.#sendBatch(openBatch);
+      batches.delete(group);
+      if (bytes === undefined) this.#send(commands, head.shards);
+      else batches.set(group, { commands, shards: [head.shards[0]!], bytes });
+    }
+    for (const batch of batches.values()) this.#sendBatch(batch);
+    this.#isSending = false;
+  }
+
+  /** Returns the leading commands of a shard's queue that can form one batch: at least one. */
+  #batchablePrefix(shard: number): QueuedCommand<M, O>[] {
+    const queue = this.#queues[shard]!;
+    const { batching } = this.#options;
+    const head = queue[0]!;
+    if (queue.length === 1 || batching === undefined) return [head];
+    let length = 0;
+    let bytes = 0;
+    for (const { command, shards } of queue) {
+      if (length === head.lengthMax || shards.length > 1 || !batching.mayBatch(command)) break;
+      bytes += batching.sizeOf(command);
+      if (bytes > batchBytesMax) break;
+      length++;
+    }
+    return queue.slice(0, Math.max(1, length));
+  }
+
+  /** Returns the commands' total size, or undefined if they may not be mixed with other shards. */
+  #mixableBytesOf(commands: readonly QueuedCommand<M, O>[]): number | undefined {
+    const { batching } = this.#options;
+    let totalBytes = 0;
+    for (const { command, shards, lengthMax } of commands) {
+      if (shards.length > 1 || lengthMax < batchLengthMax || !batching?.mayMixShards(command))
+        return undefined;
+      const bytes = batching.sizeOf(command);
+      if (bytes > shortCommandBytesMax) return undefined;
+      totalBytes += bytes;
+    }
+    return totalBytes;
+  }
+
+  #sendBatch({ commands, shards }: Batch<M, O>): void {
+    if (shards.length === 1) return this.#send(commands, shards);
+    this.#send(commands, shards, () => {
+      for (const shard of shards) this.#send(this.#batchablePrefix(shard), [shard]);
+    });
+  }
+
+  #send(
+    commands: readonly QueuedCommand<M, O>[],
+    shards: readonly number[],
+    onRedirect?: () => void,
+  ): void {
+    const batching = commands.length > 1 ? this.#options.batching : undefined;
+    const message =
+      batching === undefined
+        ? commands[0]!.command
+        : batching.join(commands.map((queued) => queued.command));
+    const done = (outcome: O) => {
+      const outcomes = batching?.split(outcome, commands.length) ?? [outcome];
+      if (outcomes.length === 0) {
+        for (const queued of commands) queued.lengthMax = commands.length >> 1;
+      }
+      for (let index = 0; index < outcomes.length; index++) {
+        commands[index]!.isCompleted = true;
+        commands[index]!.done(outcomes[index]!);
+      }
+      this.#advance(shards);
+    };
+    this.#options.route({ kind: 'execute', message, shards, done, onRedirect });
+  }
+
+  /**
+   * Dequeues the completed commands of a log entry, and sends the next ones. Any commands that the
+   * completion callbacks submitted are already at the back of the queues.
+   */
+  #advance(shards: readonly number[]): void {
+    const nextHeads: QueuedCommand<M, O>[] = [];
+    for (const shard of shards) {
+      const queue = this.#queues[shard]!;
+      const completedCount = queue.findIndex(isPending);
+      if (completedCount < 0) this.#queues[shard] = undefined;
+      else {
+        queue.splice(0, completedCount);
+        // The batch's execution may have stopped before reaching this shard's commands. In that
+        // case none of them has completed, and they are sent again.
+        if (completedCount === 0 || --queue[0]!.blockedCount === 0) nextHeads.push(queue[0]!);
+      }
+    }
+    // A long queue of commands that fail synchronously would otherwise overflow the stack.
+    if (this.#isSending) for (const head of nextHeads) this.#sendLater(head);
+    else if (nextHeads.length > 0) this.#sendHeads(nextHeads);
+  }
+}
+
+const isPending = ({ isCompleted }: { readonly isCompleted: boolean }) => !isCompleted;
+
+/** Adds the commands of one more shard to a batch. Returns false if they do not fit. */
+function tryAdd<M, O>(
+  batch: Batch<M, O>,
+  commands: readonly QueuedCommand<M, O>[],
+  bytes: number,
+): boolean {
+  const length = batch.commands.length + commands.length;
+  if (batch.bytes + bytes > batchBytesMax || length > batchLengthMax) return false;
+  batch.bytes += bytes;
+  batch.shards.push(commands[0]!.shards[0]!);
+  pushAll(batch.commands, commands);
+  return true;
+}
