@@ -144,13 +144,13 @@ describe('a run on a page', () => {
     expect(run.events[4]).toMatchObject({
       lane: 1,
       title: 'RequestVoteResponse from s1',
-      says: 'LEADS, log up to 1',
-      isTurn: true,
+      summary: 'LEADS, log up to 1',
+      isMilestone: true,
       state: 'leader.establishing',
       changes: [['log', 'a', 'b']],
     });
     expect(run.events[3]).not.toHaveProperty('says');
-    expect(run.events[6]).toMatchObject({ title: 'fault: isolate s2', isTurn: true });
+    expect(run.events[6]).toMatchObject({ title: 'fault: isolate s2', isMilestone: true });
     expect(run.events[5]).toMatchObject({ title: 'client 5 requests 7', operation: 0, lane: -1 });
   });
 

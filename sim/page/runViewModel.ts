@@ -23,7 +23,7 @@ export interface PageRun {
   readonly seed: number;
   readonly digest: string;
   /** The number of messages, timers and disk completions delivered to servers. */
-  readonly happenings: number;
+  readonly deliveryCount: number;
   readonly endMs: number;
   /** The schedule, as a file that `raftchart replay` reads. */
   readonly schedule: string;
@@ -62,7 +62,7 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
     ...(violation && { violation }),
     seed,
     digest: run.digest,
-    happenings: run.events,
+    deliveryCount: run.events,
     endMs: run.virtualMs,
     schedule: scheduleText({ schedule, seed }),
     ...(command !== undefined && { command }),
@@ -96,9 +96,9 @@ export interface PageEvent {
   readonly lane: number;
   readonly title: string;
   /** A summary of what the event changed. Omitted if the event changed nothing. */
-  readonly says?: string;
+  readonly summary?: string;
   /** Whether the event is a milestone: leadership was won or lost, or a fault started or healed. */
-  readonly isTurn?: true;
+  readonly isMilestone?: true;
   /**
    * The server's role after a step. The fields from `role` to `guards` are set only for events of
    * type `step`.
@@ -123,7 +123,7 @@ function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): Pa
     if (event.type === 'asked' || event.type === 'settled')
       return { ...common, operation: event.operation };
     if (event.type === 'lost') return common;
-    if (event.type !== 'step') return { ...common, isTurn: true };
+    if (event.type !== 'step') return { ...common, isMilestone: true };
     const before = lastSteps.get(event.server);
     lastSteps.set(event.server, event);
     const { role, term, lastIndex, commitIndex, guards } = event;
@@ -132,8 +132,8 @@ function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): Pa
     const frame = frames.get(event.number);
     return {
       ...common,
-      ...(summary !== '' && { says: summary }),
-      ...(isMilestone && { isTurn: isMilestone }),
+      ...(summary !== '' && { summary }),
+      ...(isMilestone && { isMilestone }),
       role,
       state: frame?.state ?? role,
       term,

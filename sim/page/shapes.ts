@@ -211,7 +211,7 @@ export interface MessageShapes {
 
 export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): MessageShapes {
   const significantArrows = run.arrows.filter(({ event, at, sentAt, isLost, about }) => {
-    const isSignificant = run.events[event]!.says !== undefined || about === 'election';
+    const isSignificant = run.events[event]!.summary !== undefined || about === 'election';
     return scale.shows(sentAt, at) && (isSignificant || (isLost && about !== 'entries'));
   });
   const drawn = downsample(significantArrows).map(

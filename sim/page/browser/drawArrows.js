@@ -25,7 +25,7 @@ export function drawArrows(drawing) {
   const areFew = visible.length < drawAllArrowsBelow;
   for (const arrow of visible) {
     const { event, from, to, about, isLost } = arrow;
-    const isSignificant = areFew || drawing.model.run.events[event]?.says !== undefined;
+    const isSignificant = areFew || drawing.model.run.events[event]?.summary !== undefined;
     if (!isSignificant && !isLost && about === 'entries') continue;
     const name = isLost ? 'lost' : about;
     const key = `${Math.round(viewport.x(arrow.at))} ${from} ${to} ${name}`;
@@ -109,7 +109,7 @@ export function drawSteps({ canvas, model, viewport, layout, colour }) {
   for (let index = first; index < last; index++) {
     const event = events[index];
     if (event?.type !== 'step') continue;
-    const hasChanged = event.says !== undefined;
+    const hasChanged = event.summary !== undefined;
     canvas.fillStyle = colour(hasChanged ? 'ink' : 'muted');
     const size = hasChanged ? 5 : 2;
     canvas.fillRect(

@@ -42,7 +42,7 @@ function headingSection({ run }, event, index) {
     'event',
     createElement('p', 'when', when, ' · ', link),
     createElement('h2', '', serverId === undefined ? event.title : `${serverId}: ${event.title}`),
-    ...(event.says === undefined ? [] : [createElement('p', 'says', event.says)]),
+    ...(event.summary === undefined ? [] : [createElement('p', 'says', event.summary)]),
   );
 }
 

@@ -141,7 +141,7 @@ function showTooltip(index, x, y, page) {
   if (event === undefined || page === undefined) return;
   const serverId = page.model.run.lanes[event.lane]?.id;
   const label = serverId === undefined ? event.title : `${serverId}: ${event.title}`;
-  tip.textContent = event.says === undefined ? label : `${label} – ${event.says}`;
+  tip.textContent = event.summary === undefined ? label : `${label} – ${event.summary}`;
   const availablePx = page.viewport.right - x;
   tip.style.transform = `translate(${availablePx < 280 ? x - 290 : x + 14}px, ${y + 16}px)`;
 }

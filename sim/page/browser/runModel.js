@@ -10,7 +10,7 @@ export class RunModel {
   constructor(run) {
     this.run = run;
     /** The indexes of the events at which leadership changed, or a fault started or healed. */
-    this.milestones = run.events.flatMap((event, index) => (event.isTurn ? [index] : []));
+    this.milestones = run.events.flatMap((event, index) => (event.isMilestone ? [index] : []));
     /** The indexes of the steps in each lane. */
     this.steps = run.lanes.map((_, lane) =>
       run.events.flatMap((event, index) =>
@@ -81,7 +81,7 @@ export class RunModel {
     if (words.length === 0) return [];
     return this.run.events.flatMap((event, index) => {
       const server = this.run.lanes[event.lane]?.id ?? '';
-      const parts = [event.title, event.says ?? '', server, event.type, event.state ?? ''];
+      const parts = [event.title, event.summary ?? '', server, event.type, event.state ?? ''];
       const label = parts.join(' ').toLowerCase();
       return words.every((word) => label.includes(word)) ? [index] : [];
     });
