@@ -16,10 +16,7 @@ import { run as restart } from './size/restart.js';
 import { run as stackSize } from './size/stackSize.js';
 import { run as transactions } from './transactions/transactions.js';
 
-/**
- * A benchmark. It prints its tables, and returns whether every target was met. It throws if the
- * measurement fails.
- */
+/** Prints its tables and returns whether every target was met. Throws if it cannot measure. */
 type Benchmark = (print: (line: string) => void, size?: number) => Promise<boolean>;
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {

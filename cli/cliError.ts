@@ -1,10 +1,7 @@
 /** User-facing errors of the CLI: a one-line message and an exit code. */
 import { oneLine } from '../actors/sanitizeText.js';
 
-/**
- * The maximum length of an error message; longer ones are truncated. The CLI's own messages stay
- * below this limit, since they contain at most a few paths.
- */
+/** Longer error messages are truncated. The CLI's own messages stay below this limit. */
 const messageCharsMax = 1000;
 
 interface CliErrorOptions extends ErrorOptions {

@@ -1,7 +1,4 @@
-/**
- * Parsers for option values. Each parser throws an InvalidArgumentError for an invalid value.
- * Commander reports that error as a usage error.
- */
+/** Parsers for option values. Each throws InvalidArgumentError, which becomes a usage error. */
 import { InvalidArgumentError } from 'commander';
 import { isEncoding } from '../actors/textEncoding.js';
 import { type Address, parseAddress, validateAddress } from '../actors/transport/address.js';
@@ -13,16 +10,11 @@ import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';
 
-/**
- * The maximum number of servers that `raftchart start` runs. More servers would only slow each
- * other down on one machine.
- */
+/** The limit for `raftchart start`. More servers would slow each other down on one machine. */
 export const serversMax = 9;
 /** The maximum number of Raft groups per process. It is low because the groups share one thread. */
 export const hostedGroupsMax = 8;
-/**
- * In a cluster run by `raftchart start`, a server's Raft port is its Redis port plus this offset.
- */
+/** Under `raftchart start`, a server's Raft port is its Redis port plus this offset. */
 export const raftPortOffset = 100;
 
 const serverIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u;
@@ -62,10 +54,7 @@ export function serversValue(text: string): Readonly<Record<ServerId, string>> {
   return Object.fromEntries(servers);
 }
 
-/**
- * Validates a server id or cluster name: up to 64 letters, digits, `.`, `_` and `-`, starting with
- * a letter or digit.
- */
+/** Validates a server id or cluster name: 1 to 64 of `A-Za-z0-9._-`, first a letter or digit. */
 export function serverIdValue(text: string): string {
   if (serverIdPattern.test(text)) return text;
   throw new InvalidArgumentError(
@@ -79,19 +68,13 @@ export function groupValue(text: string): string {
   return text;
 }
 
-/**
- * Validates a folder path. An empty path is rejected, because it would silently mean the current
- * folder.
- */
+/** Rejects an empty folder path, which would silently mean the current folder. */
 export function folderValue(text: string): string {
   if (text.trim() !== '') return text;
   throw new InvalidArgumentError('Name a folder.');
 }
 
-/**
- * Parses `--port` of `raftchart start`. The highest accepted value leaves room for the Redis and
- * Raft ports of all servers.
- */
+/** Parses `--port` of `raftchart start`. All servers' Redis and Raft ports must fit above it. */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
   return parseInteger(text, 1, portMax);
@@ -150,9 +133,7 @@ export function clockSeed(nowMs = Date.now()): number {
   return nowMs % seedCount;
 }
 
-/**
- * The number of bytes in each of Redis's size units. For example, `k` is 1,000 and `kb` is 1,024.
- */
+/** Bytes in each of Redis's size units: `k` is 1,000 and `kb` is 1,024. */
 const sizeUnits: Readonly<Record<string, number>> = {
   '': 1,
   b: 1,
@@ -188,10 +169,7 @@ export function clusterSizesValue(text: string): readonly number[] {
   throw new InvalidArgumentError('Give a size from 1 to 7, or a range such as 3..5.');
 }
 
-/**
- * Parses a comma-separated list of fault kinds. An item may also be the id of a row in the fault
- * catalogue, such as N1.
- */
+/** Parses a comma-separated list of fault kinds, or of catalogue ids such as N1. */
 export function faultKindsValue(text: string): readonly FaultKind[] {
   return [...new Set(text.split(',').flatMap(faultKindsNamed))];
 }

@@ -45,10 +45,7 @@ const exitCodesHelp =
   'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +
   'undecided.';
 
-/**
- * The default of `--connect` and `--redis`. It is the Redis address of the first server under
- * `raftchart start`. `defaultAddresses` lists all three servers.
- */
+/** The default of `--connect` and `--redis`: the first server of `raftchart start`. */
 const defaultAddress = '127.0.0.1:7001';
 const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 

@@ -35,10 +35,7 @@ export function findState(chart: Chart, name: string): ChartState {
   throw new RangeError(`there is no state ${name} in ${chart.id}; ${suggestName(name, ids)}`);
 }
 
-/**
- * Returns a hint for an error message about an unknown name. The hint suggests the most similar of
- * `names`. If no name is similar, the hint lists all `names`.
- */
+/** Returns a hint about an unknown name: the most similar of `names`, or else all of them. */
 export function suggestName(name: string, names: readonly string[]): string {
   const lastSegments = names.map((candidate) => candidate.slice(candidate.lastIndexOf('.') + 1));
   const nearest = nearestName(name, names) ?? nearestName(name, lastSegments);

@@ -116,10 +116,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   #syncCount = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults = new Set<OnFaultEffect>();
-  /**
-   * One-shot hooks: `#stepHooks` run during the next step, and `#applyHooks` when the next command
-   * is applied.
-   */
+  /** One-shot hooks for the next step and for the next applied command. */
   readonly #stepHooks = new Set<() => void>();
   readonly #applyHooks = new Set<() => void>();
   /** Whether the process has stopped, or failed to start, because of a disk error. */
@@ -219,10 +216,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
-  /**
-   * Simulates a power loss, which drops unsynced sectors at random. The returned function restarts
-   * the server.
-   */
+  /** Simulates a power loss, which drops random unsynced sectors. Returns the restart. */
   crash(mattered: OnFaultEffect): Heal {
     if (!this.#endProcess(true)) return nothingToHeal;
     mattered();
@@ -325,10 +319,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     return minSyncMs + (drawn % 16) / 16 + slowMs;
   }
 
-  /**
-   * Keeps the server down until the returned function is called. The server then restarts, unless
-   * another fault still keeps it down.
-   */
+  /** Keeps the server down until this fault and all others that stop it are healed. */
   #holdDownUntilHealed(): Heal {
     this.#downFaultCount++;
     let isHealed = false;

@@ -27,10 +27,7 @@ export interface HostEnvironment<C, R> {
   readonly machine: typeof serverMachine | undefined;
   /** Called after each step of a server. */
   readonly onStep: (server: number, step: ServerStep) => void;
-  /**
-   * Reports an event that can trigger a fault. Used only for events that cannot be detected from a
-   * server step.
-   */
+  /** Reports a fault trigger that cannot be detected from a server step. */
   readonly onTrigger: (server: number, trigger: Deed) => void;
   /** Reports the operations that were pending in a process that died. */
   readonly onOperationsLost: (operations: readonly Operation<C, R>[]) => void;

@@ -45,9 +45,7 @@ export interface Watch {
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
   /** A client's command completed or was abandoned, or the client switched servers. */
   client?(event: ObservedClientEvent): string | undefined;
-  /**
-   * A server has committed a snapshot to disk. The server either took the snapshot or received it.
-   */
+  /** A server has committed to disk a snapshot that it took or received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
    * Checks liveness. `tookMs` is how long the cluster took to commit a new entry after the last
@@ -59,10 +57,7 @@ export interface Watch {
    * within the schedule's `quietMs` after the liveness check (`leftAlone`).
    */
   changesOver?(areOver: boolean): string | undefined;
-  /**
-   * Checks that clients get an outcome. `operations` are those that are still pending after every
-   * client timeout has passed.
-   */
+  /** Checks the `operations` that are still pending after every client timeout has passed. */
   stillWaiting?(operations: readonly Operation[]): string | undefined;
   /** The run has ended without a violation so far. `history` has all client operations. */
   ended?(history: readonly Operation[]): string | undefined;

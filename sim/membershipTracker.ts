@@ -1,7 +1,4 @@
-/**
- * Tracks the possible quorums, to decide which faults the cluster can survive and when the cluster
- * must make progress.
- */
+/** Tracks the possible quorums, to decide which faults are survivable and when progress is due. */
 import { activeConfigurations } from '../actors/membership/peers.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
 import type { ServerContext } from '../machines/context.js';

@@ -41,9 +41,7 @@ export class Observer {
   readonly violations: Violation[] = [];
   readonly #clock: VirtualClock;
   readonly #checkers: readonly LawChecker[];
-  /**
-   * The checkers that have a `step` or `applied` hook. Precomputed, since these hooks run often.
-   */
+  /** The checkers with a `step` or `applied` hook. Precomputed, since these run often. */
   readonly #stepCheckers: readonly LawChecker[];
   readonly #applyCheckers: readonly LawChecker[];
   readonly #checksStates: boolean;
@@ -71,10 +69,7 @@ export class Observer {
     return this.#digest.toString();
   }
 
-  /**
-   * The coverage counters of all invariants: how often each interesting situation occurred, by
-   * name.
-   */
+  /** The invariants' coverage counters: how often each situation occurred, by name. */
   get sometimes(): Record<string, number> {
     return Object.fromEntries(
       this.#checkers.flatMap(({ watch }) => Object.entries(watch.sometimes ?? {})),
@@ -114,26 +109,17 @@ export class Observer {
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
   }
 
-  /**
-   * Reports how long the cluster took to commit an entry after the last fault. `tookMs` is
-   * undefined if it committed none.
-   */
+  /** Reports the time to the first commit after the last fault; undefined if there was none. */
   leftAlone(tookMs: number | undefined): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.leftAlone?.(tookMs));
   }
 
-  /**
-   * Reports whether all membership changes completed during the fault-free period at the end of the
-   * run.
-   */
+  /** Reports whether all membership changes completed in the final fault-free period. */
   changesOver(areOver: boolean): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.changesOver?.(areOver));
   }
 
-  /**
-   * Reports the client operations that are still pending after the fault-free period at the end of
-   * the run.
-   */
+  /** Reports the client operations still pending after the final fault-free period. */
   stillWaiting(operations: readonly Operation[]): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.stillWaiting?.(operations));
   }
@@ -155,10 +141,7 @@ export class Observer {
     for (const { watch } of this.#checkers) watch.tornTailCut?.(id, bytes);
   }
 
-  /**
-   * Checks what a server would recover from its data folder after its log segments have changed.
-   * `recover` returns the state that a restart would recover.
-   */
+  /** After its log segments have changed, checks the state that a server would `recover`. */
   folderCopied(server: EventSource, recover: () => Recovered): void {
     if (!this.#checksFolders) return;
     try {

@@ -21,19 +21,13 @@ import type { ProgramServerOptions } from './sharedProcess.js';
 import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
 
-/**
- * The default size of a log segment file. It is small, so that a run of a few seconds fills several
- * segments.
- */
+/** The default segment size is small, so that a run of a few seconds fills several. */
 const defaultSegmentBytes = 256 * 1024;
 
 /** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */
 export const requestTimeoutMs = 1_000;
 
-/**
- * How long a server holds a watch request open. This is shorter than in production, because
- * simulated runs last only seconds.
- */
+/** Shorter than in production, because simulated runs last only seconds. */
 export const watchOptions = { holdMs: 400 };
 
 export interface HostResources {
@@ -48,10 +42,7 @@ export interface HostResources {
   beforeApply(entry: AppliedEntry): void;
 }
 
-/**
- * One server process on a host. `number` tells it apart from the host's earlier and later
- * processes.
- */
+/** A server process. `number` distinguishes it from the host's earlier and later ones. */
 export interface HostProcess {
   readonly number: number;
   readonly isAlive: () => boolean;

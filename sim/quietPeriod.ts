@@ -16,10 +16,7 @@ import { leaderOf } from './simulatedServer.js';
 /** Interval between the proposals that probe for progress, in ms. */
 const probeIntervalMs = 20;
 
-/**
- * While probing for progress, no further entry is proposed to a server that already has this many
- * uncommitted entries.
- */
+/** The progress probe proposes nothing to a server with this many uncommitted entries. */
 const uncommittedMax = 8;
 
 /** How long pending client operations get to settle, in virtual ms. No client timeout is longer. */
@@ -134,10 +131,7 @@ function hasConnectedQuorum(
   );
   const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
     activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
-  /**
-   * Whether the fully connected set `clique` can grow into a fully connected quorum by adding
-   * servers from `candidates`.
-   */
+  /** Whether `clique` can grow into a fully connected quorum with servers from `candidates`. */
   const extendsToQuorum = (
     clique: readonly QuorumCandidate[],
     candidates: readonly QuorumCandidate[],

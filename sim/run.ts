@@ -7,10 +7,7 @@ import type { Violation } from './law.js';
 
 export type { Operation } from './clients/operation.js';
 
-/**
- * Records that a process correctly refused to start, because its data folder was the wrong one,
- * locked or damaged.
- */
+/** A process correctly refused to start, because its folder was wrong, locked or damaged. */
 export interface Refusal {
   readonly server: ServerId;
   readonly code: RaftErrorCode;
@@ -43,10 +40,7 @@ export interface Run {
   readonly history: readonly Operation[];
   /** For each fault kind, how often it was injected and how often it affected a server. */
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /**
-   * The occasions on which a server detected a fault and correctly refused to start. These are not
-   * violations.
-   */
+  /** The faults for which a server correctly refused to start. These are not violations. */
   readonly detected: readonly Refusal[];
   readonly sometimes: Readonly<Record<string, number>>;
 }

@@ -19,22 +19,13 @@ export interface LoadItem<C = unknown> {
   readonly client: number;
   readonly command?: C;
   readonly query?: unknown;
-  /**
-   * The time after which a session client aborts the request, in virtual ms. The outcome is then
-   * unknown.
-   */
+  /** A session client aborts the request after this many virtual ms; the outcome is unknown. */
   readonly abortAfterMs?: number;
-  /**
-   * Instead of sending a request, stops a session client and closes its session. The client rejects
-   * all later requests.
-   */
+  /** Stops a session client and closes its session. It rejects all later requests. */
   readonly stop?: true;
 }
 
-/**
- * A fault that drops or delays a single message. `message` is the sequence number of that message
- * on the link from server `from` to server `to`.
- */
+/** Drops or delays one message, given by its sequence number on the link `from` to `to`. */
 export interface Deviation {
   readonly from: number;
   readonly to: number;

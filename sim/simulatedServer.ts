@@ -1,6 +1,4 @@
-/**
- * Defines how faults and clients see a simulated server, and finds the server that a fault targets.
- */
+/** Defines how faults and clients see a simulated server, and finds a fault's target. */
 import type { ServerActor } from '../actors/serverActor.js';
 import { maxOf } from '../machines/arrays.js';
 import type { ServerId } from '../machines/entry.js';

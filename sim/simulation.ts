@@ -81,16 +81,10 @@ export class Simulation<C = unknown, R = unknown> {
   #stepCount = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
   #areInternalsExposed = false;
-  /**
-   * The salt that this fork mixes into the seed, so that it diverges from its original run; 0 for
-   * none.
-   */
+  /** Mixed into the seed, so that a fork diverges from its original run; 0 for none. */
   #seedSalt = 0;
 
-  /**
-   * Builds the cluster and schedules its faults and requests. A simulation that shares its `clock`
-   * with others cannot be forked on its own.
-   */
+  /** Builds the cluster and its schedule. With a shared `clock` it cannot be forked alone. */
   constructor(
     options: SimulationOptions<C, R>,
     clock = new VirtualClock(),

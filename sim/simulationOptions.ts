@@ -48,10 +48,7 @@ export interface GroupSurroundings {
     | undefined;
 }
 
-/**
- * A change that was made to a run from outside. Its step count and time are recorded, so that forks
- * replay it at the same point.
- */
+/** An outside change to a run, with the step count and time at which forks replay it. */
 export interface Intervention<S> {
   readonly steps: number;
   readonly nowMs: number;

@@ -79,10 +79,7 @@ class DiagramBuilder {
     this.#addLine(event.at, caption, event.from, event.server, event.role === 'leader' ? '◆' : '●');
   }
 
-  /**
-   * Adds a line for a lost message. Skips AppendEntries messages: most are heartbeats, which would
-   * flood the diagram.
-   */
+  /** Adds a line for a lost message, except AppendEntries: heartbeats would flood it. */
   #addLoss({ at, from, to, event }: LossEvent): void {
     if (event.startsWith('AppendEntries')) return;
     this.#addLine(at, `${event} is lost`, from, to, '×');

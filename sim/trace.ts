@@ -21,10 +21,7 @@ export interface GuardAnswer {
 export interface StepEvent extends TraceEventBase {
   readonly type: 'step';
   readonly server: ServerId;
-  /**
-   * The type of the message, timer, disk completion or request that was processed. It is `Restart`
-   * for the first step after the server starts.
-   */
+  /** The type of the processed input, or `Restart` for a server's first step. */
   readonly event: string;
   /** The sender, if the event is a message. */
   readonly from?: ServerId;

@@ -9,10 +9,7 @@ import { LawBrokenInTest } from './lawBrokenInTest.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
 
-/**
- * The maximum number of event-loop ticks to wait for a real resource, such as a closing socket. A
- * resource that has not finished by then is reported as pending.
- */
+/** A real resource that takes more event-loop ticks than this is reported as pending. */
 const ticksMax = 20;
 
 /** Stops the leak detector of a cluster that is garbage-collected without being stopped. */

@@ -9,10 +9,7 @@ export function putRequest(key: string, value: string): Uint8Array {
   return grpcMessage(putFields(key, value));
 }
 
-/**
- * Encodes an etcd TxnRequest that writes all `keys` unconditionally. Field 2 is repeated, once per
- * operation, and field 2 of each operation is a PutRequest.
- */
+/** Encodes an etcd TxnRequest that writes all `keys`: one PutRequest per repeated field 2. */
 export function putAllRequest(keys: readonly string[], value: string): Uint8Array {
   const puts = keys.map((key) => messageField(2, messageField(2, putFields(key, value))));
   return grpcMessage(concatenate(puts));

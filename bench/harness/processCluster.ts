@@ -15,10 +15,7 @@ const lagEntriesMax = 8;
 /** Identifies a server of a cluster; the first is 0. */
 export type ServerIndex = number;
 
-/**
- * A cluster of server processes. Subclasses define how a server is spawned. Every method that waits
- * for the cluster rejects if a member exits on its own.
- */
+/** A cluster of server processes. Every wait rejects if a member exits unexpectedly. */
 export abstract class ProcessCluster {
   /** The port on which each server accepts clients, by server index. */
   readonly clientPorts: readonly number[];

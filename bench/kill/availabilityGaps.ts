@@ -10,10 +10,7 @@ export function gapMs({ fromMs, toMs }: Gap): number {
   return toMs - fromMs;
 }
 
-/**
- * Returns the gaps of at least `gapMsMin` that end in (fromMs, toMs], in order. A gap that is still
- * open ends at `toMs`. `acknowledgedMs` must be ascending.
- */
+/** Returns the gaps of `gapMsMin` or more that end in (fromMs, toMs]. Times must ascend. */
 export function gapsWithin(
   acknowledgedMs: readonly number[],
   fromMs: number,

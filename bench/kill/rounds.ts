@@ -106,10 +106,7 @@ export interface RoundGaps {
   readonly reported: readonly Gap[];
 }
 
-/**
- * Gaps in acknowledgements are checked against limits only for the faults in these two sets. The
- * other faults take down a majority, so long gaps are expected.
- */
+/** Only these faults leave a majority up, so only their gaps are checked against limits. */
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 

@@ -24,10 +24,7 @@ interface TagOccurrence {
   readonly end: number;
 }
 
-/**
- * Checks the appended strings (tags) in `values`, and returns the violated guarantees. A tag whose
- * append has an unknown outcome may occur at most once.
- */
+/** Returns the guarantees that the appended tags violate. No tag may occur twice. */
 export function verifyTags(
   sent: readonly SentTag[],
   values: ReadonlyMap<string, string>,

@@ -13,10 +13,7 @@ import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 
 const settleTimeoutMs = 60_000;
 
-/**
- * Waits until each group owns its planned slots and the leaders are spread over the processes.
- * Returns the groups.
- */
+/** Returns the groups once each owns its planned slots and the leaders are spread out. */
 export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: groupCount } = cluster;
   return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
@@ -43,10 +40,7 @@ export function leaderPort(cluster: RaftchartCluster, group: ShardGroupReport): 
   return cluster.clientPorts[serverIndexOf(group.leaderId!)]!;
 }
 
-/**
- * Prepares a slot move outside the measured time. Returns a function that performs the move and
- * returns its duration in ms.
- */
+/** Prepares a slot move. The returned function performs it and returns its duration in ms. */
 export async function prepareMove(
   cluster: RaftchartCluster,
   move: Omit<Extract<ShardsEvent, { type: 'move' }>, 'type'>,
@@ -85,10 +79,7 @@ export async function applyPlanChange(
   });
 }
 
-/**
- * Waits until the process serves the key's slot. Polling for this is cheap, because until then the
- * process only replies `MOVED`.
- */
+/** Polls until the process serves the key's slot. Until then it only replies `MOVED`. */
 function waitUntilServed(port: number, key: string): Promise<void> {
   return withClient(port, async (client) => {
     await client.command('READONLY');

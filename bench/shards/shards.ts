@@ -1,7 +1,4 @@
-/**
- * Benchmarks sharding. Measures the throughput of several groups, the cost of moving slots, and how
- * many slots a rebalance moves.
- */
+/** Benchmarks the throughput of several groups, and the cost and extent of slot moves. */
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
@@ -59,10 +56,7 @@ async function measureJoin(cluster: RaftchartCluster, print: Print): Promise<str
   return moved <= movedSlotsMax ? [] : [`missed: a join moves ${moved} slots`];
 }
 
-/**
- * The workloads. `ratioMin` is the lowest acceptable ratio of the throughput of three groups to
- * that of one group.
- */
+/** `ratioMin` is the lowest acceptable throughput of three groups, relative to one group. */
 const workloads = [
   { outstanding: 64, ratioMin: 0.65 },
   { outstanding: 256, ratioMin: 0.8 },
@@ -70,10 +64,7 @@ const workloads = [
 /** The comparison uses many short rounds, so that noise affects both clusters equally. */
 const roundCount = 40;
 const roundMs = 400;
-/**
- * The warm-up time. It is long enough for the JIT to compile the leader's and the followers' code
- * in every process.
- */
+/** Long enough for the JIT to compile the leader and follower code in every process. */
 const warmUpMs = 10_000;
 
 /** Compares the write throughput of three groups with that of one. Returns missed targets. */
@@ -132,10 +123,7 @@ function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[]
   });
 }
 
-/**
- * Opens a load that divides the `outstanding` requests evenly among the groups' leaders, as a
- * cluster-aware client would.
- */
+/** Divides the `outstanding` requests among the leaders, as a cluster-aware client would. */
 async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Promise<Load> {
   const groups = await settledGroups(cluster);
   const loads: Load[] = [];
@@ -174,16 +162,10 @@ const movingSlots = { first: 0, last: stationarySlots.first - 1 };
 const outstanding = 16;
 const baselineMs = 1_000;
 
-/**
- * Regression thresholds for a move's speed and downtime. Both are relative to the time that writing
- * the keys takes, so that they fit any machine.
- */
+/** Thresholds for a move's speed and downtime, relative to the time to write the keys. */
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
-/**
- * Number of timed moves after the warm-up move. The same number of additional moves is used to
- * measure how long keys are unavailable.
- */
+/** The number of timed moves after the warm-up. As many again measure unavailability. */
 const moveCount = 4;
 
 /** Performs a move, and resolves with its duration in ms. */
@@ -195,10 +177,7 @@ interface MoveResult {
   readonly p99Ratio: number;
 }
 
-/**
- * Moves the keys back and forth, prints a table, and returns a line for each missed target. The
- * first move warms up the JIT and does not count.
- */
+/** Moves the keys back and forth, prints a table, and returns the missed targets. */
 async function measureMove(cluster: RaftchartCluster, print: Print): Promise<string[]> {
   const [from, to] = (await settledGroups(cluster)).map(({ name }) => name) as [string, string];
   await applyPlanChange(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
@@ -239,10 +218,7 @@ async function timeMove(load: Load, bytes: number, writeMs: number, move: Move) 
   };
 }
 
-/**
- * Returns how long a move makes a key unavailable, in ms: the longest wait for a response during
- * the move, minus the longest wait just before it.
- */
+/** Returns the longest wait for a response during a move minus that before it, in ms. */
 async function measureUnavailability(
   port: number,
   keys: readonly string[],
@@ -326,10 +302,7 @@ class AvailabilityProbe {
     this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
-  /**
-   * Returns the longest time between two responses since the last call. This includes the probe's
-   * own pause between requests.
-   */
+  /** Returns the longest gap between responses since the last call, own pauses included. */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

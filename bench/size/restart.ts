@@ -85,10 +85,7 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
   };
 }
 
-/**
- * Waits until the server is leader and has applied its whole log, and returns the time at which
- * that happened. The log must have at least `entries` entries.
- */
+/** Returns the time at which the server leads and has applied at least `entries` entries. */
 function waitUntilApplied(server: MonitoredServer, entries: number): Promise<number> {
   return server.waitForStatus(
     'all entries to be applied',

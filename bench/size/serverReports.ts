@@ -44,10 +44,7 @@ export function parseReports(text: string): ServerReport[] {
 export interface LoopDelays {
   readonly p99: number;
   readonly longest: number;
-  /**
-   * The longest delay, after capping each delay at the CPU time that the process used during that
-   * delay. This excludes time in which the process was descheduled.
-   */
+  /** The longest delay, not counting time in which the process was descheduled. */
   readonly longestOnCpu: number;
 }
 

@@ -115,10 +115,7 @@ export class CrossGroupKeys {
     });
   }
 
-  /**
-   * Returns `groups` keys that all belong to different groups. The first is `key`, and the others
-   * are taken from the benchmark keys after `key`.
-   */
+  /** Returns `key` and later benchmark keys, `groups` in all, each from a different group. */
   acrossGroups(key: string, groups: number): readonly string[] {
     if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);
     const keyByGroup = new Map<number, string>();

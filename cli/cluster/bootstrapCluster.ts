@@ -78,10 +78,7 @@ function assertFolderOwner(
   if (ownerError !== undefined) throw new CliError(ownerError);
 }
 
-/**
- * Rejects if the cluster's folder holds more servers than the plan lists. Starting only three of
- * five servers would give a cluster that tolerates no failure.
- */
+/** Rejects if the folder holds more servers than the plan: a subset tolerates fewer failures. */
 async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<void> {
   const nextId = `s${servers.length + 1}`;
   const content = await readFolderContent(join(folder, nextId));

@@ -20,10 +20,7 @@ export interface ClusterPlan {
   readonly servers: readonly PlannedServer[];
   /** Number of Raft groups that each process hosts. Default: 1. */
   readonly groups?: number;
-  /**
-   * The Raft addresses, by server id, of members that have no data in `folder` and are therefore
-   * not started.
-   */
+  /** The Raft addresses of members that are not started, as `folder` has no data for them. */
   readonly absent?: Readonly<Record<ServerId, string>>;
   /** Ids of removed servers, which cannot be reused. */
   readonly retired?: readonly ServerId[];
@@ -39,10 +36,7 @@ export interface PlanOptions {
   readonly servers: number;
 }
 
-/**
- * The host on which `raftchart start` listens. It is loopback only, because any client that
- * connects has full access.
- */
+/** `raftchart start` listens on loopback only, because every client has full access. */
 export const loopback = '127.0.0.1';
 
 /** Plans servers s1, s2... on consecutive ports. */
@@ -75,9 +69,7 @@ export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): 
   return { ...plan, absent, servers: plan.servers.filter((server) => !lost.includes(server)) };
 }
 
-/**
- * Returns a new server id, such as `s4`, whose number is higher than that of every id in `usedIds`.
- */
+/** Returns a server id, such as `s4`, with a higher number than every id in `usedIds`. */
 export function nextServerId(usedIds: readonly ServerId[]): ServerId {
   const idNumbers = usedIds.map((id) => Number(/^s(\d{1,15})$/u.exec(id)?.[1] ?? 0));
   return `s${idNumbers.reduce((a, b) => Math.max(a, b), 0) + 1}`;

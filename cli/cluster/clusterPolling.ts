@@ -1,7 +1,4 @@
-/**
- * Polls the servers of a cluster until it has a leader, has caught up or has converged. Shared by
- * the benchmarks, the kill test and the end-to-end tests.
- */
+/** Polls the servers of a cluster until it has a leader, has caught up or has converged. */
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { waitFor } from '../polling.js';
 import { fetchReport } from './serverReports.js';
@@ -24,10 +21,7 @@ export function fetchStatus(port: number): Promise<ServerStatus | undefined> {
   );
 }
 
-/**
- * Waits for a cluster to reach a condition. Each wait resolves with the leader's status, and
- * rejects on timeout or if a fetch throws.
- */
+/** Each wait resolves with the leader's status, and rejects on timeout or if a fetch throws. */
 export class ClusterPoller {
   readonly #fetchStatuses: () => Promise<ClusterStatus>;
   readonly #timeoutMs: number;
@@ -42,9 +36,7 @@ export class ClusterPoller {
     return this.#waitFor('a leader', () => true);
   }
 
-  /**
-   * Waits until every server is at most `lagMax` entries behind in applying the committed entries.
-   */
+  /** Waits until no server has more than `lagMax` committed entries left to apply. */
   caughtUp(lagMax = 0): Promise<ServerStatus> {
     // Compare the servers' current statuses with the leader's earlier status, so that they can
     // catch up even while writes continue.

@@ -40,10 +40,7 @@ const multiGroupColumns = [
   folderColumn,
 ];
 
-/**
- * Returns the lines of the table: a header and one line per server, each truncated to `width`
- * characters.
- */
+/** Returns a header and one line per server, each truncated to `width` characters. */
 export function clusterTable(
   rows: readonly ServerRow[],
   width: number,
@@ -76,10 +73,7 @@ function cellsOf(row: ServerRow): string[] {
   return [id, cells[0]!, address, roleText(row), ...cells.slice(1), folder];
 }
 
-/**
- * Returns the table cells for a process that hosts several Raft groups. The APPLIED cell is the sum
- * over all groups, which is enough to show activity.
- */
+/** Returns the cells for a process with several groups. APPLIED is the sum over the groups. */
 function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRow): string[] {
   const statuses = Object.entries(groups);
   const isUp = state === 'up';

@@ -1,7 +1,4 @@
-/**
- * Displays the state of the cluster that `raftchart start` runs. On a terminal it draws a live
- * table; otherwise it prints a line whenever the leader changes.
- */
+/** Displays `raftchart start`: a live table on a terminal, otherwise a line per new leader. */
 
 import type { TerminalOutput } from '../terminal/redrawLines.js';
 import { ThrottledLines } from '../terminal/throttledLines.js';
@@ -83,10 +80,7 @@ class LeaderChangePrinter implements Display {
   close(): void {}
 }
 
-/**
- * Returns the leader's row. A deposed leader may still claim the role, so the row with the highest
- * term is chosen.
- */
+/** Returns the leader with the highest term, since a deposed one may still claim the role. */
 export function leaderRow(rows: readonly ServerRow[]): ServerRow | undefined {
   const leaders = rows.filter((row) => roleText(row) === 'leader');
   return leaders.sort((a, b) => b.status!.term - a.status!.term)[0];

@@ -32,9 +32,7 @@ export async function setKey(
   console.log(reply.text);
 }
 
-/**
- * Sends a command, and follows the MOVED redirects that a server with `--redis-cluster` may send.
- */
+/** Sends a command, and follows the MOVED redirects of a server with `--redis-cluster`. */
 async function sendKeyCommand(
   address: Address,
   command: readonly string[],

@@ -1,7 +1,4 @@
-/**
- * The CLI's minimal Redis client: it connects, sends a few commands, reads their replies and
- * disconnects. It supports neither array replies nor RESP3.
- */
+/** The CLI's minimal Redis client. It supports neither array replies nor RESP3. */
 import { setMaxListeners } from 'node:events';
 import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
@@ -9,10 +6,7 @@ import { lookup } from '../../actors/transport/tcp/nodeHostResolver.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 
-/**
- * The default reply timeout. It is longer than the 5,000 ms after which a server gives up on a
- * command.
- */
+/** Longer than the 5,000 ms after which a server times out a command. */
 export const defaultReplyTimeoutMs = 10_000;
 
 /** The exit code for a request that is not known to have succeeded or failed. */
@@ -139,10 +133,7 @@ export class ReplyParser {
   }
 }
 
-/**
- * Parses the reply at `start`. Returns undefined if it is incomplete, or an error message if it is
- * invalid.
- */
+/** Parses the reply at `start`. Returns undefined if incomplete, a message if invalid. */
 function parseReply(
   bytes: Uint8Array,
   start: number,

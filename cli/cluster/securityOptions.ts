@@ -8,17 +8,11 @@ import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
 import { CliError } from '../cliError.js';
 
 export interface ProtectionOptions {
-  /**
-   * The path of the certificate of the CA that signed the servers. The next two fields are the
-   * paths of this process's own certificate and key.
-   */
+  /** The certificate file of the servers' CA. The next two fields are this process's files. */
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  /**
-   * The path of the certificate of the CA that signed the native (non-Redis) clients. Only servers
-   * use this option.
-   */
+  /** For servers only: the certificate file of the CA of native (non-Redis) clients. */
   readonly tlsClientCa?: string;
   /** Path of the file with the token that native clients must present. */
   readonly clientTokenFile?: string;
@@ -73,10 +67,7 @@ export function assertServerTls(options: ProtectionOptions, command: Command): v
     command.error('error: TLS needs --tls-ca, --tls-cert and --tls-key');
 }
 
-/**
- * Fails with a usage error if a client's TLS options are inconsistent. A client needs no
- * certificate.
- */
+/** Fails with a usage error if a client's TLS options conflict. A certificate is optional. */
 export function assertClientTls(options: ProtectionOptions, command: Command): void {
   const { tlsCa, tlsCert, tlsKey } = options;
   const isKeyPairIncomplete = (tlsCert === undefined) !== (tlsKey === undefined);

@@ -23,10 +23,7 @@ import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOpt
 import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
 
-/**
- * The extra time that a shutdown may take after waiting for requests in flight (`drainMs`). It
- * covers a leadership transfer and a final disk sync.
- */
+/** The time after `drainMs` that a shutdown gets for a leadership transfer and a last sync. */
 const shutdownGraceMs = 5_000;
 
 export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOptions {
@@ -90,10 +87,7 @@ export async function serve(options: ServeOptions): Promise<void> {
   }
 }
 
-/**
- * Bootstraps the folder, prepares it for joining, or checks that it belongs to this server. Returns
- * the instructions for adding a joining server.
- */
+/** Bootstraps, prepares or checks the folder. Returns the instructions for a joining server. */
 async function prepareFolder(options: ServeOptions): Promise<readonly string[]> {
   const { servers = {}, join, address = options.listen } = options;
   if (options.bootstrap === true) await bootstrapFolder({ ...options, servers });
@@ -112,10 +106,7 @@ async function prepareFolder(options: ServeOptions): Promise<readonly string[]> 
   return joinInstructions(membership?.report, joinOptions);
 }
 
-/**
- * Returns a function that creates the server for a list of hosted groups. The TLS and token files
- * are read immediately, so that errors surface early.
- */
+/** Returns a server factory. Reads the TLS and token files at once, to report errors early. */
 function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[]) => KvServer {
   const { id, cluster, servers = {}, listen, data, redis, password, drainMs } = options;
   const tls = tlsPathsOf(options);
@@ -141,10 +132,7 @@ function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[
   return (groups) => kvServer({ ...serverOptions, groups });
 }
 
-/**
- * Derives all timeouts from the election timeout, in the same proportions as the defaults. One
- * option is then enough to tune a server for a slow network.
- */
+/** Derives all timeouts from the election timeout, in the proportions of the defaults. */
 function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | undefined {
   if (electionTimeoutMs === undefined) return undefined;
   const scaledTimeoutMs = (factor: number) => Math.round(electionTimeoutMs * factor);
@@ -208,10 +196,7 @@ function forceExitAfter(timeoutMs: number, supervisor: Supervisor): void {
   setTimeout(exit, timeoutMs).unref();
 }
 
-/**
- * Reports a change of role, term or leader immediately. Changes of the log indexes are reported on
- * a timer. Returns a function that stops the timer.
- */
+/** Reports role, term and leader at once, and log indexes on a timer. Returns a stop function. */
 function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => void {
   let lastReported = '';
   const reportStatus = (): void => {

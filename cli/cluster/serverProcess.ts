@@ -1,7 +1,4 @@
-/**
- * Manages one server process that `raftchart start` has spawned. The process reports its status and
- * receives the stop command over IPC.
- */
+/** Manages a server process of `raftchart start`. Status and stop requests travel over IPC. */
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';

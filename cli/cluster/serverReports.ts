@@ -56,10 +56,7 @@ export async function fetchReport(
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
-/**
- * Returns the leader's report. A deposed leader may still claim to lead, so the report with the
- * highest term is chosen.
- */
+/** Returns the leader with the highest term, since a deposed one may still claim the role. */
 export function leaderReport(
   results: readonly Pick<ReportResult, 'report'>[],
 ): KvReport | undefined {

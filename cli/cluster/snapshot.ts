@@ -9,10 +9,7 @@ import type { GroupOptions } from './groups/selectGroups.js';
 import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
 import { fetchReport, firstError } from './serverReports.js';
 
-/**
- * How long the command waits for one snapshot. A snapshot that takes longer continues on the
- * server.
- */
+/** The wait for one snapshot. A snapshot that takes longer continues on the server. */
 const snapshotTimeoutMs = 600_000;
 const pollIntervalMs = 20;
 

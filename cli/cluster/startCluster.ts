@@ -49,10 +49,7 @@ export interface StartOptions extends PlanOptions {
   readonly groups?: number;
 }
 
-/**
- * How long to wait before printing one server's notice about another. If the other server turns out
- * to be down during this time, the notice is dropped.
- */
+/** A notice about another server waits this long, and is dropped if that server is down. */
 const noticeDelayMs = 1_000;
 
 /**
@@ -95,29 +92,20 @@ export async function startCluster(options: StartOptions): Promise<void> {
   await cluster.ended;
 }
 
-/**
- * Throws if Raft groups are to be added while a member has no local data. The new groups would
- * permanently lack that member.
- */
+/** Throws if a member has no local data, because new groups would permanently lack it. */
 function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroupCount: number): void {
   const [absentId] = Object.keys(absent);
   if (newGroupCount === 0 || absentId === undefined) return;
   throw new CliError(`${absentId} has no data here: replace it before adding groups`);
 }
 
-/**
- * Exits the process. This function is called if a hung disk keeps the bootstrap from finishing
- * after a stop signal.
- */
+/** Exits the process if a hung disk blocks the bootstrap after a stop signal. */
 function abortBootstrap(): void {
   console.error('raftchart: the disk did not respond in time; the bootstrap is incomplete');
   process.exit(1);
 }
 
-/**
- * Returns example commands for the user to try. They work at once, because servers queue commands
- * until there is a leader.
- */
+/** Returns example commands. They work at once, because servers queue until a leader exists. */
 function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
   const firstPort = servers[0]!.redisPort;
   const lastPort = servers.at(-1)!.redisPort;
@@ -318,10 +306,7 @@ async function findServerFolders(data: string, cluster: string) {
   return folders;
 }
 
-/**
- * Returns the ports and folder with which to start a member locally. Returns undefined if the
- * member is on another machine.
- */
+/** Returns a member's local ports and folder, or undefined if it is on another machine. */
 function toPlannedServer({ id, address }: Member, folder: string): PlannedServer | undefined {
   const parsed = parseAddress(address);
   if (parsed === undefined || !isLoopback(parsed)) return undefined;

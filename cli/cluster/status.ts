@@ -1,6 +1,4 @@
-/**
- * `raftchart status`: prints the status of each server as a table or as JSON, once or repeatedly.
- */
+/** `raftchart status`: prints each server's status as a table or JSON, once or repeatedly. */
 import process from 'node:process';
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { addressText } from '../optionValues.js';
@@ -36,10 +34,7 @@ export interface StatusOptions extends ServersOptions {
 /** Poll interval of `--watch`. A server that takes longer to respond is shown as down. */
 const watchIntervalMs = 1_000;
 
-/**
- * Prints a line per server of every group. Except with `--watch`, rejects with a CliError if a
- * named server or a whole group does not respond.
- */
+/** Prints the status. Without `--watch`, rejects if a named server or a whole group is silent. */
 export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watchStatus(options);
   const view = await fetchClusterView(options);
@@ -99,10 +94,7 @@ function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
 
 type Cell = string | number | null | undefined;
 
-/**
- * A column of the status table. It computes each cell from a server's own report and from what the
- * leader reports about that server.
- */
+/** A column. Each cell comes from a server's own report and the leader's report about it. */
 interface StatusColumn extends Column {
   cellOf(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
 }
@@ -211,10 +203,7 @@ export function statusDocument(results: readonly ReportResult[]): object {
   };
 }
 
-/**
- * Formats the data size as a percentage of its limit. Servers of earlier releases report neither
- * the size nor the limit.
- */
+/** Formats the data size as a percentage of its limit. Earlier releases report neither. */
 function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;

@@ -8,10 +8,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
-/**
- * How a server stops. With `handOver`, a leader first transfers its leadership. With `now`, it
- * stops without a transfer.
- */
+/** How a server stops: `handOver` transfers leadership first, and `now` does not. */
 export type StopMode = 'handOver' | 'now';
 
 /** Receives a server's reports, and requests its shutdown. */
@@ -30,10 +27,7 @@ export interface Supervisor {
  */
 const duplicateSignalWindowMs = 300;
 
-/**
- * Returns a supervisor that prints reports, prefixed with `name`. The first signal stops the server
- * gracefully, and a second one exits immediately.
- */
+/** Prints reports, prefixed with `name`. One signal stops gracefully; a second exits at once. */
 export function terminalSupervisor(name: string, id: ServerId): Supervisor {
   const lastLineByGroup = new Map<string, string>();
   const printStatus = (
@@ -73,10 +67,7 @@ export function terminalSupervisor(name: string, id: ServerId): Supervisor {
   };
 }
 
-/**
- * Returns a supervisor that talks to `start` over IPC. The server stops if the parent process
- * exits.
- */
+/** Reports to `start` over IPC. The server stops if the parent process exits. */
 export function ipcSupervisor(): Supervisor {
   const report = (message: ServerMessage): void => {
     if (process.connected) process.send?.(message, undefined, undefined, () => {});

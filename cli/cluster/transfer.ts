@@ -25,10 +25,7 @@ export interface TransferOptions extends ServersOptions {
   readonly group?: string;
 }
 
-/**
- * How long to wait for a new leader. The limit is generous: a transfer takes a round trip or two,
- * or is aborted after an election timeout.
- */
+/** The wait for a new leader. It far exceeds the election timeout, which aborts a transfer. */
 const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;

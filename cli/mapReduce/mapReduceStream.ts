@@ -1,7 +1,4 @@
-/**
- * `raftchart mapreduce map` and `reduce`: run an app's map or reduce function as a Unix filter, for
- * Hadoop Streaming, Spark's `pipe` or a shell pipeline.
- */
+/** `raftchart mapreduce map` and `reduce`: Unix filters for Hadoop Streaming, Spark or a shell. */
 
 import { resolve } from 'node:path';
 import process from 'node:process';

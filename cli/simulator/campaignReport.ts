@@ -153,10 +153,7 @@ function formatNumber(value: number, digits = 0): string {
   });
 }
 
-/**
- * Lists the transitions that no run took. If a transition is known to be unreachable, the list also
- * gives the reason.
- */
+/** Lists the transitions that no run took, with the reason for those known to be unreachable. */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
   const unexplained = untaken.filter((transitionName) => unreachable[transitionName] === undefined);
@@ -174,10 +171,7 @@ export function transitionLines({ taken, total, untaken }: Campaign['transitions
   ];
 }
 
-/**
- * Formats transition names as one line per chart. For example, `leader: Ask line 1` and `leader:
- * Ask line 3` become `  leader: Ask 1 3`.
- */
+/** Formats transition names as one line per chart, such as `  leader: Ask 1 3`. */
 function groupByChart(transitionNames: readonly string[]): string[] {
   const charts = new Map<string, Map<string, string[]>>();
   for (const transitionName of transitionNames) {

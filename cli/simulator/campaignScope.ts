@@ -23,10 +23,7 @@ export interface CampaignScope {
   readonly shard: CampaignShard;
   /** The number of groups, if the campaign runs the key-value service. */
   readonly groups?: number;
-  /**
-   * The cluster sizes to which the campaign is restricted, if any. `faults` likewise restricts the
-   * kinds of faults.
-   */
+  /** Restricts the campaign to these cluster sizes. `faults` restricts the fault kinds. */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
   /** The hash of the schedule, if all runs used the same schedule. */

@@ -90,10 +90,7 @@ const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
   undecided: verdictCodes.undecided,
 };
 
-/**
- * Checks the history in `file` (`-` for stdin) and sets the exit code. Rejects with a `CliError` if
- * the input is invalid.
- */
+/** Checks the history in `file` (`-` for stdin) and sets the exit code. Rejects bad input. */
 export async function check(file: string, options: CheckOptions): Promise<void> {
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);

@@ -63,10 +63,7 @@ function formatCount(count: number): string {
 /** The initial state and the limits of the search; see {@link Bounds}. */
 export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly servers: number;
-  /**
-   * The path of a file that lists the actions to take before the search starts. Each line holds one
-   * action, in the format of a printed trace.
-   */
+  /** A file of actions to take before the search, one per line as in a printed trace. */
   readonly prefix?: string;
   /** Whether a write becomes durable only in a separate, later action of the search. */
   readonly slowDisk?: boolean;
@@ -75,10 +72,7 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly json?: boolean;
 }
 
-/**
- * Runs the search, prints the result, and sets exit code 1 if it finds a violation. Rejects with a
- * `CliError` if the `prefix` file is invalid.
- */
+/** Runs the search and prints the result. A violation sets exit code 1. */
 export async function explore(options: ExploreOptions): Promise<void> {
   const exploration = runExploration(options);
   if (options.json === true) console.log(JSON.stringify(explorationDocument(exploration)));

@@ -1,7 +1,4 @@
-/**
- * `raftchart merge`: combines partial results of a batch of simulated runs. Each result comes from
- * one part (shard) of the batch.
- */
+/** `raftchart merge`: combines the results from the parts (shards) of a batch of runs. */
 import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';
 import { parseJson } from '../../sim/format/parseJson.js';

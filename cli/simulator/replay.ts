@@ -50,10 +50,7 @@ export interface PageFilesOptions {
   readonly html?: string;
   /** The path of the SVG diagram. */
   readonly svg?: string;
-  /**
-   * The number of forks (alternative continuations of the run) to simulate from each of 60 points
-   * in time. The HTML page shows how many forks fail.
-   */
+  /** The number of forks to simulate from each of 60 points in time, for the HTML page. */
   readonly futures?: number;
   /** Stops at this virtual time, in ms. */
   readonly until?: number;

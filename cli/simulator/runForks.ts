@@ -1,7 +1,4 @@
-/**
- * Simulates forks ("futures") of a run, and shows the progress. A fork is an alternative
- * continuation of the run from some point in time.
- */
+/** Simulates forks ("futures"), the alternative continuations of a run, and shows progress. */
 import process from 'node:process';
 import type { Film } from '../../sim/page/film.js';
 import { type Futures, futuresOfRun } from '../../sim/page/forkAnalysis.js';

@@ -60,10 +60,7 @@ export interface SimulateOptions {
   readonly futures?: number;
 }
 
-/**
- * The interval at which the simulation yields to the event loop, in ms. `progressIntervalMs` is the
- * interval between progress lines if there is no terminal.
- */
+/** How often the simulation yields, and how often it prints progress without a terminal. */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
 
@@ -166,10 +163,7 @@ async function runWithProgress(
   }
 }
 
-/**
- * Writes a failure's report, and returns the report's folder. If writing fails, returns the error
- * instead.
- */
+/** Writes a failure's report. Returns its folder, or the error that prevented writing. */
 function writeFailureReport(
   { run, violation, case: testCase }: Failure,
   film: Film,

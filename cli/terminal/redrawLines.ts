@@ -19,10 +19,7 @@ export class LinesInPlace {
     this.#output = output;
   }
 
-  /**
-   * The maximum line length. The last column stays empty, because some terminals wrap a line that
-   * reaches that column. A wrapped line would break the redraw.
-   */
+  /** The maximum line length. The last column stays empty, since some terminals wrap there. */
   get width(): number {
     return (this.#output.columns ?? columnsDefault) - 1;
   }

@@ -72,10 +72,7 @@ export interface Drawing {
   readonly edges: readonly PlacedEdge[];
 }
 
-/**
- * The font size of state names. `textFontSize` applies to all other text. `lineHeight` is the
- * height of one line in a table or label.
- */
+/** The font sizes of state names and of other text, and the height of a line. */
 export const nameFontSize = 16;
 export const textFontSize = 11.5;
 export const lineHeight = 17;

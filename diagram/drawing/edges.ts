@@ -75,10 +75,7 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
   return transitions.every(({ taken }) => taken === 0);
 }
 
-/**
- * Returns an edge's label, with events grouped by guard. If there are more than `unguardedMax`
- * unguarded events, the label shows only how many there are.
- */
+/** Returns an edge's label, grouped by guard. Beyond `unguardedMax`, events are only counted. */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
   unguardedMax = Number.POSITIVE_INFINITY,

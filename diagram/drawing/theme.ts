@@ -12,10 +12,7 @@ export type Theme = 'light' | 'dark' | 'auto';
 export interface ChartPalette {
   /** The background. */
   readonly background: string;
-  /**
-   * The fill colour of leaf states. The next three fields are the fill colours of compound states,
-   * final states, and the states in an overview.
-   */
+  /** The fill colours of leaf states, compound states, final states and overview states. */
   readonly state: string;
   readonly compound: string;
   readonly final: string;

@@ -7,10 +7,7 @@ import type { Schedule } from '../../sim/schedule.js';
 const baseQuietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
-/**
- * The extra time that a cluster with slow disks gets to make progress, as a number of fsyncs. An
- * election and its first commit take about ten fsyncs per attempt.
- */
+/** Extra time for slow disks, in fsyncs. An election and its first commit take about ten. */
 const extraSyncCount = 50;
 /** The duration of a fault that should never end, in ms. It exceeds every progress deadline. */
 export const lastingMs = 40_000;

@@ -22,10 +22,7 @@ export function commandsEvery(startMs: number, endMs: number, everyMs: number): 
   }));
 }
 
-/**
- * Builds a load of one command every `everyMs`, from `startMs` until `endMs`. Five clients with
- * sessions take turns sending them.
- */
+/** Builds a load of one command every `everyMs`, sent in turn by five clients with sessions. */
 export function sessionCommands(
   startMs: number,
   endMs: number,
@@ -37,10 +34,7 @@ export function sessionCommands(
   }));
 }
 
-/**
- * Builds a load of one read per ms, from five clients without sessions. Some of the clients keep
- * sending to a deposed leader.
- */
+/** Builds one read per ms from five sessionless clients. Some keep using a deposed leader. */
 export function readsEveryMs(startMs: number, endMs: number): LoadItem<number>[] {
   const count = endMs - startMs;
   return Array.from({ length: count }, (_, n) => ({ at: startMs + n, client: n % 5 }));

@@ -1,7 +1,4 @@
-/**
- * Mutants of the client and of two guarantees given to clients: commands execute exactly once, and
- * reported outcomes are true.
- */
+/** Mutants of the client, of exactly-once execution and of truthful outcomes. */
 
 import { SessionTable } from '../../actors/applying/sessions.js';
 import { notDone } from '../../actors/outcome.js';

@@ -9,10 +9,7 @@ const ignoredAnyway = 'an event without a transition is ignored anyway';
 const followerAdoptsTerm =
   'the last transition leads to the follower, which adopts the term when it rereads the event';
 
-/**
- * The redundant parts of each role's statechart, each with the reason why it is redundant. The
- * statecharts keep them for readability.
- */
+/** The parts of each role's chart that exist only for readability, and why each is redundant. */
 export const redundantParts: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
   follower: {},
   preCandidate: {

@@ -44,10 +44,7 @@ const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(1_012, 800, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /**
-   * In a cluster of two, the leader removes itself. It is cut off before the other server has
-   * received the last entry.
-   */
+  /** The leader of two removes itself, and is cut off before its last entry arrives. */
   'members-last-entry': {
     ...withSpareServers,
     servers: 2,
@@ -74,10 +71,7 @@ const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(1_002, 500, { kind: 'change', to: [1, 2] }),
     ],
   },
-  /**
-   * One of three servers misses the entries that the other two commit. Then one of those two loses
-   * its disk, and the other is cut off.
-   */
+  /** One server misses commits. Of the other two, one loses its disk and one is cut off. */
   B50: {
     ...withSpareServers,
     servers: 3,

@@ -8,10 +8,7 @@ import type { SearchSpace } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
 
 export interface Mutant {
-  /**
-   * A unique id. For a well-known Raft bug it is `B` followed by a number. For any other bug it is
-   * a descriptive name.
-   */
+  /** A unique id: `B` and a number for a well-known Raft bug, otherwise a descriptive name. */
   readonly id: string;
   /** The bug, in one sentence. */
   readonly bug: string;

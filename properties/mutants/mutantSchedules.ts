@@ -34,10 +34,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ),
     load: commandsEvery(500, 980, 5),
   },
-  /**
-   * An isolated leader appends many entries. The next leader has a shorter log and takes a snapshot
-   * of it.
-   */
+  /** An isolated leader appends many entries. Its successor snapshots a shorter log. */
   B51: {
     ...faultFree,
     settings: { snapshotAfterEntries: 5, trailingEntriesMax: 0 },
@@ -67,10 +64,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
     load: sessionCommands(500, 1_500, 7),
   },
-  /**
-   * A follower that was cut off gets a snapshot in many chunks. Some chunks are duplicated or
-   * replayed.
-   */
+  /** A follower gets a snapshot in many chunks, some of them duplicated or replayed. */
   'chunk-order': {
     ...faultFree,
     settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0, chunkBytesMax: 50 },
@@ -142,10 +136,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(0, 2_600, { kind: 'isolate', server: 'elected' }),
     ],
   },
-  /**
-   * A leader crashes before saving its own vote. The server that voted for it crashes too, and the
-   * third server campaigns.
-   */
+  /** A leader crashes before saving its vote. Its voter crashes too; the third campaigns. */
   B2: {
     ...faultFree,
     slowDisksMs: [30],
@@ -163,10 +154,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(2_600, 60_000, { kind: 'crash', server: 'leader' })],
     load: commandsEvery(1_000, 2_500, 40),
   },
-  /**
-   * Several candidates compete. Each voter crashes, and may then get a vote request from another
-   * candidate.
-   */
+  /** Several candidates compete. Each voter crashes, and may then be asked to vote again. */
   B3: {
     ...faultFree,
     settings: { electionTimeoutMaxMs: 210 },
@@ -193,10 +181,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       }),
     ],
   },
-  /**
-   * An isolated leader appends many entries. The next leader commits fewer entries, and is then
-   * isolated too.
-   */
+  /** An isolated leader appends many entries. Its successor commits fewer, and is isolated. */
   B8: {
     ...faultFree,
     forMs: 3_000,
@@ -242,10 +227,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commandsEvery(1_005, 1_015, 2),
   },
-  /**
-   * A leader with a slow disk crashes when it commits an entry. The only server that has the entry
-   * on disk is then cut off.
-   */
+  /** A slow-disk leader crashes on a commit. The only server with the entry is cut off. */
   B24: {
     ...faultFree,
     windows: [
@@ -283,9 +265,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commandsEvery(1_140, 1_225, 1), ...readsEveryMs(1_140, 1_230)],
   },
-  /**
-   * A leader crashes right after acknowledging a write. Clients read from its successor at once.
-   */
+  /** A leader crashes right after acknowledging a write. Clients read from its successor. */
   B34: {
     ...faultFree,
     windows: [faultAt(1_000.5, 300, { kind: 'crash', server: 'leader' })],
@@ -297,10 +277,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 1_000, { kind: 'isolate', server: 'leader' })],
     load: [...commandsEvery(1_200, 1_450, 5), ...readsEveryMs(1_200, 1_460)],
   },
-  /**
-   * An old leader has uncommitted entries that conflict with the new leader's log. Messages are
-   * lost while the new leader repairs that conflict.
-   */
+  /** Messages are lost while a new leader repairs the old leader's conflicting entries. */
   B28: {
     ...faultFree,
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
@@ -310,9 +287,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commandsEvery(1_005, 1_150, 2), ...commandsEvery(1_500, 1_800, 20)],
   },
-  /**
-   * The target of a leadership transfer does not receive TimeoutNow, while clients keep writing.
-   */
+  /** The target of a transfer does not receive TimeoutNow, while clients keep writing. */
   B61: {
     ...faultFree,
     windows: [
@@ -355,10 +330,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 1, { kind: 'transfer', server: 'leader' })],
     load: commandsEvery(980, 1_010, 1),
   },
-  /**
-   * The target of a transfer becomes leader, is cut off and steps down. Then it receives the old
-   * TimeoutNow again.
-   */
+  /** A transfer's target leads, is cut off, steps down, and gets the old TimeoutNow again. */
   B64b: {
     ...faultFree,
     windows: [

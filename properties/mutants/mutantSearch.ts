@@ -29,10 +29,7 @@ export interface Detection extends Found {
 export interface MutantSearchResult {
   /** For each seed, the violation that was found, or undefined if there was none. */
   readonly catches: readonly (Detection | undefined)[];
-  /**
-   * The violation found by the mutant's hand-written schedule. That schedule is played only if
-   * random search found no violation.
-   */
+  /** The violation from the hand-written schedule, played only if random search finds none. */
   readonly pinned: Found | undefined;
 }
 
@@ -41,10 +38,7 @@ const exceptionLawName = 'Whole Runs';
 /** The number of seeds to try with a mutant's hand-written schedule. */
 const pinnedSeedCount = 40;
 
-/**
- * Searches at random with each seed. If that finds no violation, plays the mutant's hand-written
- * schedule.
- */
+/** Searches at random with each seed, and falls back to the mutant's hand-written schedule. */
 export function searchMutant(mutant: Mutant, options: MutantSearchOptions): MutantSearchResult {
   const catches = options.seeds.map((seed) => searchWithSeed(mutant, seed, options));
   const isFound = catches.some((detection) => detection !== undefined);
@@ -53,10 +47,7 @@ export function searchMutant(mutant: Mutant, options: MutantSearchOptions): Muta
   return { catches, pinned: pinned && shrinkFailure(mutant, pinned, options.shrinkRunsMax) };
 }
 
-/**
- * Plays a case with the mutant active, and returns its first violation. An exception is also
- * reported as a violation.
- */
+/** Plays a case with the mutant active, and returns its first violation or exception. */
 export function violationWith(mutant: Mutant, testCase: Case): Violation | undefined {
   const { machine, searchSpace: space = singleClusterSpace } = mutant;
   try {
@@ -106,10 +97,7 @@ function shrinkFailure(mutant: Mutant, found: Found, shrinkRunsMax: number): Fou
   return { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
 }
 
-/**
- * Plays the mutant's hand-written schedule with successive seeds, until a run violates an
- * invariant.
- */
+/** Plays the hand-written schedule with successive seeds, until an invariant is violated. */
 export function playPinned(mutant: Mutant): Found | undefined {
   const { pinned: schedule } = mutant;
   if (schedule === undefined) return undefined;

@@ -1,7 +1,4 @@
-/**
- * Defines the search spaces for mutants. Each consists of a generator of schedules and a function
- * that plays one case.
- */
+/** The mutants' search spaces: a generator of schedules, and a function that plays a case. */
 import type { server as serverMachine } from '../../machines/server.js';
 import type { Run } from '../../sim/run.js';
 import { kvSchedules } from '../kv/kvSchedules.js';
@@ -20,10 +17,7 @@ export interface SearchSpace {
   readonly msMin?: number;
   /** For such a space, the limit on runs for shrinking. */
   readonly shrinkRunsMax?: number;
-  /**
-   * Plays one case until it ends or violates an invariant. `machine` is the statechart that each
-   * server runs.
-   */
+  /** Plays a case to its end or first violation. Each server runs the chart `machine`. */
   play(testCase: Case, machine?: typeof serverMachine): Run;
 }
 

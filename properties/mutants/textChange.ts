@@ -6,10 +6,7 @@
 export interface TextChange {
   /** The path of the source file, such as `machines/quorum.ts`. */
   readonly file: string;
-  /**
-   * The text to replace. It must not contain type annotations, since it must also match the
-   * compiler's output.
-   */
+  /** The text to replace, without type annotations: it must also match the compiled code. */
   readonly find: string;
   readonly replace: string;
 }

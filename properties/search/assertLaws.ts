@@ -66,10 +66,7 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
   readonly laws?: readonly Law[];
   /** Replaces the server's machine, for mutation testing. */
   readonly machine?: typeof server;
-  /**
-   * The search stops after this many failures (default 3), and reports the failure with the
-   * shortest schedule.
-   */
+  /** The search stops after this many failures (default 3), and reports the shortest. */
   readonly failuresMax?: number;
   /** Maximum number of runs for shrinking one failure (default 1,000). 0 disables shrinking. */
   readonly shrinkRunsMax?: number;
@@ -83,10 +80,7 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
    * (default 5). The report page shows how many continuations fail. With 0, none are played.
    */
   readonly reportFutures?: number;
-  /**
-   * Whether to measure transition coverage of the statecharts (default false). This slows the
-   * search by about 5%.
-   */
+  /** Whether to measure transition coverage (default false). It costs about 5% of speed. */
   readonly countsTransitions?: boolean;
 }
 
@@ -109,9 +103,7 @@ export interface SearchResult<C = number> {
   readonly found: Failure<C> | undefined;
   /** For each situation that exercises an invariant, how often it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
-  /**
-   * The required situations that never occurred in the search. Each leaves an invariant untested.
-   */
+  /** The required situations that never occurred. Each leaves an invariant untested. */
   readonly missed: readonly string[];
   /** For each kind of fault, how often it was injected and how often it had an effect. */
   readonly faults: Campaign['faults'];
@@ -212,10 +204,7 @@ function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>
   return film({ ...testCase, stateMachine, model, machine, laws });
 }
 
-/**
- * Picks many points in time in a failing run. For each point, replays the run up to there and then
- * plays several alternative continuations.
- */
+/** Replays a failing run to many points in time, and plays several continuations from each. */
 function runContinuations<C, R>(
   options: Search<C, R>,
   { case: testCase }: Found<C>,

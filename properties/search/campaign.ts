@@ -22,10 +22,7 @@ export interface CampaignOptions<C> {
   readonly runs?: number;
   /** The campaign's seed (default 1). */
   readonly seed?: number;
-  /**
-   * Selects one part of a campaign that is split into `of` parts: only runs whose number modulo
-   * `of` equals `index` are played. Run numbers start at 0.
-   */
+  /** Plays only the runs whose number, from 0, equals `index` modulo `of`. */
   readonly shard?: { readonly index: number; readonly of: number };
   /** Maximum number of failures to shrink and keep (default 3). The earliest are kept. */
   readonly failuresMax?: number;

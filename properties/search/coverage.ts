@@ -9,10 +9,7 @@ import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachableTransitions.js';
 
-/**
- * Transitions that occur in at most one run in 200. Random runs may miss them, so each is also
- * reached by a hand-written schedule.
- */
+/** Transitions taken in at most one run in 200. Hand-written schedules also reach them. */
 export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
   'follower: RequestVoteResponse line 1',
@@ -33,10 +30,7 @@ export const rareTransitions: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/**
- * A campaign of this many random runs must take every transition except the rare and the
- * unreachable ones.
- */
+/** This many random runs must take every transition except the rare and unreachable ones. */
 export const runsToCover = 3_000;
 
 /**

@@ -20,26 +20,17 @@ interface ChainLink<C> {
   readonly dur: number;
   /** Whether `gapMs` counts from the beginning or the end of the previous fault in the chain. */
   readonly follows: 'beginning' | 'end';
-  /**
-   * The offset of this fault's start from the previous fault's beginning or end, in ms. It may be
-   * negative.
-   */
+  /** This fault's start relative to the previous fault's start or end. It may be negative. */
   readonly gapMs: number;
   readonly commands: readonly C[];
-  /**
-   * The client that sends all the commands. A single client is used so that the commands keep going
-   * to the same leader.
-   */
+  /** One client sends all the commands, so that they keep going to the same leader. */
   readonly client: number;
   readonly everyMs: number;
   /** Queries during the fault, each from a different client. */
   readonly reads: readonly unknown[];
 }
 
-/**
- * The preferred targets of faults: the leader, its successor, and the servers on which a leader
- * depends.
- */
+/** The leader, its successor, and the servers on which a leader depends. */
 const preferredTargets: readonly Target[] = [
   'leader',
   'elected',

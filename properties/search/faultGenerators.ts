@@ -13,10 +13,7 @@ import {
   targetOf,
 } from '../../sim/faults/fault.js';
 
-/**
- * Generates a start time for a fault, in ms. Half of all times lie just after a multiple of 250 ms,
- * so that faults overlap.
- */
+/** Generates a fault's start in ms. Half lie just after a multiple of 250, so faults overlap. */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarterSecondAndOffset = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(
@@ -36,10 +33,7 @@ export function isSketched(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 
-/**
- * Random parameters for a fault whose kind is not yet known. `kind` is an index into the list of
- * fault kinds that the run enables.
- */
+/** Parameters for a fault of unknown kind. `kind` indexes the kinds that the run enables. */
 export interface FaultSketch {
   readonly at: number;
   readonly dur: number;
@@ -64,10 +58,7 @@ export function arbitrarySketch(forMs: number): fc.Arbitrary<FaultSketch> {
   });
 }
 
-/**
- * Generates the target server of a fault. The likeliest targets are the leader and any server that
- * is at a critical step of the protocol.
- */
+/** Generates a fault's target: most likely the leader, or a server at a critical step. */
 export function arbitraryTarget(): fc.Arbitrary<Target> {
   const otherTargets = ['upToDate', 'onlyUpToDate', 'follower', 'candidate'] as const;
   return fc.oneof(

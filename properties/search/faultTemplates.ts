@@ -12,18 +12,12 @@ import { targetedSchedules } from './targetedSchedules.js';
 /** Settings with which a leader's lease expires before its next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
-/**
- * Faults to inject into a leader that serves reads. Pauses are drawn most often, because a paused
- * leader resumes with stale state.
- */
+/** Faults for a leader that serves reads. Pauses dominate, since they leave it stale. */
 const leaderFaultKinds = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
 
-/**
- * A follower rejoins the cluster and receives a snapshot in chunks while clients read. Meanwhile
- * the leader is paused or cut off, or transfers leadership.
- */
+/** A follower receives a snapshot under reads, while the leader pauses or is replaced. */
 function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
   return fc
     .record({
@@ -182,10 +176,7 @@ export function arbitraryTemplate<C>(options: TemplateOptions<C>): fc.Arbitrary<
   );
 }
 
-/**
- * Picks one of the hand-written schedules that reach rare transitions. If the generator `command`
- * is given, its values replace the schedule's numeric commands.
- */
+/** Picks a hand-written schedule for rare transitions. `command` replaces its commands. */
 function targetedTemplate<C>(command: fc.Arbitrary<C> | undefined): fc.Arbitrary<FaultTemplate<C>> {
   const schedule = fc.constantFrom(...Object.values(targetedSchedules)).map(clampFaults);
   if (command === undefined)
@@ -231,10 +222,7 @@ export function commandsOf<C>(
   return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
 }
 
-/**
- * Builds a load in which five clients take turns sending the given queries. With that many clients,
- * some still use a deposed leader.
- */
+/** Five clients take turns sending the queries, so that some still use a deposed leader. */
 export function readsOf<C>(
   startMs: number,
   everyMs: number,
@@ -255,10 +243,7 @@ export function arrayOf<T>(
   return fc.array(element, { minLength, maxLength, size: 'max' });
 }
 
-/**
- * Generates a scenario in which servers crash just when their log starts a new segment or deletes
- * an old one.
- */
+/** Generates crashes at the moment when a log starts or deletes a segment. */
 function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGenerators<C>) {
   const crash = fc.record({
     kind: fc.constantFrom(...(['crash', 'crash', 'kill', 'stall'] as const)),

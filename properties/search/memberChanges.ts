@@ -7,10 +7,7 @@ import type { FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { arbitraryTarget, arbitraryTime } from './faultGenerators.js';
 
-/**
- * The cluster sizes to choose from, including spare servers. Most are large enough for several
- * membership changes.
- */
+/** Cluster sizes, spare servers included. Most allow several membership changes. */
 const clusterSizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
 
 interface ChangeSketch {
@@ -33,10 +30,7 @@ export interface MemberChangesOptions {
   readonly forMs: number;
 }
 
-/**
- * Adds membership changes to a third of the schedules. If no other kind of fault is allowed, adds
- * them to every schedule.
- */
+/** Adds membership changes to a third of the schedules, or to all if no other fault is allowed. */
 export function withMemberChanges<C>(
   baseSchedules: fc.Arbitrary<Schedule<C>>,
   { faults, hasFixedSize, forMs }: MemberChangesOptions,
@@ -87,10 +81,7 @@ function rejoinWindow(forMs: number): fc.Arbitrary<FaultWindow> {
   });
 }
 
-/**
- * Converts membership changes to fault windows, assuming that each change succeeds. At least one
- * member always remains.
- */
+/** Converts membership changes to fault windows, assuming success. One member always remains. */
 function changeWindows(
   sketches: readonly ChangeSketch[],
   founders: number,

@@ -105,10 +105,7 @@ function truncateAt<C>(schedule: Schedule<C>, at: number): Schedule<C> {
   };
 }
 
-/**
- * Shrinks a list by trying to remove each half, then each quarter, and so on down to single
- * elements.
- */
+/** Shrinks a list by removing each half, then each quarter, down to single elements. */
 function removeElements<T>(
   list: () => readonly T[],
   tryCandidate: (rest: readonly T[]) => boolean,
@@ -125,10 +122,7 @@ function removeElements<T>(
   }
 }
 
-/**
- * Returns possible simplifications of a schedule. Each resets one option, or all settings, to the
- * default.
- */
+/** Returns simpler schedules. Each resets one option, or all settings, to the default. */
 function simplifications<C>({
   slowDisksMs,
   settings = {},
@@ -155,10 +149,7 @@ function defaultFor(name: keyof typeof defaults): Partial<typeof defaults> {
   return { [name]: defaults[name] };
 }
 
-/**
- * Whether a schedule's settings are valid. Settings depend on each other, so removing one can make
- * the rest invalid.
- */
+/** Settings depend on each other, so removing one can make the rest invalid. */
 function hasValidSettings<C>({ settings }: Partial<Schedule<C>>): boolean {
   return settings === undefined || settingsFlaw({ ...defaultSettings, ...settings }) === undefined;
 }

@@ -1,7 +1,4 @@
-/**
- * Writes a failure report to disk. `node:fs` is loaded on demand, because the modules that import
- * this one also run in browsers.
- */
+/** Writes a failure report. Loads `node:fs` on demand, because importers also run in browsers. */
 
 /** Node's `process`, or undefined on other platforms. */
 const nodeProcess = (globalThis as { process?: typeof process }).process;

@@ -49,10 +49,7 @@ export interface TracedRun {
   readonly servers: readonly string[];
 }
 
-/**
- * Plays one case and returns the run with its trace of events. Stops at the virtual time `until`
- * (ms), if given.
- */
+/** Plays a case, up to the virtual time `until` if given, and returns the run with its trace. */
 export function playForTrace(
   { schedule, seed }: Case,
   options: PlayOptions & { readonly until?: number | undefined; readonly guards?: boolean } = {},

@@ -1,7 +1,4 @@
-/**
- * Plays a case on the built-in running sum, checking all invariants. The run is recorded so that an
- * HTML page can show it.
- */
+/** Plays a case on the built-in running sum with all invariants, and records it for a page. */
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
 import { type Film, film } from '../../sim/page/film.js';
 import { allLaws } from '../laws/allLaws.js';
@@ -15,9 +12,7 @@ export interface FilmCaseOptions extends Omit<PlayOptions, 'onEvent'> {
   readonly guards?: boolean | undefined;
 }
 
-/**
- * Plays one case like `play`, and records everything needed for the HTML page that shows the run.
- */
+/** Plays a case like `play`, and records what the run's HTML page needs. */
 export function filmCase(
   testCase: Case,
   { laws = allLaws, ...options }: FilmCaseOptions = {},

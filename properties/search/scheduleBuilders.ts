@@ -1,6 +1,4 @@
-/**
- * Builders for hand-written schedules. A fault window without a duration lasts until the run ends.
- */
+/** Builders for hand-written schedules. A fault without a duration lasts until the run ends. */
 import type { Settings } from '../../machines/settings.js';
 import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
@@ -18,9 +16,7 @@ export const fastTimeouts: Partial<Settings> = {
 /** Settings with which a follower that lags even slightly must catch up from a snapshot. */
 export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trailingEntriesMax: 0 };
 
-/**
- * A fault duration, in ms, that is long enough to last until the end of a hand-written schedule.
- */
+/** A fault duration that outlasts any hand-written schedule. */
 export const untilEndMs = 5_000;
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
@@ -53,10 +49,7 @@ export function campaignsFirst(at: number, server: number, dur: number): FaultWi
   return faultFrom(at, { kind: 'impatient', server }, dur);
 }
 
-/**
- * Faults that make the first server the leader, by restarting it with the shortest election
- * timeout.
- */
+/** Makes the first server the leader, by restarting it with the shortest election timeout. */
 export const firstLeads = [
   campaignsFirst(0, 0, 200),
   faultFrom(0, { kind: 'kill', server: 0 }, 1),

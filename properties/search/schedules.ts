@@ -56,24 +56,15 @@ export function always<C>(schedule: Schedule<C>): Schedules<C> {
 /** The default fault kinds. Every invariant must hold under these faults. */
 export const faultKinds: readonly FaultKind[] = survivableKinds;
 
-/**
- * The fault kinds that destroy durable state. Most runs have none of them, so that a quorum
- * survives to the end.
- */
+/** The faults that destroy durable state. Most runs have none, so that a quorum survives. */
 const destructiveKinds: ReadonlySet<FaultKind> = new Set(
   faultKinds.filter((kind) => faultRules[kind].destroysStateOf !== undefined),
 );
 
-/**
- * The cluster sizes to choose from. The sizes that are common in practice are repeated, so that
- * they are drawn more often.
- */
+/** Cluster sizes. The common ones are repeated, so that they are drawn more often. */
 const clusterSizes = [3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 6, 7] as const;
 
-/**
- * The fault kinds that may last forever. The cluster must make progress even while such a fault is
- * active.
- */
+/** The faults that may last forever. The cluster must make progress despite them. */
 const lastingKinds = [
   ...(['deafen', 'mute', 'isolate', 'flap', 'clog', 'slowLink', 'bridge', 'ring'] as const),
   ...(['crash', 'kill', 'pause', 'impatient', 'drift', 'strobe'] as const),
@@ -124,10 +115,7 @@ function arbitraryKinds(allowedKinds: readonly FaultKind[]): fc.Arbitrary<readon
   );
 }
 
-/**
- * The randomly drawn parts of a schedule, before the fault parameters are turned into concrete
- * faults.
- */
+/** The random parts of a schedule, before fault parameters become concrete faults. */
 interface ScheduleDraft<C> {
   readonly kinds: readonly SketchedKind[];
   readonly windows: readonly FaultSketch[];
@@ -208,10 +196,7 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
     });
 }
 
-/**
- * Returns the schedule fields that make every disk so slow that saving a vote takes about one
- * election timeout.
- */
+/** Makes every disk so slow that saving a vote takes about one election timeout. */
 function slowDisks(servers: number): Pick<Schedule, 'slowDisksMs'> {
   return { slowDisksMs: Array.from({ length: servers }, () => 250) };
 }
@@ -271,10 +256,7 @@ function windowsOf<C>(
   ];
 }
 
-/**
- * Returns the faults for an especially hostile run: constant reordering and replay of messages, and
- * frequent leadership transfers.
- */
+/** The faults of a hostile run: constant reordering and replay, and frequent transfers. */
 function harshWindows(forMs: number): FaultWindow[] {
   const transfers = Array.from({ length: Math.floor(forMs / 250) }, (_, n) => ({
     at: 250 * (n + 1),
@@ -288,20 +270,14 @@ function harshWindows(forMs: number): FaultWindow[] {
   ];
 }
 
-/**
- * The settings for an especially hostile run: followers catch up only through snapshots, which are
- * sent in tiny chunks.
- */
+/** The settings of a hostile run: followers catch up only by snapshots, in tiny chunks. */
 const harshSettings: Partial<Settings> = {
   snapshotAfterEntries: 1,
   trailingEntriesMax: 0,
   chunkBytesMax: 50,
 };
 
-/**
- * Alternative client settings: a small request window, a short retry timeout, or a short session
- * lifetime.
- */
+/** Client variants: a small request window, a short retry timeout, or a short session. */
 const clientVariants: readonly Partial<ClientSettings>[] = [
   { requestsInFlightMax: 1 },
   { unansweredMax: 2 },
@@ -309,10 +285,7 @@ const clientVariants: readonly Partial<ClientSettings>[] = [
   { sessionUnusedMs: 100 },
 ];
 
-/**
- * Limits that allow only one or three records per log segment, so that the log constantly starts
- * new segments.
- */
+/** Limits of one or three records per segment, so that the log constantly rotates. */
 const tinySegmentLimits: readonly WalLimits[] = [
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
   { segmentBytes: 2_048, segmentRecordsMax: 1 },

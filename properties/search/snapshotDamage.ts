@@ -16,17 +16,11 @@ interface DamageSketch {
   readonly server: Target;
   /** Whether leadership moves after the damage, possibly to the damaged server. */
   readonly isTransferred: boolean;
-  /**
-   * Whether a second follower crashes permanently. A quorum may then depend on the follower that
-   * returns from its outage.
-   */
+  /** Whether a second follower crashes for good, so that a quorum may need the first. */
   readonly isFollowerNeeded: boolean;
 }
 
-/**
- * Adds snapshot damage to one schedule in 24. If no other kind of fault is allowed, adds the damage
- * to every schedule.
- */
+/** Adds snapshot damage to one schedule in 24, or to all if no other fault is allowed. */
 export function withSnapshotDamage<C>(
   baseSchedules: fc.Arbitrary<Schedule<C>>,
   faults: readonly FaultKind[],

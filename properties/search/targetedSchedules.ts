@@ -168,10 +168,7 @@ function diskFullDuringSnapshot(chunkBytesMax: number): Schedule<number> {
   });
 }
 
-/**
- * The votes for the first server are lost. The second server wins the election, but cannot reach
- * the first server for `silenceMs`.
- */
+/** The second server wins the election, but cannot reach the first for `silenceMs`. */
 function secondIsElected(silenceMs: number): FaultWindow[] {
   return [
     ...firstLeads,

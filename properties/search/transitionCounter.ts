@@ -53,10 +53,7 @@ export class TransitionCounter {
     return Object.assign(Object.create(machine), overrides);
   }
 
-  /**
-   * Registers the transitions of `machine` without instrumenting it. The caller must call `take`
-   * whenever one of them is taken.
-   */
+  /** Registers transitions without instrumenting `machine`. The caller must call `take`. */
   expect(machine: AnyStateMachine): void {
     for (const name of transitionNames(machine.root).values()) {
       if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);

@@ -1,7 +1,4 @@
-/**
- * The MIT labs' challenge tests. They check that a group deletes the data it has moved away, and
- * that a failed group does not block other groups.
- */
+/** The MIT labs' challenges: moved data is deleted, and a failed group blocks no other. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import { evenKeys, slotOf } from './lab/shardClerks.js';
@@ -9,10 +6,7 @@ import type { ShardLab } from './lab/shardLab.js';
 import { ExpectedValues, writeKeys } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/**
- * The most that all groups together may store, in bytes: three replicas of thirty 1,000-byte
- * values, plus allowances for logs and migrating data.
- */
+/** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */
 const storedBytesMax = 3 * ((30 - 3) * 1_000 + 2 * 3 * 1_000 + 6_000);
 
 /** Groups delete the shards that they have given away. */
@@ -76,10 +70,7 @@ export const unaffectedChallenge: ShardScenario = {
   },
 };
 
-/**
- * A group serves the shards that arrive from a live group, without waiting for the shards that must
- * come from a failed group.
- */
+/** A group serves shards from a live group without waiting for those of a failed group. */
 export const partialChallenge: ShardScenario = {
   row: 'S14',
   name: 'Partial',

@@ -274,10 +274,7 @@ export const unreliableChanges2 = appendScenario(
   { joined: [0], length: 5, everyMs: 40, change: changeOften },
 );
 
-/**
- * The plan changes while clients access shared keys over an unreliable network. The history must be
- * linearizable.
- */
+/** Clients share keys on an unreliable network while the plan changes. Checks linearizability. */
 export const unreliableChanges3: ShardScenario = {
   row: 'S11',
   name: 'Unreliable3',

@@ -1,7 +1,4 @@
-/**
- * Scenarios 5B1 to 5C7, in which the controller fails or is partitioned during a change of the
- * shard plan.
- */
+/** Scenarios 5B1 to 5C7: the controller fails or is partitioned while the plan changes. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
@@ -11,10 +8,7 @@ import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/**
- * A plan change completes only when every group has its shards. The change therefore stays
- * incomplete while a group is down.
- */
+/** A plan change stays incomplete while a group is down, since every group needs its shards. */
 export const joinLeaveWhileDown: ShardScenario = {
   row: '5B1',
   name: 'JoinLeave',
@@ -58,10 +52,7 @@ export const concurrentControllers = [
   concurrentScenario('5C2', 'ConcurrentUnreliable', true),
 ];
 
-/**
- * A deposed controller leader holds an uncommitted change. The change has no effect when that
- * server is reconnected.
- */
+/** A deposed controller's uncommitted change has no effect when that server reconnects. */
 export const partitionControllerJoin: ShardScenario = {
   row: '5C3',
   name: 'PartitionControllerJoin',

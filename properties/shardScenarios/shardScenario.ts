@@ -1,7 +1,4 @@
-/**
- * The type of a sharding scenario, and the function that plays one. A scenario is one test of the
- * MIT labs, written as a function that receives the test harness.
- */
+/** Defines and plays a sharding scenario: one test of the MIT labs, as a function. */
 import type { Law } from '../../sim/law.js';
 import { failureOf } from '../../sim/scenarios/lab/runScenario.js';
 import { ShardLab, type ShardLabSettings } from './lab/shardLab.js';

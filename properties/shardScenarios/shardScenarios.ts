@@ -1,7 +1,4 @@
-/**
- * Lists all sharding scenarios. They are modelled on the MIT labs' tests of a shard controller and
- * a sharded store.
- */
+/** Lists the scenarios modelled on the MIT labs' tests of a shard controller and store. */
 import * as challenges from './challenges.js';
 import * as changing from './changingGroups.js';
 import * as controller from './configurationChanges.js';
@@ -9,9 +6,7 @@ import * as failures from './controllerFailures.js';
 import * as many from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/**
- * All sharding scenarios, ordered by their test id (`row`): C1 to C10, S1 to S14, then 5A to 5C.
- */
+/** Ordered by test id (`row`): C1 to C10, S1 to S14, then 5A to 5C. */
 export const shardScenarios: readonly ShardScenario[] = [
   controller.joinAndLeave,
   controller.historicalQueries,

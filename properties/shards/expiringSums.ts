@@ -5,10 +5,7 @@
  */
 import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
 
-/**
- * A request that adds `by` to a shard's sum, or only reads the sum if `by` is absent. Either way,
- * the result is the sum.
- */
+/** Adds `by` to a shard's sum, or only reads it if `by` is absent. The result is the sum. */
 export interface Add {
   readonly shard: number;
   readonly by?: number;
@@ -20,10 +17,7 @@ export const sumShardCount = 8;
 const blankLifetimeMs = 128;
 const itemsPerChunk = 2;
 
-/**
- * A stored item with its shard and its sequence number in that shard. An item whose addend is null
- * is a blank: filler that expires.
- */
+/** An item with its shard and its number in that shard. A null addend is filler that expires. */
 type Item = readonly [shard: number, number: number, addend: number | null];
 
 /** The position of an item: its shard and its sequence number in that shard. */

@@ -19,10 +19,7 @@ function footprintIn(machine: AnyMachine): NonNullable<RequestModel<unknown>['fo
 
 const asJson = (value: unknown) => JSON.stringify(jsonCodec.decode(jsonCodec.encode(value)));
 
-/**
- * Returns the model in which one instance of the machine holds all shards. Its states are the
- * machine's snapshots.
- */
+/** Returns the model in which one machine holds all shards. Its states are snapshots. */
 export function unshardedModel(machine: AnyMachine): RequestModel<Uint8Array> {
   const snapshot = () => Uint8Array.from([...machine.snapshot()].flatMap((chunk) => [...chunk]));
   const entry = { index: 1, term: 1, at: 0, random: () => 0 };

@@ -35,9 +35,7 @@ export interface PlayShardsOptions {
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
 }
 
-/**
- * Tells simulated clients which shard a request accesses, and which group to try after a redirect.
- */
+/** Gives simulated clients a request's shard, and the group to try after a redirect. */
 export const shardDirections: Directions = {
   partOf: (request) => (request as Partial<Add> | undefined)?.shard ?? 0,
   whereInstead(outcome) {
@@ -81,10 +79,7 @@ const sumsModel: Model<number, Add | undefined, number> = {
   },
 };
 
-/**
- * The invariants checked within each group. They only check that replicas agree, because the random
- * tests of a single cluster cover the other Raft invariants.
- */
+/** Only checks that replicas agree. The single-cluster search covers the other invariants. */
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
@@ -94,10 +89,7 @@ export const shardLaws: readonly GroupsLaw[] = [
   ...linearizability(sumsModel),
 ];
 
-/**
- * Returns the factory for each server's sharded state machine. `first` names the cluster's first
- * group.
- */
+/** Returns the factory of sharded state machines. `first` names the first group. */
 export function shardedSums(first: string) {
   return ({ group, execute }: GroupServer): StateMachine<any, any, any, any> =>
     sharded(expiringSums(), { group, isFirst: group === first, neighbours: { execute } });

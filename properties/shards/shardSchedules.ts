@@ -14,10 +14,7 @@ import { moveCommand, planCommand } from './runShardSchedule.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
-/**
- * The time, in ms, that a group gets to recover after the faults. A second period of the same
- * length follows, in which the group must finish its work.
- */
+/** A group gets this long to recover after the faults, and as long again to finish its work. */
 const recoveryMs = 4_000;
 /** The time, in virtual ms, by which the groups have usually elected leaders. */
 const readyMs = 500;
@@ -28,10 +25,7 @@ const groupNames = ['west', 'east', 'north'] as const;
 const leaderFaultKinds = [
   ...(['crash', 'kill', 'crashAll', 'pause', 'isolate', 'transfer'] as const),
 ] satisfies readonly FaultKind[];
-/**
- * Faults that are not aimed at changing the leader. None of them requires an operator to repair a
- * server.
- */
+/** Faults that neither aim to change the leader nor need an operator's repair. */
 const otherFaultKinds = [
   ...(['crashLoop', 'stall', 'outOfMemory'] as const),
   ...(['partition', 'deafen', 'mute', 'clog', 'flap'] as const),
@@ -125,10 +119,7 @@ function cutOff() {
   return fc.record({ at: randomTime(), dur, group: fc.nat(2), midst: midMoveTime() });
 }
 
-/**
- * Builds a fault window in `group`. Half of the faults hit the leader, because the leader runs
- * shard moves and recovers transactions.
- */
+/** Builds a fault in `group`. Half hit the leader, which runs moves and transaction recovery. */
 export function windowOf(sketch: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
   const server = sketch.ms % 2 === 0 ? 'leader' : sketch.server;
   return { ...faultWindow({ ...sketch, server }, kinds), group };
@@ -143,19 +134,13 @@ function finalReads(): GroupLoadItem[] {
   }));
 }
 
-/**
- * A generated request to move shards. It is turned into a command later, once the shards' owner is
- * known.
- */
+/** A request to move shards. It becomes a command once the shards' owner is known. */
 export interface MoveRequest {
   readonly at: number;
   readonly first: number;
   readonly count: number;
   readonly to: number;
-  /**
-   * The group that receives the request (and may reject it). If null, the request goes to the
-   * shards' owner.
-   */
+  /** The group that receives the request, and may reject it. Null means the shards' owner. */
   readonly from: number | null;
   /** The delay until a competing move of the same shards to another group, in ms. */
   readonly rivalMs: number | null;
@@ -173,10 +158,7 @@ function moveRequest(at: fc.Arbitrary<number>): fc.Arbitrary<MoveRequest> {
   });
 }
 
-/**
- * A time during a shard move. `wish` is the index of the move request, and `afterMs` is the delay
- * after that request.
- */
+/** A time during a shard move: the index of the move request, and the delay after it. */
 export interface MidMoveTime {
   readonly wish: number;
   readonly afterMs: number;

@@ -75,10 +75,7 @@ export function transactionsRun(
   return { groups, askers: clients, isHeld: isAnyShardLocked };
 }
 
-/**
- * Returns an observer in the form of an invariant. It checks nothing: it only reports applied
- * entries and contributes coverage counters.
- */
+/** Returns a pseudo-invariant that only reports applied entries and counts coverage. */
 function observerLaw(
   onApplied: (applied: AppliedInGroup) => void,
   sometimes: () => GroupsWatch['sometimes'],

@@ -1,7 +1,4 @@
-/**
- * The state machine for random tests of transactions: a list in each of eight shards. Lists reveal
- * which appends were applied, and in which order.
- */
+/** A list in each of eight shards. Lists reveal which appends were applied, and in which order. */
 import type { Shardable } from '../../services/shardable/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 
@@ -10,9 +7,7 @@ export const listShardCount = 8;
 /** Returns the shard that a step accesses. A step's key is the shard number. */
 export const listShardOf = ({ key }: Pick<ListStep, 'key'>): number => Number(key);
 
-/**
- * Returns the transaction that appended a value. The value `7.2` is from step 2 of transaction 7.
- */
+/** Returns the transaction that appended a value: `7.2` is from step 2 of transaction 7. */
 export const transactionOf = (value: ListValue) => String(value).split('.')[0]!;
 
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));

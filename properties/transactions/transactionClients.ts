@@ -51,10 +51,7 @@ export class TransactionClients {
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /**
-   * Batches transactions that arrive while another transaction is in flight. Clients that are set
-   * to crash do not use the batcher.
-   */
+  /** Batches transactions while another is in flight. Clients set to crash bypass it. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
@@ -86,10 +83,7 @@ export class TransactionClients {
     else this.#transact(client, request);
   }
 
-  /**
-   * Runs a read-only transaction without locks. If the shards keep changing during the read, falls
-   * back to a transaction that locks them.
-   */
+  /** Reads without locks, and falls back to locking if the shards keep changing. */
   #read(client: number, request: TransactionRequest): void {
     const calledMs = this.#groups.nowMs;
     this.waiting++;
@@ -112,10 +106,7 @@ export class TransactionClients {
     });
   }
 
-  /**
-   * Sends a single step as an ordinary command, outside any transaction. The command may find that
-   * a transaction has locked its shard.
-   */
+  /** Sends one step outside any transaction. It may find its shard locked. */
   #sendCommand(client: number, step: ListStep): void {
     const { history } = this;
     const calledMs = this.#groups.nowMs;
@@ -161,10 +152,7 @@ export class TransactionClients {
     this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
-  /**
-   * Returns the probe through which a client sends commands and checks that groups are up. A client
-   * that is set to crash gets a new probe each time.
-   */
+  /** Returns the probe that a client sends through. A client set to crash gets a new one. */
   #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
     const clock = exactClock(this.#groups.clock);
     const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;
@@ -173,10 +161,7 @@ export class TransactionClients {
     return probe;
   }
 
-  /**
-   * Returns a send function that simulates a client crash after `commandsMax` commands. The last of
-   * those commands is still delivered.
-   */
+  /** Returns a sender whose client crashes after delivering `commandsMax` commands. */
   #crashingSender(client: number, commandsMax = Infinity): SendCommand<ListStep, unknown> {
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {

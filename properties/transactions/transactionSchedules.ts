@@ -12,10 +12,7 @@ import type { TransactionRequest } from './transactionClients.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
-/**
- * The time, in ms, that a group gets to recover after the faults. A second period of the same
- * length follows, in which the group must finish its work.
- */
+/** A group gets this long to recover after the faults, and as long again to finish its work. */
 const recoveryMs = 4_000;
 /** The time, in ms, at which the shards are distributed over the groups. */
 const spreadMs = 500;
@@ -156,10 +153,7 @@ function moveSketch() {
   return fc.record({ at: randomTime(), shard, from: fc.nat(2), to: fc.nat(2) });
 }
 
-/**
- * Builds the load item that asks a group to move one shard. A group that does not own the shard
- * rejects the request.
- */
+/** Builds a request to move one shard. A group that does not own the shard rejects it. */
 function moveItem(
   { at: ms, shard, from, to }: Record<'at' | 'shard' | 'from' | 'to', number>,
   groups: readonly string[],

@@ -3,10 +3,7 @@ import { pack } from './packing/pack.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import type { StepResult } from './stepResult.js';
 
-/**
- * How many kinds of step the determinism check remembers. A limit is needed because clients may
- * send any number of event types.
- */
+/** Bounds the remembered kinds of step, since clients may send any number of event types. */
 const checkedKindsMax = 1_000;
 
 type Step = () => StepResult;
@@ -19,10 +16,7 @@ type Step = () => StepResult;
 export class DeterminismCheck {
   readonly #checkedKinds = new Set<string>();
 
-  /**
-   * Runs `step`. If no step of this `kind` has passed the check yet, runs it a second time and
-   * throws if the two results differ.
-   */
+  /** Runs `step`. The first step of a `kind` runs twice, and throws if the results differ. */
   run(kind: string, step: Step, prepareRepeat: () => Step): StepResult {
     if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
     // Copy the input for the second run first, because the first run may mutate it.

@@ -1,7 +1,4 @@
-/**
- * Divergence detection: the leader proposes its state digest, and a server whose own digest differs
- * stops.
- */
+/** Divergence detection: the leader proposes its digest, and a server that differs stops. */
 
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
@@ -14,10 +11,7 @@ export class StateChecks {
   readonly #digests: RecentDigests;
   readonly #intervalMs: number;
   #cancelTimer: Cancel | undefined;
-  /**
-   * The last digest that this leader proposed. It is not proposed again while the state is
-   * unchanged.
-   */
+  /** The last proposed digest, which is not proposed again while the state is unchanged. */
   #lastProposedDigest: string | undefined;
 
   constructor(leaderContext: Office<SystemCommand>, digests: RecentDigests, intervalMs: number) {
@@ -27,10 +21,7 @@ export class StateChecks {
     this.schedule();
   }
 
-  /**
-   * Schedules the next proposal of the state digest, unless one is already scheduled. Called after
-   * each command.
-   */
+  /** After each command: schedules a proposal of the digest, unless one is scheduled. */
   schedule(): void {
     this.#cancelTimer ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
       this.#cancelTimer = undefined;
@@ -65,10 +56,7 @@ export function assertSameDigest(
   );
 }
 
-/**
- * A ring buffer of state digests by log index. Past digests are needed because the leader's digest
- * for a log entry arrives several entries later.
- */
+/** A ring buffer of digests by log index, since the leader's digest arrives entries later. */
 export class RecentDigests {
   readonly #indexes: Float64Array;
   readonly #digestHalves: Int32Array;
@@ -93,10 +81,7 @@ export class RecentDigests {
     this.#lastIndex = index;
   }
 
-  /**
-   * Returns the digest after the command at `index`. Returns undefined if the index is too old,
-   * precedes a snapshot, or is not that of a command.
-   */
+  /** Returns the digest after the command at `index`, or undefined if none is recorded. */
   get(index: number): StateDigest | undefined {
     const slot = index % this.#indexes.length;
     if (index === 0 || this.#indexes[slot] !== index) return undefined;

@@ -26,10 +26,7 @@ export interface FailureCause {
   readonly activity: Activity | undefined;
 }
 
-/**
- * Returns a copy of the instance that is marked as failed. The caller must already have removed the
- * timer or activity that produced the event.
- */
+/** Returns a failed copy. The caller must have removed the event's timer or activity. */
 export function markFailed(
   instance: Instance,
   { delivery, error, activity }: FailureCause,

@@ -56,10 +56,7 @@ export class HostedMachine {
     this.#systemOptions = { root: this.chart, effects };
   }
 
-  /**
-   * Computes the initial state of a new instance. Without `input`, the `input` option supplies it.
-   * Errors from the machine propagate.
-   */
+  /** Computes the initial state. `input` defaults to the option. The machine may throw. */
   begin(
     key: string,
     stepContext: StepContext,

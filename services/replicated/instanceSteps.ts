@@ -216,10 +216,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /**
-   * Applies the outcome of an activity, unless the activity was cancelled or a later leader has
-   * claimed it.
-   */
+  /** Applies an activity's outcome, unless it was cancelled or a later leader claimed it. */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
@@ -290,10 +287,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- timers
 
-  /**
-   * Fires up to `firedMax` due timers. Timers armed meanwhile wait for the next entry, so that a
-   * timer that re-arms itself cannot starve the others.
-   */
+  /** Fires up to `firedMax` due timers. Newly armed ones wait, so none can starve the rest. */
   fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;

@@ -8,9 +8,7 @@ import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
 import type { StepContext } from './validation/stepContext.js';
 
-/**
- * Read access to the instances. Each state is returned in the format of the active machine version.
- */
+/** Reads the instances, in the format of the active machine version. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
@@ -33,10 +31,7 @@ export class InstanceViews {
     this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
   }
 
-  /**
-   * Returns the version of the machines that the log uses, or `fallbackVersion` if it has none yet.
-   * Throws if this server lacks that version.
-   */
+  /** Returns the log's machine version, or `fallbackVersion`. Throws if it is missing here. */
   release(fallbackVersion = this.#releases.newest.version): MachineRelease {
     return this.#releases.get(this.#store.release || fallbackVersion);
   }
@@ -76,10 +71,7 @@ export class InstanceViews {
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
-  /**
-   * Returns the state to send to watchers. If the migration fails, returns an error state instead
-   * of throwing, because a watcher must not interrupt `apply`.
-   */
+  /** Returns the watchers' state. A failed migration gives an error state, never a throw. */
   stateOf(instance: Instance): PackedState {
     try {
       return this.#migratedState(instance);

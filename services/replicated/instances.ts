@@ -413,10 +413,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   }
 }
 
-/**
- * Removes the emitted and rejected events from a replayed change, because they were delivered
- * before the server restarted.
- */
+/** Removes a replayed change's emitted and rejected events, which were delivered already. */
 function withoutEvents(update: InstanceUpdate): InstanceUpdate {
   return { ...update, emitted: [], rejected: undefined };
 }

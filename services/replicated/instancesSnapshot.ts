@@ -34,10 +34,7 @@ import type { Receipt } from './state/receipts.js';
 const format = 'raftchart instances';
 const formatVersion = 1;
 const chunkLength = 64 * 1024;
-/**
- * The maximum length of a line, in bytes. It is this high mainly because of timers, whose events
- * can be as large as commands.
- */
+/** The maximum length of a line. It is high because timers' events can be as large as commands. */
 const lineBytesMax = 512 * 1024 * 1024;
 
 /** Idle instances share this array. */
@@ -45,10 +42,7 @@ const none: readonly never[] = [];
 
 const encoder = new TextEncoder();
 
-/**
- * Serializes the instances lazily, as the caller pulls chunks. A chunk that holds a large instance
- * is longer than usual.
- */
+/** Serializes the instances as the caller pulls chunks. A large instance makes a long chunk. */
 export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => snapshotChunks(view) };
 }
@@ -129,10 +123,7 @@ export class UnreadableSnapshot extends Error {
   }
 }
 
-/**
- * Restores a snapshot from chunks of any size. Once a call has thrown an error, every later call
- * throws the same error.
- */
+/** Restores a snapshot from chunks of any size. After an error, every call throws that error. */
 export class InstancesSnapshotReader implements IncrementalRestore {
   readonly #releases: Releases;
   readonly #onRestored: (store: InstanceStore) => void;
@@ -269,10 +260,7 @@ function isActivity(value: unknown): value is Activity {
 }
 
 const newline = 10;
-/**
- * Options that make the decoder reject invalid UTF-8 and keep a leading U+FEFF. By default, the
- * decoder drops that character.
- */
+/** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the decoder drops by default. */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 
 export class LineReader {

@@ -82,10 +82,7 @@ export interface ActorQuery<Ms extends MachinesByName> {
 }
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
-  /**
-   * For each machine, computes the input of an instance that begins without any.
-   * Default: `{ key }`.
-   */
+  /** Each machine's input for an instance that begins without any. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
   /** How long a final instance is retained, in ms of log time. Default: one hour. */
   readonly finalKeptMs?: number;
@@ -94,10 +91,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * `fromObservable` as activities, at least once, and plain function actions at most once.
    */
   readonly effects?: 'leader';
-  /**
-   * Runs the first step of each kind twice and compares the results, to detect nondeterminism.
-   * Default: true.
-   */
+  /** Runs each kind of step twice at first, to detect nondeterminism. Default: true. */
   readonly traps?: boolean;
   /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
   readonly version?: number;
@@ -273,10 +267,7 @@ function createRelease<Ms extends MachinesByName>(
   return { version, machines: hosted, migrate, traps };
 }
 
-/**
- * Returns the earlier versions of the machines. Throws unless `newest` has a higher version number
- * and includes all their machines.
- */
+/** Returns the earlier versions. Throws unless `newest` is higher and has all their machines. */
 function earlierReleases(
   newest: MachineRelease,
   before: Replicated<any> | undefined,

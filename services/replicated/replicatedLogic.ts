@@ -288,9 +288,7 @@ class InstanceProxy {
     return true;
   }
 
-  /**
-   * Builds the snapshot to show if the instance was removed before this actor saw its final state.
-   */
+  /** Builds the snapshot of an instance removed before this actor saw its final state. */
   #removedSnapshot(before: AnyMachineSnapshot): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const error = new Error(
@@ -413,10 +411,7 @@ class InstanceProxy {
       : withoutError(this.#resolveServerState(local.state, local));
   }
 
-  /**
-   * Returns the initial state. A machine that cannot compute it without input shows its initial
-   * state value and an empty context.
-   */
+  /** Returns the initial state, with an empty context if the machine needs input. */
   #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const given = input === undefined ? undefined : { value: input };
@@ -458,10 +453,7 @@ class InstanceProxy {
   }
 }
 
-/**
- * Emitted when the actor has missed some changes and has skipped ahead to the instance's latest
- * state.
- */
+/** Emitted when the actor has missed changes and skipped to the instance's latest state. */
 export interface CompactedEvent {
   readonly type: '@compacted';
 }
@@ -508,10 +500,7 @@ function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
 }
 
-/**
- * Converts a persisted snapshot, as an object or parsed from JSON, to a packed state. Also accepts
- * the format of this package's first release.
- */
+/** Converts a persisted snapshot, also parsed from JSON or written by 0.1.0, to a packed state. */
 function fromPersistedSnapshot(state: object): PackedState {
   const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
   if (historyValue === undefined) return state as PackedState;

@@ -53,10 +53,7 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
  */
 const featureLevelPollMs = { first: 10, max: 250 };
 
-/**
- * Returns the command that moves the log to the newest step semantics that the cluster's feature
- * level allows, or undefined if the log already uses them.
- */
+/** Returns the command, if any, that adopts the newest semantics of the feature level. */
 export function rulesUpgradeCommand(
   { rules }: InstanceStore,
   featureLevel: number,

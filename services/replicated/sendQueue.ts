@@ -60,10 +60,7 @@ export class SendQueue {
     if (!this.#isSending) void this.#drain();
   }
 
-  /**
-   * Rejects the waiting events and all later ones, and calls `onIdle` once the events in flight
-   * have their outcomes. The queue must not be idle.
-   */
+  /** Rejects unsent events, and calls `onIdle` when the rest settle. Must not be idle. */
   close(reason: Error, onIdle: () => void): void {
     this.#closeReason = reason;
     this.#onIdle = onIdle;

@@ -7,10 +7,7 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ActorConnection } from './changes/followChanges.js';
 
-/**
- * A query that counts the instances that are incompatible with an upgrade. Each query scans a few
- * pages of the instance table.
- */
+/** Counts the instances that are incompatible with an upgrade, a few pages per query. */
 export interface UpgradeQuery {
   readonly upgrade: number;
   /** The page of the instance table to start at: 0, or `next` from the previous response. */

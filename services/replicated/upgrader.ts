@@ -79,10 +79,7 @@ export class Upgrader {
     return { unfit, keys, version, ...(next === undefined ? {} : { next }) };
   }
 
-  /**
-   * Switches the store to a later version. Throws, with no effect, if the version cannot take over
-   * an instance that has changed after change number `since`.
-   */
+  /** Switches versions, or throws if an instance changed after `since` is incompatible. */
   begin(version: number, since: number | undefined): void {
     const store = this.#host.getStore();
     const { rules, table } = store;

@@ -105,10 +105,7 @@ export function reassignRange(
   return coalesceRanges([...subtractRange(ranges, moved), moved]);
 }
 
-/**
- * Returns how many shards each group should own. If the shards do not divide evenly, the extra ones
- * go to the groups that already own the most.
- */
+/** Returns each group's share of shards. Any remainder goes to the groups that own the most. */
 function shardQuotas(
   counts: ReadonlyMap<string, number>,
   groups: readonly string[],

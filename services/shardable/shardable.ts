@@ -21,10 +21,7 @@ export interface ShardPiece {
 
 /** The operations that a state machine provides so that its shards can move between groups. */
 export interface ShardHolder {
-  /**
-   * Installs a chunk of shard data that another group exported with `give`. `index` is the index of
-   * the log entry being applied.
-   */
+  /** Installs a chunk that another group exported with `give`, at the log entry `index`. */
   take(chunk: Uint8Array, index: number): void;
   /** Deletes all data of the shards. */
   drop(shards: Shards): void;

@@ -24,10 +24,7 @@ export type SendCommand<C, R> = (
 
 /** The outcome of a transaction, as far as this coordinator has observed it. */
 export interface CoordinatorResult<R> {
-  /**
-   * Whether the transaction committed. Undefined if it has finished and its outcome is no longer
-   * recorded.
-   */
+  /** Whether the transaction committed. Undefined if its outcome has been forgotten. */
   readonly isCommitted: boolean | undefined;
   readonly answers: ResultsByGroup<R>;
   readonly abortReason: AbortReason<R> | undefined;
@@ -35,10 +32,7 @@ export interface CoordinatorResult<R> {
 
 export interface CoordinatorOptions<C, R> {
   readonly transaction: TransactionRecord<C>;
-  /**
-   * Returns the latest known low watermark: all transactions of the first participant with lower
-   * ids have finished.
-   */
+  /** Returns the low watermark: the first participant's lower ids have all finished. */
   readonly lowWatermark: () => number;
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
@@ -70,10 +64,7 @@ const sendCommands = ({ self }: { readonly self: object }) =>
 const backOff = ({ self }: { readonly self: object }) =>
   (getActorOwner(self) as CoordinatorEffects).backOff();
 
-/**
- * The statechart. All coordinators share it, because calling `provide` for each one would cost more
- * than the transaction itself.
- */
+/** All coordinators share the chart, since `provide` costs more than a transaction. */
 const machine = coordinatorMachine.provide({
   actions: {
     hold: sendCommands,
@@ -117,9 +108,7 @@ export class Coordinator<C, R> {
     this.#actor.stop();
   }
 
-  /**
-   * Defers `run`, so that nothing is sent while a log entry or a statechart step is in progress.
-   */
+  /** Defers `run`, so that nothing is sent during a log entry or a statechart step. */
   #defer(run: () => void): void {
     const round = ++this.#round;
     this.#options.clock.defer(() => {
@@ -208,10 +197,7 @@ export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly
   return parts.slice(1, -1).map(({ group }) => group);
 }
 
-/**
- * Returns the commands that a coordinator sends in the given statechart state. `floor` is the
- * latest low watermark: transactions with lower ids have finished.
- */
+/** Returns the commands that a coordinator sends in a state. `floor` is the low watermark. */
 export function commandsToSend<C, R>(
   { value, context }: Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>,
   { transaction, life, parts }: TransactionRecord<C>,

@@ -8,19 +8,13 @@
 import { assign, setup } from 'xstate';
 
 export interface CoordinatorContext {
-  /**
-   * The participants that still have to be prepared, in locking order. The list never includes the
-   * first or the last participant.
-   */
+  /** The participants to prepare, in locking order, without the first and the last. */
   readonly toPrepare: readonly string[];
   /** True once a participant has voted no, or the wait for a lock has timed out. */
   readonly mustAbort: boolean;
   /** The last participant's decision; undefined until it is known. */
   readonly isCommitted: boolean | undefined;
-  /**
-   * The participants that have not committed or aborted yet. The list never includes the first or
-   * the last participant.
-   */
+  /** The participants that have yet to commit or abort, without the first and the last. */
   readonly toResolve: readonly string[];
 }
 
@@ -32,10 +26,7 @@ export type CoordinatorEvent =
   | { readonly type: 'ended'; readonly group: string }
   /** The first participant has committed or aborted. */
   | { readonly type: 'closed' }
-  /**
-   * A participant reports that the transaction has already finished: its id is below the low
-   * watermark.
-   */
+  /** A participant reports that the transaction's id is below the low watermark. */
   | { readonly type: 'over' }
   /** The shards are locked by another transaction, or migrating. */
   | { readonly type: 'busy' }
@@ -52,10 +43,7 @@ export const coordinatorMachine = setup({
   },
   guards: {
     isDecided: ({ context }) => context.isCommitted !== undefined,
-    /**
-     * Whether to ask for the decision: all participants before the last are prepared, or the
-     * transaction will abort anyway.
-     */
+    /** Whether all but the last participant are prepared, or the transaction will abort. */
     isReady: ({ context }) => context.mustAbort || context.toPrepare.length === 0,
     isUndecided: ({ context }) => context.isCommitted === undefined,
     isEndedBetween: ({ context }) => context.toResolve.length === 0,
@@ -68,10 +56,7 @@ export const coordinatorMachine = setup({
       toResolve: ({ context, event }) =>
         context.toResolve.filter((group) => event.type !== 'ended' || group !== event.group),
     }),
-    /**
-     * Records that another coordinator has finished the transaction. The first participant may
-     * still know the outcome.
-     */
+    /** Another coordinator has finished. The first participant may know the outcome. */
     noteOver: assign({ toResolve: [], isCommitted: ({ context }) => context.isCommitted ?? false }),
     /** Asks the next participant between the first and the last to lock its shards and vote. */
     hold: () => {},

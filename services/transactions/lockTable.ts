@@ -7,10 +7,7 @@ import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
   readonly group: string;
-  /**
-   * Returns this group's incarnation number: how many times it has left the plan and been drained
-   * of shards. Undefined means 0.
-   */
+  /** How often this group has left the plan and been drained. Undefined means 0. */
   incarnation(): number | undefined;
   /** The shards that a command accesses, or `'all'`. */
   shardsOf(command: C): readonly number[] | 'all';
@@ -28,10 +25,7 @@ export type PrepareFailure<R> = Extract<
   { readonly verdict: 'busy' | 'refused' | 'malformed' }
 >;
 
-/**
- * The lock on one shard. The owning transaction is identified by `from` (the name of its first
- * participant) and `transaction` (its id).
- */
+/** A shard's lock. Its owner is the transaction's first participant (`from`) and id. */
 export interface ShardLock {
   readonly from: string;
   readonly transaction: number;

@@ -23,10 +23,7 @@ type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
   { order: T }
 >;
 
-/**
- * The state of one transaction at any participant but the first: `held` (prepared), `done`
- * (committed) or `undone` (aborted).
- */
+/** A later participant's state: `held` (prepared), `done` (committed) or `undone` (aborted). */
 type ParticipantRecord<C, R> =
   | { readonly state: 'held'; readonly commands: readonly C[]; readonly at: number }
   | {
@@ -37,10 +34,7 @@ type ParticipantRecord<C, R> =
 
 /** The transactions that this group takes part in and that share one first participant. */
 interface OriginState<C, R> {
-  /**
-   * The first participant's incarnation number. A later incarnation may be a new group with the
-   * same name.
-   */
+  /** The first participant's incarnation. A later one may be a new group of the same name. */
   readonly life: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;
@@ -75,10 +69,7 @@ export class Participant<C, R> {
   readonly #openTransactions = new SequenceMap<TransactionRecord<C>>();
   readonly #origins = new Map<string, OriginState<C, R>>();
   readonly #locks: LockTable<C, R>;
-  /**
-   * A lower bound for the id of the next transaction. It is the low watermark while no transaction
-   * is open.
-   */
+  /** A lower bound for the next id, and the low watermark while no transaction is open. */
   #nextId = 0;
   #recoveredOutcomes: readonly RecoveredOutcome<R>[] = [];
 

@@ -1,7 +1,4 @@
-/**
- * Batches the validations of read-only transactions, so that each group receives one query per
- * event-loop tick.
- */
+/** Batches read-only transactions' validations into one query per group and event-loop tick. */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from './shardChanges.js';
 

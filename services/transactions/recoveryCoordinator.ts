@@ -1,6 +1,4 @@
-/**
- * Finishes transactions whose coordinator is dead or slow. Runs on the first participant's leader.
- */
+/** On the first participant's leader: finishes transactions whose coordinator is dead or slow. */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../actors/time/clock.js';
@@ -36,10 +34,7 @@ const takeoverMinMs = 200;
 const takeoverMaxMs = 2_000;
 const takeoverFactor = 4;
 
-/**
- * An open transaction that is watched in case its coordinator stalls. `stop` cancels the takeover
- * timer or, after a takeover, stops the recovery coordinator.
- */
+/** An open transaction. `stop` cancels its takeover timer, or stops its recovery coordinator. */
 interface WatchedTransaction {
   readonly id: number;
   readonly startMs: number;
@@ -67,10 +62,7 @@ export class RecoveryCoordinator<C, R> {
     this.reconcile(0);
   }
 
-  /**
-   * Starts to watch new transactions, and stops watching finished ones. Call after applying a
-   * protocol command or a snapshot.
-   */
+  /** Updates the watched transactions. Call it after a protocol command or a snapshot. */
   reconcile(takeoverDelayMs?: number): void {
     const { open } = this.#options.participant();
     const openIds = new Set(open.map(({ transaction }) => transaction));

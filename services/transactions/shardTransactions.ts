@@ -1,7 +1,4 @@
-/**
- * Connects two-phase commit to a group's state machine. It applies protocol commands, reports lock
- * conflicts, and starts the recovery of unfinished transactions.
- */
+/** Connects two-phase commit to a state machine: commands, lock conflicts and recovery. */
 import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shardable/shardable.js';
@@ -23,10 +20,7 @@ export interface ShardTransactionsOptions<C, R> {
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly redirectFor: (shard: number) => ShardObjection | undefined;
-  /**
-   * Returns this group's incarnation number: how many times it has left the plan and been drained
-   * of shards. Undefined means 0.
-   */
+  /** How often this group has left the plan and been drained. Undefined means 0. */
   readonly incarnation: () => number | undefined;
 }
 
@@ -93,10 +87,7 @@ export class ShardTransactions<C, R> {
     this.#participant.abandonLostGroups(isLost);
   }
 
-  /**
-   * Whether any of the shards is locked. A locked shard may still change, so it cannot be
-   * transferred to another group.
-   */
+  /** Whether any of the shards is locked. A locked shard may change, so it cannot move. */
   isAnyLocked({ first, last }: Shards): boolean {
     return [...this.#participant.locks.keys()].some((shard) => first <= shard && shard <= last);
   }

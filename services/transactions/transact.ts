@@ -67,10 +67,7 @@ export interface TransactOptions<C, R> {
   readonly returnsAtCommit?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly waitsForLocks?: boolean | undefined;
-  /**
-   * Called when the transaction has finished in all groups, or when it has to wait. It is called at
-   * least once.
-   */
+  /** Called at least once: when all groups have finished, or the transaction must wait. */
   readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 
@@ -82,10 +79,7 @@ export type TransactionOutcome<R> =
   | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
-  /**
-   * `invalid` means that the transaction is malformed. Nothing was applied, and a retry cannot
-   * succeed.
-   */
+  /** The transaction is malformed. Nothing was applied, and a retry cannot succeed. */
   | { readonly type: 'notDone' | 'unknown' | 'invalid'; readonly reason: string };
 
 /** Upper limit of the exponential backoff between attempts, in ms. */

@@ -17,10 +17,7 @@ export interface BatchableOptions<C, R>
   /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
   readonly size: number;
-  /**
-   * Combines a batch's commands into fewer ones. Only for transactions whose results are not
-   * needed.
-   */
+  /** Merges a batch's commands. Only for transactions whose results are not needed. */
   readonly merge?: ((commands: readonly C[]) => readonly C[]) | undefined;
 }
 
@@ -45,19 +42,13 @@ interface BatchQueue<C, R> {
   /** The moving average of the number of transactions per batch. */
   averageLength: number;
   lastDurationMs: number;
-  /**
-   * Cancels the timer that starts the queue's next batch. Set only while the queue waits to start
-   * that batch together with those of other queues.
-   */
+  /** Cancels the timer with which this queue waits to start its batch together with others. */
   cancelWait: Cancel | undefined;
 }
 
 export class TransactionBatcher<C, R> {
   readonly #unbatchedMax: number;
-  /**
-   * The queues of waiting transactions. Transactions share a queue if they have the same
-   * participants and agree on whether their callers need results.
-   */
+  /** A queue for each combination of participants and of whether callers need results. */
   readonly #queues = new Map<string, BatchQueue<C, R>>();
 
   /**
@@ -147,10 +138,7 @@ function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void)
     for (const member of batch) transactAlone(member);
     return onSettledOrBlocked();
   }
-  /**
-   * The commands of the whole batch, by group. `parts` records which of them belong to each
-   * transaction.
-   */
+  /** The batch's commands, by group. `parts` records which belong to each transaction. */
   const commands = new Map<string, C[]>();
   const parts = splits.map((split) =>
     split!.map(({ group, commands: ownCommands }) => {

@@ -59,10 +59,7 @@ const headerBytes = 1 + 4;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/**
- * Encodes a value that may contain byte arrays. The layout is: opcode, JSON length (u32,
- * big-endian), JSON text, then the byte arrays.
- */
+/** The layout is: opcode, JSON length (u32, big-endian), JSON text, then the byte arrays. */
 function encodeWithBytes(opcode: number, value: object): Uint8Array {
   const parts: Uint8Array[] = [];
   let length = 0;

@@ -14,16 +14,11 @@ export interface TransactionPart<C> {
 export interface TransactionRecord<C> {
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
-  /**
-   * The first participant's incarnation number: how many times it has left the plan and been
-   * drained of shards. Default: 0.
-   */
+  /** How often the first participant has left the plan and been drained. Default: 0. */
   readonly life?: number | undefined;
   /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;
-  /**
-   * Each participant's commands, in ascending order of group name. There are at least two parts.
-   */
+  /** Each participant's commands, in ascending order of group name. At least two parts. */
   readonly parts: readonly TransactionPart<C>[];
 }
 
@@ -61,10 +56,7 @@ export type TransactionCommand<C, R> =
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
-      /**
-       * The other participants' results. A recovery coordinator stores them here, so that the
-       * original coordinator can fetch them.
-       */
+      /** The others' results, stored by a recovery coordinator for the original one. */
       readonly answers?: ResultsByGroup<R> | undefined;
     };
 
@@ -90,15 +82,10 @@ export type ParticipantResult<R> =
       readonly floor: number;
     }
   | { readonly verdict: 'held' }
-  /**
-   * The command had no effect, because its shards are locked by another transaction or are
-   * migrating.
-   */
+  /** The command had no effect, because its shards are locked or migrating. */
   | { readonly verdict: 'busy'; readonly objection: ShardObjection }
   | { readonly verdict: 'refused'; readonly why: AbortReason<R> }
-  /**
-   * The commit decision. The first decision is final, and repeated requests get the same answer.
-   */
+  /** The commit decision. The first is final, and repeated requests return it. */
   | {
       readonly verdict: 'decided';
       readonly isDone: boolean;
@@ -112,10 +99,7 @@ export type ParticipantResult<R> =
       readonly isDone?: boolean | undefined;
       readonly answers?: ResultsByGroup<R> | undefined;
     }
-  /**
-   * The command is stale: its transaction has already finished, because the transaction's id is
-   * below the first participant's low watermark.
-   */
+  /** The command is stale: its transaction's id is below the low watermark. */
   | { readonly verdict: 'over' }
   /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

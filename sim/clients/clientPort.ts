@@ -1,7 +1,4 @@
-/**
- * Connects a simulated client to one server. The client switches to another server if the
- * connection closes, or if a request is rejected or times out.
- */
+/** Connects a simulated client to a server, and fails over on a close, rejection or timeout. */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import type { SimulatedConnection } from '../network/connection.js';
@@ -11,10 +8,7 @@ import type { VirtualClock } from '../time/virtualClock.js';
 
 /** The client fails over if a request has no response after this time, in ms. */
 const responseTimeoutMs = 250;
-/**
- * The failover timeout for watch requests, in ms. It is longer because the server may hold such a
- * request open.
- */
+/** Longer than for other requests, because the server may hold a watch open. */
 const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
 
 export interface ClientPortOptions {

@@ -78,10 +78,7 @@ export class Clients<C, R> {
     this.#sessions.stopAll();
   }
 
-  /**
-   * The operations that have not completed, including client shutdowns. Operations that wait on a
-   * paused server are left out.
-   */
+  /** The incomplete operations and shutdowns, except those that wait on a paused server. */
   get unsettled(): readonly Operation[] {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
@@ -92,10 +89,7 @@ export class Clients<C, R> {
     return [...waiting, ...this.#sessions.stopping];
   }
 
-  /**
-   * Picks the server for a request, which is usually the newest leader. One request in four goes to
-   * any server that considers itself leader, even a deposed one.
-   */
+  /** Picks the newest leader, or for one request in four any server that claims to lead. */
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;
     const leaders = servers.filter((server) => server.actor?.isLeader);

@@ -1,7 +1,4 @@
-/**
- * Formats client inputs and outputs as JSON. A byte array is shown as text if it is readable, and
- * as hexadecimal otherwise.
- */
+/** Formats client values as JSON. Bytes appear as text if readable, otherwise as hexadecimal. */
 
 const decoder = new TextDecoder();
 /** Matches control characters, and the replacement character for invalid UTF-8. */

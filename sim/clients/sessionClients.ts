@@ -1,7 +1,4 @@
-/**
- * Runs the session clients of a simulation. Each is a production `SessionClient` that is connected
- * to one server.
- */
+/** Runs a simulation's session clients: production `SessionClient`s, one server each. */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { SessionClient } from '../../actors/client/sessionClient.js';
@@ -21,10 +18,7 @@ import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { ClientPort } from './clientPort.js';
 
-/**
- * The settings of simulated clients. Retry intervals and timeouts are shorter than in production,
- * because a simulation lasts only seconds.
- */
+/** Retries and timeouts are shorter than in production, since a simulation lasts seconds. */
 export const simulatedClientSettings: ClientSettings = {
   ...defaultClientSettings,
   patienceMs: 300,
@@ -41,10 +35,7 @@ export type OutcomeCallback = (
 
 interface TrackedClient {
   readonly session: SessionClient;
-  /**
-   * The ids under which each pending command was sent, keyed by the array that holds the encoded
-   * command.
-   */
+  /** The ids under which each pending command was sent, keyed by its encoded bytes. */
   readonly commandIds: Map<Uint8Array, CommandId[]>;
 }
 

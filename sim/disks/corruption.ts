@@ -59,10 +59,7 @@ export function withTruncatedFile(image: DiskImage, randomBits: number): DiskIma
   return new Map([...image, [file, truncated]]);
 }
 
-/**
- * Picks a file whose loss the server can detect: any file except the last log segment in use and
- * the spare segments after it.
- */
+/** Picks a file whose loss is detectable: not the last used segment or a spare one. */
 function pickDetectableFile(image: DiskImage, randomBits: number): string | undefined {
   const usedSegments = segmentsIn(image).filter(({ bytes }) =>
     bytes.subarray(sectorBytes).some(isNonZero),

@@ -160,10 +160,7 @@ export class SectorDisk implements Disk {
   #writeCount = 0;
   /** The token of the process that holds the folder lock. */
   #lockToken: object | undefined;
-  /**
-   * Counts crashes and kills. An operation never completes if it was issued before the latest crash
-   * or kill.
-   */
+  /** Counts crashes and kills. An operation issued before the latest never completes. */
   #incarnation = 0;
 
   constructor(
@@ -190,10 +187,7 @@ export class SectorDisk implements Disk {
       file.crash((sector, write) => keepSector(name, sector, write));
   }
 
-  /**
-   * Simulates process death. Completed writes survive, even if they are unsynced. Pending writes
-   * are lost.
-   */
+  /** Simulates process death: completed writes survive, even unsynced; pending ones do not. */
   kill(): void {
     this.#endIncarnation();
     this.#pendingChanges.clear();

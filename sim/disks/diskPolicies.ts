@@ -1,7 +1,4 @@
-/**
- * Defines the policies of a simulated disk. They decide when operations complete, which ones fail,
- * and what survives a crash.
- */
+/** A simulated disk's policies: when operations complete or fail, and what survives a crash. */
 
 /** The class of a disk operation. `read` includes listing, opening and closing. */
 export type DiskOperation = 'read' | 'write' | 'sync';
@@ -12,10 +9,7 @@ export type DiskSchedule = (kind: DiskOperation, file: string, run: () => void) 
 /** Returns the error for an operation on `file`, or undefined. A failed write has no effect. */
 export type DiskFault = (kind: DiskOperation, file: string) => Error | undefined;
 
-/**
- * Decides whether one sector of an unsynced write survives a crash. Writes are numbered over the
- * lifetime of the disk.
- */
+/** Whether a sector of an unsynced write survives a crash. Write numbers never reset. */
 export type KeepSector = (file: string, sector: number, write: number) => boolean;
 
 /** The contents of a disk's files, by name. */

@@ -1,7 +1,4 @@
-/**
- * Models a data folder that faults can copy, wipe, swap and restore. Also defines the errors that a
- * server must report for a wiped, swapped or corrupt folder.
- */
+/** A data folder that faults copy, wipe, swap and restore, and the errors that must result. */
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Overwrite } from './corruption.js';
@@ -12,10 +9,7 @@ import type { DiskImage } from './diskPolicies.js';
 export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
-  /**
-   * The last log index of the damaged snapshot. Set only if the snapshot is the only damaged file.
-   * A new snapshot then repairs the folder.
-   */
+  /** The damaged snapshot's last index, if only it is damaged: a new snapshot repairs that. */
   readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
@@ -96,10 +90,7 @@ export class DataFolder {
     return this.#damage !== undefined || this.#bootstrappedFor !== this.#owner;
   }
 
-  /**
-   * The error with which the server must refuse to start. Undefined if the folder was bootstrapped
-   * for this server.
-   */
+  /** The error with which the server must refuse to start, unless the folder is its own. */
   get expectedRefusal(): RaftErrorCode | undefined {
     if (this.#bootstrappedFor === undefined) return 'RAFT_NOT_FOUNDED';
     return this.#bootstrappedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';

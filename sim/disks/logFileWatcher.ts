@@ -98,9 +98,7 @@ export function watchTornTails(disk: SectorDisk, onTruncated: (bytes: number) =>
     });
 }
 
-/**
- * Watches only the first write to a reopened file, because later writes are not part of recovery.
- */
+/** Watches only the first write to a reopened file, since later ones are not recovery. */
 function watchFirstWrite(
   file: DiskFile,
   original: Uint8Array,

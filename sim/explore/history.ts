@@ -1,7 +1,4 @@
-/**
- * Tracks the history variables, as in raft.tla: past elections, commits and action counts. The
- * model checker uses them, but the servers cannot see them.
- */
+/** History variables as in raft.tla (elections, commits, counts), hidden from the servers. */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 

@@ -6,10 +6,7 @@
 import type { StateInvariant } from './safetyProperties.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
-/**
- * The id that stands for no state. It is used as the parent id of the initial state.
- * `StateTable.add` also returns this id for a state that was already visited.
- */
+/** The initial state's parent id, and what `StateTable.add` returns for a visited state. */
 export const noState = -1;
 
 /**

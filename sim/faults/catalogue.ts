@@ -1,7 +1,4 @@
-/**
- * A catalogue of the faults that simulators of distributed systems inject. Each row says how this
- * simulator injects the fault, or why it does not.
- */
+/** The faults known from other simulators, each with how this one injects it or why not. */
 import type { FaultKind } from './fault.js';
 
 export interface CatalogueRow {

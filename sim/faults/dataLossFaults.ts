@@ -78,10 +78,7 @@ export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
 
 const damageWasDetected = 'the server detected it, and stopped or refused to start';
 
-/**
- * Defines a fault that corrupts the disk of a running server. The server is restarted when the
- * fault ends.
- */
+/** Defines a fault that corrupts a running server's disk, and restarts it at the end. */
 function overwriteRules<F extends Fault>(
   catalogueId: string,
   pickOverwrite: (image: DiskImage, randomBits: number) => Overwrite | undefined,
@@ -101,10 +98,7 @@ function overwriteRules<F extends Fault>(
   return rules;
 }
 
-/**
- * Defines a fault that kills a server and alters its files. The server is restarted when the fault
- * ends.
- */
+/** Defines a fault that kills a server, alters its files, and restarts it at the end. */
 function alterFilesRules<F extends Fault>(
   catalogueId: string,
   alterFiles: (image: DiskImage, randomBits: number) => DiskImage | undefined,

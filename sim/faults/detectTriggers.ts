@@ -34,10 +34,7 @@ export function triggersOf({ before, after, event, effects }: ServerStep): reado
   return triggers;
 }
 
-/**
- * Returns the trigger `quorum` if this step made an entry durable on a quorum, or `brink` if the
- * entry is now one server short of a quorum.
- */
+/** Returns `quorum` if the step made an entry durable on a quorum; `brink` if one short. */
 export function durabilityTriggersOf(
   { actor }: SimulatedServer,
   { event }: ServerStep,

@@ -95,14 +95,9 @@ export type Fault =
   | { readonly kind: 'slowDisk'; readonly server: Target; readonly extraMs: number }
   /** Blocks the fsyncs of one server until the window ends. */
   | { readonly kind: 'stallDisk'; readonly server: Target }
-  /**
-   * Makes the fsyncs of one server fail. The server must stop, and it restarts when the fault ends.
-   */
+  /** Fails one server's fsyncs. The server must stop, and restarts when the fault ends. */
   | { readonly kind: 'failSync'; readonly server: Target }
-  /**
-   * Makes the disk writes of one server fail; otherwise like `failSync`. A snapshot that cannot be
-   * written is abandoned.
-   */
+  /** Like `failSync`, but for writes. A snapshot that cannot be written is abandoned. */
   | { readonly kind: 'failWrite'; readonly server: Target }
   /** Kills the process and fails its reads, so that it cannot start until the window ends. */
   | { readonly kind: 'failRead'; readonly server: Target }

@@ -13,9 +13,7 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
   /** Duration, in virtual ms; infinite if the caller heals the fault. */
   readonly dur: number;
-  /**
-   * The sequence number of the fault in its run. The fault's random choices are derived from it.
-   */
+  /** The fault's number in its run, from which its random choices are derived. */
   readonly number: number;
   /** The target host; undefined if the fault has none. */
   readonly host: Host<any, any> | undefined;
@@ -23,15 +21,9 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly seed: number;
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
-  /**
-   * Keeps requesting a membership change until the fault is healed. Calls `onAccepted` once a
-   * leader accepts the change.
-   */
+  /** Requests a change until the fault heals. Calls `onAccepted` when a leader accepts it. */
   readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
-  /**
-   * Records that the fault had an effect. A fault must call this function when the fault affects a
-   * server's behaviour.
-   */
+  /** A fault must call this function when it affects a server's behaviour. */
   readonly mattered: () => void;
 }
 
@@ -51,10 +43,7 @@ export interface FaultRules<F extends Fault = Fault> {
   readonly expected: ExpectedResult;
   /** Describes when the fault counts as having had an effect. */
   readonly mattersWhen: string;
-  /**
-   * Returns the hosts whose durable state the fault would destroy. Such a fault is injected only if
-   * a majority stays intact.
-   */
+  /** Returns the hosts that would lose durable state. A majority must stay intact. */
   destroysStateOf?(
     context: Pick<FaultContext<F>, 'fault' | 'host' | 'hosts'>,
   ): readonly Host<any, any>[];

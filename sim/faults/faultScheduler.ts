@@ -1,7 +1,4 @@
-/**
- * Schedules the faults of a run. Each fault starts at its time or on its trigger, and is later
- * healed.
- */
+/** Starts each fault of a run at its time or on its trigger, and heals it later. */
 import type { ServerStep } from '../../actors/serverActor.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Host } from '../host.js';
@@ -52,10 +49,7 @@ export class FaultScheduler<C, R> {
     this.#options = options;
   }
 
-  /**
-   * Prevents further scheduled faults from starting. Returns the latest end time among the started
-   * faults that end by `limitMs`.
-   */
+  /** Starts no further faults. Returns the latest end of those that end by `limitMs`. */
   stop(limitMs: number): number {
     this.#isStopped = true;
     return maxOf([0, ...this.#endTimesMs.filter((at) => at <= limitMs)]);
@@ -140,10 +134,7 @@ export class FaultScheduler<C, R> {
     };
   }
 
-  /**
-   * Makes a fault wait for its trigger. The network reports the `voter` trigger, because that
-   * trigger fires when a vote is sent.
-   */
+  /** Waits for a trigger. The network reports `voter`, which fires when a vote is sent. */
   #awaitTrigger(trigger: Deed, window: FaultWindow): void {
     const { network, hosts } = this.#options;
     if (trigger !== 'voter') this.#awaitingTrigger.push({ trigger, window });

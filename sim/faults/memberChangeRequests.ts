@@ -25,10 +25,7 @@ export function requestMembers(
 ): Heal {
   const wantedIds = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isDone = false;
-  /**
-   * Whether to leave removed servers out of the request. The first request includes removed
-   * servers, to test that the leader rejects such a request.
-   */
+  /** The first request includes removed servers, to test that the leader rejects it. */
   let skipsRemoved = false;
   const requestChange = () => {
     if (isDone) return;

@@ -50,10 +50,7 @@ export const deafen = partitionRules<FaultOf<'deafen'>>(['N9'], ({ host }) => {
 export const bridge = partitionRules<FaultOf<'bridge'>>(['N10'], ({ host, hosts }) => {
   const { number } = host!;
   const half = Math.floor(hosts.length / 2);
-  /**
-   * Whether a server is in the first half. Positions are counted from the server that connects both
-   * halves, so that any server can have that role.
-   */
+  /** Positions count from the bridging server, so that any server can be the bridge. */
   const isInFirstHalf = (server: number) => (server - number + hosts.length) % hosts.length <= half;
   return (from, to) =>
     from !== number && to !== number && isInFirstHalf(from) !== isInFirstHalf(to);

@@ -15,10 +15,7 @@ export function addActiveFault<T>(
   };
 }
 
-/**
- * Like `addActiveFault`, but adds a callback. The callback is wrapped, so that the same function
- * can be added twice.
- */
+/** Like `addActiveFault`, for a callback. The same function can be added twice. */
 export function addFaultCallback(
   activeFaults: Set<OnFaultEffect>,
   mattered: OnFaultEffect,
@@ -27,10 +24,7 @@ export function addFaultCallback(
   return addActiveFault(activeFaults, () => mattered(), onAllHealed);
 }
 
-/**
- * Adds a one-shot hook that starts a fault. The returned function removes the hook, and ends the
- * fault if it has started.
- */
+/** Adds a hook that starts a fault once. The returned function removes it and ends the fault. */
 export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => void): () => void {
   let heal = () => {};
   const hook = () => {

@@ -18,10 +18,7 @@ export const triggerDescriptions = {
   remover: 'it has deleted a log segment that a snapshot covers',
 } as const;
 
-/**
- * A trigger that a fault can wait for: the next server that grants a vote (`voter`), wins an
- * election (`elected`), and so on.
- */
+/** A trigger for a fault: the next server that votes (`voter`), wins (`elected`), and so on. */
 export type Deed = keyof typeof triggerDescriptions;
 
 export function isTrigger(target: unknown): target is Deed {

@@ -25,15 +25,9 @@ const target: Schema = {
 const percent: Schema = { type: 'number', minimum: 0, maximum: 100 };
 /** A delay of up to ten minutes. */
 const delayMs: Schema = { type: 'number', minimum: 0, maximum: 600_000 };
-/**
- * The schema of a period, or of the upper bound of a random delay, in ms. The value must be
- * positive, so that time advances.
- */
+/** A period, or a random delay's upper bound. It must be positive, so that time advances. */
 const positiveMs: Schema = { ...delayMs, minimum: 1 };
-/**
- * The schema of a wall-clock shift, in ms: at most ten years either way from the simulation's start
- * in 2020.
- */
+/** A wall-clock shift: at most ten years either way from the simulation's start in 2020. */
 const clockJumpMs: Schema = {
   type: 'integer',
   minimum: -315_360_000_000,

@@ -35,10 +35,7 @@ export function parseHistory(text: string, model: HistoryModel, source: string):
   });
 }
 
-/**
- * Formats a run's history as a history file for the model `sum`. The run must have used the
- * running-sum state machine.
- */
+/** Formats the history of a run of the running sum as a file for the model `sum`. */
 export function sumHistoryText(history: readonly RunOperation[]): string {
   const lines = history.map(({ client, kind, input, output, called, returned, outcome }) => {
     const sumInput: SumInput =

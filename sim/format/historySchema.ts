@@ -1,7 +1,4 @@
-/**
- * Defines the schema of one line of a history file, for each model. Some rules appear here only as
- * description text; `historyFormat.ts` enforces those.
- */
+/** Each model's schema of a history line. `historyFormat.ts` enforces the rules in prose. */
 import type { Schema } from './schema.js';
 
 /** The models that a history file can be checked against. */

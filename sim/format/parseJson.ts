@@ -7,10 +7,7 @@ import { findSyntaxError } from './syntaxError.js';
 /** The maximum length of an error message. Longer ones are truncated. */
 const messageLengthMax = 900;
 
-/**
- * The error for an invalid input file. Its message gives the location, and the actual and expected
- * values.
- */
+/** An invalid input file. The message gives the location and the actual and expected values. */
 export class BadInput extends Error {
   constructor(message: string) {
     super(oneLine(message, messageLengthMax));

@@ -40,10 +40,7 @@ const settings = Object.fromEntries(
   ]),
 );
 
-/**
- * The schemas of the client settings. Each setting must be at least 1, because with 0 the client
- * would reject every request.
- */
+/** Each client setting must be at least 1, since with 0 the client rejects every request. */
 const clientSettings = Object.fromEntries(
   Object.entries(simulatedClientSettings).map(([name, value]): [string, Schema] => [
     name,

@@ -1,7 +1,4 @@
-/**
- * A validator for the subset of JSON Schema that the simulator's files use. Files are validated
- * with the same schemas that are published.
- */
+/** Validates the simulator's files against the published schemas, a subset of JSON Schema. */
 
 type Primitive = string | number | boolean;
 
@@ -27,10 +24,7 @@ export interface Schema {
   readonly maximum?: number;
   readonly enum?: readonly Primitive[];
   readonly const?: Primitive;
-  /**
-   * A discriminated union of objects. The tag is the first property that is `const` in every
-   * alternative.
-   */
+  /** A union of objects, tagged by the first property that is `const` in all of them. */
   readonly oneOf?: readonly Schema[];
   /** A union without a tag. The value must match at least one alternative. */
   readonly anyOf?: readonly Schema[];
@@ -39,10 +33,7 @@ export interface Schema {
 /** A validation error and its location. */
 export interface ValidationError {
   readonly path: readonly (string | number)[];
-  /**
-   * States what the value is and what was expected, as in `is 140, and has to be a number up to
-   * 100`.
-   */
+  /** The actual and the expected value, as in `is 140, and has to be a number up to 100`. */
   readonly message: string;
 }
 

@@ -1,7 +1,4 @@
-/**
- * The clients of a multi-group run. Each has a production shard router, whose routing table may
- * become stale.
- */
+/** The clients of a multi-group run. Each has a production router with its own routing table. */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
@@ -35,10 +32,7 @@ export interface GroupClientOptions {
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
 
-/**
- * Sends requests to several groups, on behalf of a user or a server. It uses one production session
- * client for each group.
- */
+/** Sends a user's or a server's requests, through one production session client per group. */
 export class GroupClient {
   readonly #options: GroupClientOptions;
   readonly #sessions = new Map<string, SessionClient>();
@@ -47,10 +41,7 @@ export class GroupClient {
     this.#options = options;
   }
 
-  /**
-   * Sends one request, and returns a function that aborts it. If the state machine throws, the
-   * error is passed to `done` like any other outcome.
-   */
+  /** Sends a request, and returns an abort function. `done` also gets the machine's errors. */
   send(group: string, kind: 'command' | 'query', request: unknown, done: OutcomeCallback) {
     const session = this.#sessions.get(group) ?? this.#createSession(group);
     this.#sessions.set(group, session);
@@ -81,15 +72,9 @@ export class GroupClient {
 
 /** Routing rules: how clients find the group that serves a request. */
 export interface Directions {
-  /**
-   * Returns the data partition that a command or query accesses. Each partition belongs to one
-   * group.
-   */
+  /** Returns the partition that a request accesses. Each partition belongs to one group. */
   partOf(request: unknown): number | string;
-  /**
-   * Interprets a redirect. Returns the group to try next, an empty string to retry the same group,
-   * or undefined if the outcome is not a redirect.
-   */
+  /** Returns the group to try next, '' for the same group, or undefined if not a redirect. */
   whereInstead(outcome: CallOutcome): string | undefined;
 }
 

@@ -1,7 +1,4 @@
-/**
- * Simulates the links from each group's servers to the other groups, and network partitions between
- * groups.
- */
+/** Simulates the links between groups, and network partitions between them. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -19,10 +16,7 @@ import { SyncPromise } from './syncPromise.js';
  */
 const clientNumberBase = 1_024;
 
-/**
- * The timeout of requests between groups, in virtual ms. It is short, so that even brief outages
- * trigger it.
- */
+/** The timeout of requests between groups. It is short, so that brief outages trigger it. */
 const timeoutMs = 250;
 
 export class GroupLinks {

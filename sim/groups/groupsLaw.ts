@@ -26,15 +26,9 @@ export interface GroupsWatch {
   groupLost?(loss: GroupLoss): void;
   /** The faults have ended, except those that last forever, and every group could heal. */
   faultsEnded?(): void;
-  /**
-   * Whether the checker is still waiting for work to finish. The fault-free final phase of the run
-   * waits while this is true.
-   */
+  /** Whether the checker still waits for work, which prolongs the fault-free final phase. */
   isWaiting?(): boolean;
-  /**
-   * Checks liveness. Called once the faults have ended, every group has a quorum, and pending work
-   * has had time to finish.
-   */
+  /** Checks liveness after the faults, once every group has had a quorum for long enough. */
   allLeftAlone?(): string | undefined;
   /** Called at the end of a run without violations, with the history of all client operations. */
   ended?(history: readonly Operation[]): string | undefined;

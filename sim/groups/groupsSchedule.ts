@@ -25,10 +25,7 @@ export interface GroupLoss {
   readonly survivor?: number;
 }
 
-/**
- * A client request. By default it follows redirects. If `group` is set, the request goes to that
- * group only.
- */
+/** A client request. It follows redirects, unless `group` names its only destination. */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
   /** For a client with a socket: how long it reads no reply after this request, in ms. */

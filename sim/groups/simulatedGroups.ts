@@ -140,9 +140,7 @@ export class SimulatedGroups<C = any, R = any> {
     return this.#clock;
   }
 
-  /**
-   * Returns a group's simulation, to inspect it or inject faults. Do not advance time through it.
-   */
+  /** Returns a group's simulation, to inspect it or inject faults, but not to advance time. */
   group(name: string): Simulation<C, R> {
     const group = this.#groups.get(name);
     if (group === undefined) throw new RangeError(`${name}: there is no such group`);
@@ -193,10 +191,7 @@ export class SimulatedGroups<C = any, R = any> {
     });
   }
 
-  /**
-   * Runs until the end of the schedule, or the first violation. In a run with a workload, an
-   * exception is a violation.
-   */
+  /** Runs to the end or the first violation. With a workload, an exception is a violation. */
   finish(): void {
     withSeedSalt(this.#seedSalt, () => this.#reportingExceptions(() => this.#finish()));
   }
@@ -404,10 +399,7 @@ function unless(isWaived: () => boolean, law: Law): Law {
   return { ...law, watch: () => new Proxy(law.watch(), { get }) };
 }
 
-/**
- * Returns an invariant that never fails. It only calls `onRecovered` if the group made progress
- * after the faults ended.
- */
+/** Returns a pseudo-invariant that calls `onRecovered` on progress after the faults. */
 function recoveryObserverOf(onRecovered: () => void): Law {
   const leftAlone = (tookMs: number | undefined) => {
     if (tookMs !== undefined) onRecovered();

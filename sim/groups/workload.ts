@@ -15,10 +15,7 @@ export interface Workload<C = any> {
   readonly laws: readonly GroupsLaw[];
   /** Issues a request of the schedule. */
   request(item: GroupLoadItem<C>): void;
-  /**
-   * Starts the program of a process, which creates the servers. Required if, and only if, the run
-   * has no `stateMachine`.
-   */
+  /** Starts a process's program, which creates the servers. It replaces `stateMachine`. */
   launch?(process: SiteProcess): void;
 }
 

@@ -1,7 +1,4 @@
-/**
- * Generates concurrent key-value histories for testing linearizability checkers. Each operation
- * takes effect at a random time between its call and its return.
- */
+/** Generates linearizable concurrent key-value histories, for testing checkers. */
 import { draw } from '../random.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';

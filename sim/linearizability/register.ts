@@ -54,10 +54,7 @@ function requiredState(input: RegisterInput, output: RegisterOutput): RegisterVa
   return input.type === 'cas' && output === true ? input.expected : undefined;
 }
 
-/**
- * Whether an operation could have observed a write of `value`. That is so if the operation read or
- * expected the value, or if it is a failed compare-and-set.
- */
+/** Whether the operation read or expected `value`, or is a failed compare-and-set. */
 function isObservedBy(
   value: RegisterValue,
   { input, output }: Operation<RegisterInput, RegisterOutput>,

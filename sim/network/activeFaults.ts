@@ -4,10 +4,7 @@
 export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
-  /**
-   * The number of the directed link from sender to receiver. The message's random draws are keyed
-   * by this number and by the message's sequence number on the link.
-   */
+  /** The directed link. It and the message's sequence number key the random draws. */
   readonly link: number;
   readonly number: number;
   /** The message type, such as `AppendEntriesRequest`. */
@@ -17,10 +14,7 @@ export interface OutgoingMessage {
   /** Added latency, in ms. */
   extraMs: number;
   readonly copies: Duplicate[];
-  /**
-   * Callbacks that run when the message is delivered. Each callback reports that a fault had an
-   * effect by delaying the message.
-   */
+  /** Run on delivery. Each reports that a fault had an effect by delaying the message. */
   readonly tellOnArrival: (() => void)[];
 }
 
@@ -31,10 +25,7 @@ export interface Duplicate {
   readonly arrived: () => void;
 }
 
-/**
- * A message on a TCP-like connection. Faults can delay the message or break the connection, but
- * cannot drop the message alone.
- */
+/** A message on a TCP-like connection. Faults can delay it or break the connection only. */
 export interface ConnectionMessage {
   readonly from: number;
   readonly to: number;
@@ -53,10 +44,7 @@ export interface NetworkFault {
   readonly holds?: (from: number, to: number, resume: () => void) => boolean;
   /** Applies the fault to a message. Returns true if it dropped or delayed the message. */
   readonly touches?: (message: OutgoingMessage) => boolean;
-  /**
-   * Applies the fault to a message on a TCP-like connection. Returns true if it delayed the message
-   * or broke the connection.
-   */
+  /** Applies the fault on a connection. Returns whether it caused a delay or a break. */
   readonly strains?: (message: ConnectionMessage) => boolean;
   /** Called when the fault has an effect. */
   readonly mattered: () => void;
@@ -93,10 +81,7 @@ export class ActiveFaults {
     return false;
   }
 
-  /**
-   * Whether a fault holds back a message that arrives on this link. If so, the fault calls `resume`
-   * later.
-   */
+  /** Whether a fault holds back a message on this link. If so, it calls `resume` later. */
   holds(from: number, to: number, resume: () => void): boolean {
     for (const { holds, mattered } of this.#faults) {
       if (holds?.(from, to, resume) !== true) continue;

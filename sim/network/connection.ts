@@ -48,10 +48,7 @@ export interface SimulatedConnectionOptions {
   readonly key: readonly [link: number, count: number];
   readonly from: ConnectionEnd;
   readonly to: ConnectionEnd;
-  /**
-   * The numbers of the servers at the two ends. A fault that cuts the link between these servers
-   * also cuts the connection.
-   */
+  /** The servers at the two ends. A fault that cuts their link also cuts the connection. */
   readonly between: readonly [from: number, to: number];
   /** The term of the leader that the requests are meant for; 0 for any leader. */
   readonly term: number;
@@ -80,10 +77,7 @@ export class SimulatedConnection implements ForwardStream {
   readonly #responses: ConnectionDirection;
   #messageCount = 0;
   #isBroken: boolean;
-  /**
-   * Whether the side that opened the connection has closed it. Requests that were already sent
-   * still arrive.
-   */
+  /** Whether the opening side has closed the connection. Requests in flight still arrive. */
   #isClosed = false;
 
   constructor(options: SimulatedConnectionOptions) {
@@ -128,10 +122,7 @@ export class SimulatedConnection implements ForwardStream {
     this.#pendingRequests.settleAll(transportResponses.streamEnded);
   }
 
-  /**
-   * Breaks the connection. Notifies the side that opened the connection, if that side is still
-   * running.
-   */
+  /** Breaks the connection, and notifies the opening side if it is still running. */
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
@@ -159,10 +150,7 @@ export class SimulatedConnection implements ForwardStream {
     clock.schedule(direction.lastArrivalMs - clock.nowMs, () => this.#deliverNext(direction));
   }
 
-  /**
-   * Delivers the next queued message. While a fault cuts the link, retries for up to `cutTimeoutMs`
-   * and then breaks the connection.
-   */
+  /** Delivers the next message. A link that stays cut for `cutTimeoutMs` breaks instead. */
   #deliverNext(direction: ConnectionDirection): void {
     if (this.#isBroken) return;
     const { clock, activeFaults } = this.#options;

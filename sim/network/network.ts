@@ -1,7 +1,4 @@
-/**
- * The simulated network. Every message is encoded and decoded with the production codec. Without
- * faults, a message takes 1 to 2 ms and may overtake others.
- */
+/** The simulated network, with the production codec. A message takes 1 to 2 ms without faults. */
 
 import { Subject } from '../../actors/observing/rxjsImports.js';
 import type {
@@ -32,10 +29,7 @@ export interface HandshakesOptions {
 
 /** Simulates the transport handshake, which admits or rejects peers and notifies removed ones. */
 export class Handshakes {
-  /**
-   * Whether each server learns its peers' store ids from handshakes, and persists them. If false,
-   * all servers share one table of store ids.
-   */
+  /** Whether servers learn and persist their peers' store ids. If not, they share a table. */
   areTold = false;
   readonly #options: HandshakesOptions;
   readonly #stores: StoreIds = new Map();
@@ -44,10 +38,7 @@ export class Handshakes {
     this.#options = options;
   }
 
-  /**
-   * Performs a handshake between server `from`, which has just opened its transport, and every
-   * reachable peer.
-   */
+  /** Performs a handshake between the newly opened server `from` and every reachable peer. */
   dialAll(from: number): void {
     if (!this.areTold) return;
     const { clock, activeFaults, ids, endpoints } = this.#options;
@@ -73,20 +64,14 @@ export class Handshakes {
     });
   }
 
-  /**
-   * Whether server `from` accepts the current store id of server `to`. Also true if `to` has not
-   * opened its transport yet.
-   */
+  /** Whether `from` accepts the store id of `to`, or `to` has not opened its transport. */
   accepts(from: number, to: number): boolean {
     const { ids, endpoints } = this.#options;
     const remote = endpoints[to]?.hands;
     return remote === undefined || endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId);
   }
 
-  /**
-   * Whether server `to` admits server `from` with this store id. If server `from` has been removed
-   * from the cluster, this method sends it a removal notice.
-   */
+  /** Whether `to` admits `from` with this store id. A removed server is sent a notice. */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const verifier = endpoints[to]!.hands!;
@@ -96,10 +81,7 @@ export class Handshakes {
     return isAccepted;
   }
 
-  /**
-   * Performs one handshake between servers `from` and `to`. Server `to` is about to be added to the
-   * cluster.
-   */
+  /** Performs one handshake between `from` and `to`, which is about to be added. */
   meet(from: number, to: number, done: (error?: Error, newcomer?: Newcomer) => void): void {
     const { clock, activeFaults, endpoints } = this.#options;
     const local = endpoints[from]!;
@@ -273,10 +255,7 @@ export class Network {
     return this.#openConnection(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
-  /**
-   * Calls `listener` once, the next time that a matching message is sent. It does not matter
-   * whether the message arrives.
-   */
+  /** Calls `listener` the next time that a matching message is sent, even if it is lost. */
   onceSent(matches: (message: Message) => boolean, listener: (from: number) => void): void {
     this.#sendListeners.push({ matches, listener });
   }

@@ -1,5 +1,2 @@
-/**
- * How many times, by default, a failing run is forked at each point in time. Each fork ("future")
- * continues with different random numbers.
- */
+/** The default number of forks ("futures") of a failing run at each point in time. */
 export const failureFutures = 5;

@@ -10,15 +10,9 @@ import { toSvg } from './toSvg.js';
 export interface ReportOptions {
   /** The replay command to show on the page. */
   readonly command?: string | undefined;
-  /**
-   * The results of forking the run at many points in time. They show when the failure became
-   * inevitable.
-   */
+  /** The results of forking the run, which show when the failure became inevitable. */
   readonly futures?: Futures | undefined;
-  /**
-   * Whether the run used the default state machine, a running sum. Only then is a history file
-   * written.
-   */
+  /** Whether the run used the default running sum. Only then is a history file written. */
   readonly isSum: boolean;
 }
 

@@ -93,10 +93,7 @@ function filmOf(
   return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 
-/**
- * Returns a pseudo-invariant that never fails. It only records the server's state after each step
- * in `frames`.
- */
+/** Returns a pseudo-invariant that records the server's state after each step in `frames`. */
 function frameRecorder(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
   const recordFrame: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
     const changes = stateChanges(before?.context, after.context);

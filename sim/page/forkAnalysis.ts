@@ -21,18 +21,13 @@ export interface Futures {
 export interface FuturesOptions {
   /** The number of forks at each point in time. */
   readonly of: number;
-  /**
-   * The number of points in time at which the run is forked. They are evenly spaced. Default 60.
-   */
+  /** The number of evenly spaced points in time at which the run is forked. Default 60. */
   readonly moments?: number;
   /** The virtual time at which the original run ended, in ms. */
   readonly until: number;
 }
 
-/**
- * Runs the forks, each by replaying the run from its start. Yields the results so far whenever all
- * forks of one point in time have finished.
- */
+/** Replays each fork from the start. Yields the results so far after each point in time. */
 export function futuresOf<C, R>(
   options: SimulationOptions<C, R>,
   futuresOptions: FuturesOptions,

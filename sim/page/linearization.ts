@@ -8,19 +8,13 @@ export interface Linearization {
   readonly verdict: 'linearizable' | 'violated' | 'undecided';
   /** The linearization point of each operation, in virtual ms, by index in the history. */
   readonly moments: ReadonlyMap<number, number>;
-  /**
-   * The history indexes of the operations whose results are impossible after the longest valid
-   * order.
-   */
+  /** The history indexes of the operations that cannot follow the longest valid order. */
   readonly stuckAt: readonly number[];
   /** Explains a violation in one line. */
   readonly explanation?: string;
 }
 
-/**
- * The maximum number of configurations that the checker may visit. It is low, so that generating a
- * page takes about a second.
- */
+/** The checker's limit is low, so that generating a page takes about a second. */
 const statesMax = 100_000;
 
 /** Checks a history, and returns the linearization points of the longest valid order. */

@@ -99,10 +99,7 @@ export interface PageEvent {
   readonly summary?: string;
   /** Whether the event is a milestone: leadership was won or lost, or a fault started or healed. */
   readonly isMilestone?: true;
-  /**
-   * The server's role after a step. The fields from `role` to `guards` are set only for events of
-   * type `step`.
-   */
+  /** The role after a step. Only `step` events have the fields from `role` to `guards`. */
   readonly role?: string;
   readonly state?: string;
   readonly term?: number;
@@ -180,10 +177,7 @@ export interface RoleSpan {
   readonly term: number;
 }
 
-/**
- * The last index and the commit index of a server's log. They hold from the time `at` until the
- * next `LogPoint`.
- */
+/** A log's last index and commit index, from the time `at` until the next `LogPoint`. */
 export interface LogPoint {
   readonly at: number;
   readonly lastIndex: number;
@@ -193,9 +187,7 @@ export interface LogPoint {
 /** The lane of one server, which shows its roles and the growth of its log over time. */
 export interface Lane {
   readonly id: ServerId;
-  /**
-   * The server's roles over time, in order. A gap between two spans means that the server was down.
-   */
+  /** The server's roles in order of time. A gap means that the server was down. */
   readonly spans: readonly RoleSpan[];
   readonly log: readonly LogPoint[];
 }
@@ -263,10 +255,7 @@ function arrowsOf(servers: readonly ServerId[], trace: readonly TraceEvent[]): A
   });
 }
 
-/**
- * Returns the time at which a message was sent, which is the time of the event `cause`. Returns
- * undefined if that event is not a step of the sender.
- */
+/** Returns the time of the event `cause`, if that event is a step of the message's sender. */
 function sentMs(trace: readonly TraceEvent[], cause: number, sender: ServerId): number | undefined {
   const step = trace[cause - 1];
   return step?.type === 'step' && step.server === sender ? step.at : undefined;
@@ -362,10 +351,7 @@ function barsOf({ run: { history }, linearization }: Film): OperationBar[] {
   });
 }
 
-/**
- * Assigns each operation the first free display row among those of its client. The clients' rows
- * are ordered by client number.
- */
+/** Assigns each operation its client's first free row. Clients are ordered by number. */
 function rowsOf(history: readonly Operation[]): number[] {
   const rowEndsByClient = new Map<number, number[]>();
   const rowWithinClient = history.map(({ client, called, returned = Number.POSITIVE_INFINITY }) => {

@@ -1,7 +1,4 @@
-/**
- * Draws the parts of a run's SVG diagram: the time axis, heading, messages, lanes, faults and
- * client operations. Also places their labels.
- */
+/** Draws and labels the parts of a run's SVG: axis, messages, lanes, faults and operations. */
 
 import { maxOf } from '../../machines/arrays.js';
 import type { Arrow, Lane, OperationBar, PageRun, RoleSpan } from './runViewModel.js';
@@ -79,17 +76,11 @@ export interface LabelBox {
   readonly bottom: number;
 }
 
-/**
- * `shiftMaxPx` is how far a label may be moved to avoid lines. `clearancePx` is the gap that it
- * must keep from a line.
- */
+/** How far a label may shift to avoid lines, and the gap that it must keep from them. */
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
-/**
- * Returns the nearest x to the right at which no line crosses the label. If that x is more than
- * `shiftMaxPx` away, returns the label's preferred x instead.
- */
+/** Returns the nearest free x within `shiftMaxPx` to the right, or else the preferred x. */
 export function freeLabelX(
   lines: readonly LineSegment[],
   { x, width, top, bottom }: LabelBox,
@@ -124,10 +115,7 @@ export interface HeadlineBounds {
 }
 
 const lineHeight = 18;
-/**
- * The maximum number of lines for a violation's detail. The detail may contain user values of any
- * length.
- */
+/** Limits a violation's detail, which may contain user values of any length. */
 const detailLinesMax = 2;
 
 /** Summarizes the result of a run. */
@@ -277,10 +265,7 @@ export interface LaneLayout {
   readonly laneHeight: number;
 }
 
-/**
- * `logTop` is how far below the middle of its lane a server's log is drawn, and `logHeight` is the
- * height of that drawing. Both are in px.
- */
+/** The offset of a server's log below the middle of its lane, and its height, in px. */
 const logTop = 10;
 const logHeight = 14;
 /** The height of a row of fault labels above the lanes, in px. */
@@ -307,10 +292,7 @@ export function laneShapes(run: PageRun, scale: Scale, layout: LaneLayout): stri
   });
 }
 
-/**
- * Draws the marks that highlight log entries, each under its server's log. Their labels avoid the
- * message arrows where possible.
- */
+/** Draws the marks under highlighted log entries. Their labels avoid the message arrows. */
 export function markShapes(
   run: PageRun,
   marks: readonly { server: string; from: number; to: number; said: string }[],
@@ -338,10 +320,7 @@ function spanShape({ from, to, role }: RoleSpan, scale: Scale, y: number): strin
   return [`<path class="role ${role}" d="M${x1} ${y}H${Math.max(x2, x1 + 1)}"/>`];
 }
 
-/**
- * Draws a "term N" label above the point where each term starts in a lane, avoiding the message
- * arrows.
- */
+/** Draws "term N" above the start of each term in a lane, avoiding the message arrows. */
 export function termShapes(
   run: PageRun,
   scale: Scale,

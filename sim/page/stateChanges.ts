@@ -53,10 +53,7 @@ export function stateChanges(
   return changes;
 }
 
-/**
- * Formats one field of the server's context for display. Returns texts by label, since a field may
- * be shown as several rows.
- */
+/** Formats a field of the server's context as one or more rows of text, by label. */
 function fieldTextsOf(name: keyof ServerContext, context: ServerContext): FieldTexts {
   switch (name) {
     case 'log': {

@@ -40,10 +40,7 @@ function escapeForScript(json: string): string {
   return json.replaceAll('<', '\\u003c');
 }
 
-/**
- * Returns the CSS of the light and the dark theme. The system's colour scheme selects one, unless
- * the user overrides it with the theme button.
- */
+/** Returns the CSS of both themes. The system selects one, unless the theme button is used. */
 function themeStyles(): string {
   const [lightProperties, darkProperties] = [
     customProperties(lightPalette),

@@ -1,7 +1,4 @@
-/**
- * Renders a run as a compact SVG diagram: server lanes, significant messages, faults and client
- * operations. The colours follow the viewer's light or dark scheme.
- */
+/** Renders a run as a compact SVG, in the viewer's light or dark colour scheme. */
 import type { ServerId } from '../../machines/entry.js';
 import type { Film } from './film.js';
 import { type PageRun, pageRun } from './runViewModel.js';
@@ -54,10 +51,7 @@ const laneHeight = 76;
 const barHeight = 17;
 const lineHeight = 18;
 const axisHeight = 34;
-/**
- * The maximum number of events that the diagram of a failing run shows by default. Earlier events
- * are cut off.
- */
+/** By default, the diagram of a failing run shows only this many of its last events. */
 const eventsMax = 600;
 
 /**

@@ -51,10 +51,7 @@ export class LocalTime {
     return this.#addJump({ amount: () => (isAhead() ? ms : 0), mattered });
   }
 
-  /**
-   * Speeds the clock up by `percent`, or slows it down if `percent` is negative. Returns a function
-   * that ends the drift.
-   */
+  /** Changes the clock's rate by `percent`. Returns a function that ends the drift. */
   drift(percent: number, mattered: () => void): () => void {
     const drift = { amount: () => percent, mattered };
     this.#drifts.add(drift);
@@ -65,10 +62,7 @@ export class LocalTime {
     };
   }
 
-  /**
-   * Converts a duration on the local clock to virtual ms. Rounds up to 1/1,024 ms, so that even
-   * tiny timers advance time.
-   */
+  /** Converts local to virtual ms. Rounds up to 1/1,024 ms, so that time always advances. */
   toVirtualMs(ms: number): number {
     for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;
@@ -96,10 +90,7 @@ export interface ClockedProcess {
   readonly turnMs?: number | undefined;
 }
 
-/**
- * Returns the `Clock` of one process. It reads the host's local time, and its timers stop firing
- * when the process dies.
- */
+/** Returns a process's `Clock`: the host's local time, and timers that die with the process. */
 export function processClock(
   clock: VirtualClock,
   time: LocalTime,

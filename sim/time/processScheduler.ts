@@ -30,10 +30,7 @@ export class ProcessScheduler {
   #queues: Record<TaskKind, QueuedTask[]> = emptyQueues();
   /** The time at which the most recently delayed task runs. Later tasks must not run before it. */
   #delayedUntilMs = 0;
-  /**
-   * The number of times that the host's process has died. It keeps a new process from running the
-   * tasks of a dead process.
-   */
+  /** Counts process deaths, so that a new process does not run the tasks of a dead one. */
   #incarnation = 0;
 
   constructor(clock: VirtualClock) {

@@ -5,19 +5,13 @@ export interface ScheduledEvent {
   readonly at: number;
   /** Sequence number. Events with the same due time run in FIFO order. */
   readonly number: number;
-  /**
-   * The number of the trace event that caused this event. It is copied from the clock's `origin`
-   * when this event is scheduled.
-   */
+  /** The trace event that caused this event: the clock's `origin` when it was scheduled. */
   readonly origin: number;
   run: (() => void) | undefined;
 }
 
 export class VirtualClock {
-  /**
-   * The number of the trace event that caused the work that is running now. Scheduling an event
-   * saves this value, and running the event restores it.
-   */
+  /** The trace event that caused the current work. Each scheduled event inherits it. */
   origin = 0;
   #nowMs = 0;
   #scheduledCount = 0;

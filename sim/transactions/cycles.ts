@@ -6,16 +6,10 @@ export interface CycleStep {
   readonly edge: number;
 }
 
-/**
- * The maximum number of edges that the search may visit. The limit is checked only between rounds
- * of iterative deepening.
- */
+/** The limit on visited edges, checked only between rounds of iterative deepening. */
 const edgeVisitsMax = 20_000_000;
 
-/**
- * Maps each node to its strongly connected component, or to -1 if the node is on no cycle. Uses an
- * iterative version of Tarjan's algorithm.
- */
+/** Maps nodes to strongly connected components (iterative Tarjan); -1 if on no cycle. */
 export function findComponents(graph: Graph, kinds: number): Int32Array {
   const component = new Int32Array(graph.nodes).fill(-1);
   const search = new TarjanSearch(graph, kinds);
@@ -30,10 +24,7 @@ export function findComponents(graph: Graph, kinds: number): Int32Array {
 class TarjanSearch {
   readonly #graph: Graph;
   readonly #kinds: number;
-  /**
-   * `#discoveryOrder` holds the order in which each node was discovered, from 1. `#lowlinks` holds
-   * each node's lowlink, as in Tarjan's algorithm.
-   */
+  /** Each node's discovery order, from 1, and its lowlink, as in Tarjan's algorithm. */
   readonly #discoveryOrder: Int32Array;
   readonly #lowlinks: Int32Array;
   readonly #nextEdge: Int32Array;
@@ -98,10 +89,7 @@ class TarjanSearch {
   }
 }
 
-/**
- * Whether an edge has one of the kinds in the bit mask `kinds`. Edges that leave a key's auxiliary
- * node (see `graph.ts`) match every kind.
- */
+/** Whether an edge matches the mask `kinds`. Edges from a key's auxiliary node always do. */
 function hasKind({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
   const kind = kindOf[edge]!;
   if (isAuxiliaryEdge(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;
@@ -147,10 +135,7 @@ class PathSearch {
   readonly #graph: Graph;
   readonly #component: Int32Array;
   readonly #kinds: number;
-  /**
-   * For each node, the number of the last search that reached it. `#incomingEdges` and
-   * `#predecessors` record how that search got there.
-   */
+  /** For each node, the last search that reached it, and by which edge and predecessor. */
   readonly #reachedIn: Int32Array;
   readonly #incomingEdges: Int32Array;
   readonly #predecessors: Int32Array;
@@ -165,10 +150,7 @@ class PathSearch {
     this.#predecessors = new Int32Array(graph.nodes);
   }
 
-  /**
-   * Returns the shortest path from `start` to `goal`, undefined if there is none, or `'cut'` if the
-   * search stopped at `depthMax`.
-   */
+  /** Returns the shortest path to `goal`, if any, or `'cut'` if it stopped at `depthMax`. */
   shortestPath(
     start: number,
     goal: number,

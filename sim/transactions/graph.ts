@@ -25,10 +25,7 @@ export const edgeKind: Readonly<Record<DependencyKind, number>> = {
   'not seen': 4,
   time: 8,
 };
-/**
- * A flag in an edge's kind that marks the edge as leaving an auxiliary node. An auxiliary node does
- * not stand for a transaction.
- */
+/** Flags an edge that leaves an auxiliary node, which stands for no transaction. */
 const auxiliaryEdge = 16;
 
 export interface Graph {
@@ -81,10 +78,7 @@ export function graphOf(
   };
 }
 
-/**
- * Adds the dependencies on one key. `end` is the auxiliary node that follows the key's last
- * observed version.
- */
+/** Adds one key's dependencies. `end` is the auxiliary node after its last observed version. */
 function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end: number): void {
   const { writers, readers, unseen } = versions;
   for (const [index, writer] of writers.entries()) {
@@ -111,10 +105,7 @@ function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end:
   }
 }
 
-/**
- * Adds the edges that order transactions in real time. New auxiliary nodes are numbered from
- * `firstNewNode`. Returns the new node count.
- */
+/** Adds real-time edges, with auxiliary nodes from `firstNewNode`. Returns the node count. */
 function addRealTimeEdges(
   edges: Edges,
   history: readonly Transaction[],
@@ -189,10 +180,7 @@ export function versionsOf(
   history: readonly Transaction[],
 ): ReadonlyMap<string, KeyVersions> | BadRead {
   const keys = new Map<string, KeyAccesses>();
-  /**
-   * The last value that each transaction appended to each key. Recorded only if the transaction
-   * appended to that key more than once.
-   */
+  /** A transaction's last append to a key, recorded only if it appended more than once. */
   const lastValueByWriter = new Map<string, ListValue>();
   for (const [transaction, operation] of history.entries()) {
     const accesses = accessesOf(operation);

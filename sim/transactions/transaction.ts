@@ -1,7 +1,4 @@
-/**
- * Transactions that append to lists and read them, as their clients saw them. A read returns a
- * whole list, so it reveals all earlier appends in order.
- */
+/** List-append transactions as clients saw them. A read reveals all earlier appends in order. */
 import { isDone, type Operation } from '../linearizability/operation.js';
 
 export type ListStep =
@@ -23,10 +20,7 @@ export type Transaction = Operation<TransactionInput, TransactionOutput>;
 /** A transaction's externally visible accesses to one key. */
 export interface KeyAccess {
   readonly key: string;
-  /**
-   * The values that the transaction read, without its own appends. Undefined if it did not read the
-   * key.
-   */
+  /** The values read, without the transaction's own appends. Undefined if it did not read. */
   readonly seen: readonly ListValue[] | undefined;
   readonly appended: readonly ListValue[];
 }

@@ -74,9 +74,7 @@ export function shardableContract<C, Q>(runner: Runner, test: ShardableUnderTest
   registerTests(runner, subject, { 'a shardable state machine': tests });
 }
 
-/**
- * Returns the shard numbers that the tests use: the machine's first two shards and its last one.
- */
+/** Returns the shards that the tests use: the machine's first two and its last. */
 function sampleShards({ shardCount }: ShardableMachine): readonly number[] {
   check(shardCount >= 3, 'there are at least three shards');
   return [0, 1, shardCount - 1];

@@ -1,7 +1,4 @@
-/**
- * Defines the fixture that the transport contract tests run on: a pair of transports. Its helpers
- * open the pair, exchange messages and wait for conditions.
- */
+/** The fixture of the transport contract: a pair of transports, with helpers to drive them. */
 import type {
   ForwardRequest,
   Transport,

@@ -83,10 +83,7 @@ export function addAppenders(workers: Workers, cluster: NamedCluster, seed: numb
   return `${redisWorkerCount} connections of ioredis and ${clerkWorkerCount} clerks append`;
 }
 
-/**
- * Starts as many workers for etcd as `addAppenders` does for raftchart, with the same response
- * timeouts as the ioredis workers. Returns a description of them.
- */
+/** Starts etcd workers that match those of `addAppenders`, and returns their description. */
 export function addEtcdAppenders(workers: Workers, cluster: ProcessCluster, seed: number): string {
   const count = redisWorkerCount + clerkWorkerCount;
   for (let worker = 0; worker < count; worker++) {

@@ -134,10 +134,7 @@ export function bigValue(key: string, writeNumber: number): string {
   return `${key}.${writeNumber};`.padEnd(bigValueBytes, 'x');
 }
 
-/**
- * Checks that each key holds the value of its last acknowledged write, or of a write with unknown
- * outcome. Also checks that at least one write was acknowledged.
- */
+/** Checks that each key holds its last acknowledged write, or one with an unknown outcome. */
 export function verifyBigKeys(
   bigKeys: readonly BigKey[],
   values: ReadonlyMap<string, string>,

@@ -123,10 +123,7 @@ export class ChangingCluster extends ProcessCluster {
     return spawnRaftchart(args, join(this.#folder, `${id}.log`));
   }
 
-  /**
-   * Waits until a joining server listens. A joining server exits if every member that it could
-   * reach has been killed. This method then restarts the joining server.
-   */
+  /** Waits until a joining server listens. Restarts it if it exits for lack of members. */
   async #waitUntilListening(server: ServerIndex): Promise<void> {
     await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {
       if (this.processOf(server)?.isRunning === false) this.start(server);

@@ -1,7 +1,4 @@
-/**
- * Kill test scenario that changes the membership repeatedly under load. At first all servers stay
- * up; later, random servers are killed during the changes.
- */
+/** Kill test that changes the membership under load, first without kills and then with them. */
 import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { serverIndexOf, withCluster } from '../../harness/processCluster.js';
@@ -27,10 +24,7 @@ import {
   verifyMemberGaps,
 } from './memberRounds.js';
 
-/**
- * Before the first membership change, the processes warm up for `warmUpMs`. Then the longest time
- * without an acknowledgement is measured for `baselineMs`.
- */
+/** The warm-up, and the period that measures the baseline before the first membership change. */
 const warmUpMs = 2_000;
 const baselineMs = 5_000;
 

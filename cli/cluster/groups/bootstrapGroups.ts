@@ -76,10 +76,7 @@ async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
   return survey?.last.index === 1 && survey.currentTerm === 1;
 }
 
-/**
- * Returns the requested number of groups, or by default the number that exist. Throws if fewer are
- * requested than exist.
- */
+/** Returns the requested number of groups, by default the existing. Throws if it is lower. */
 export function resolveGroupCount(
   existingCount: number,
   requestedCount: number | undefined,

@@ -13,10 +13,7 @@ export const groupPortOffset = 10;
 
 const portMax = 65_535;
 
-/**
- * Returns a server's port in group `groupNumber`, given its `port` in the first group. Groups are
- * numbered from 1.
- */
+/** Returns a server's port in group `groupNumber` (from 1), given its port in the first group. */
 export function groupPort(port: number, groupNumber: number): number {
   return port + (groupNumber - 1) * groupPortOffset;
 }

@@ -85,9 +85,7 @@ function colocatedGroups(groups: readonly GroupView[]): readonly (readonly Group
   }, []);
 }
 
-/**
- * Translates the ports in a membership change from those of the first group to those of `group`.
- */
+/** Translates the ports in a membership change from the first group to `group`. */
 export function changeForGroup(group: string | undefined, change: MembersChange): MembersChange {
   const targetGroupNumber = groupNumber(group ?? '');
   const translatePorts = (servers: Readonly<Record<ServerId, string>> | undefined) =>

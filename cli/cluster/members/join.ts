@@ -145,10 +145,7 @@ function openClientPort(options: JoinClusterOptions): TcpClientPort {
   }
 }
 
-/**
- * Retries a request until a server responds, all addresses have failed, or `responseTimeoutMs` has
- * passed.
- */
+/** Retries until a server responds, all addresses fail, or `responseTimeoutMs` passes. */
 function requestWithRetry(
   port: TcpClientPort,
   { join: addresses }: JoinClusterOptions,

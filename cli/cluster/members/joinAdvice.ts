@@ -1,7 +1,4 @@
-/**
- * Builds the commands that `serve --join` tells the operator to run. Each command must work exactly
- * as printed.
- */
+/** Builds the commands that `serve --join` suggests. Each must work exactly as printed. */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -36,10 +33,7 @@ export function validateJoin(report: MembersReport, server: JoiningServer): stri
   );
 }
 
-/**
- * Returns the instructions that tell the operator how to add `server` to the cluster. `report` is
- * the cluster's membership, if it is known.
- */
+/** Returns the instructions for adding `server`. `report` is the membership, if known. */
 export function joinInstructions(
   report: MembersReport | undefined,
   server: JoiningServer,
@@ -67,10 +61,7 @@ function memberCommand(
   return `raftchart member ${change} ${newMember} --connect ${shellWord(redis)}`;
 }
 
-/**
- * Returns the Redis address of the member that sent the report, unless that member is being
- * replaced.
- */
+/** Returns the Redis address of the reporting member, unless it is being replaced. */
 function reportedRedisAddress(
   { members, fronts = {} }: MembersReport,
   replacedId: ServerId | undefined,
@@ -83,10 +74,7 @@ function reportedRedisAddress(
   return addressText({ ...redisAddress, host });
 }
 
-/**
- * Guesses a member's Redis address from its Raft address, assuming the port layout that `start` and
- * the manual use.
- */
+/** Guesses a member's Redis address from its Raft address, by the port layout of `start`. */
 function likelyRedisAddress({ join, address }: JoiningServer): string {
   const contactAddress =
     join.find((other) => !isSameAddress(addressText(other), address)) ?? join[0]!;

@@ -76,19 +76,14 @@ export async function changeMembers(change: MembersChange, options: MemberOption
   }
 }
 
-/**
- * Prints the first group's membership as JSON. If there are several groups, the document also lists
- * each of them by name.
- */
+/** Prints the first group's membership as JSON, with a list of all groups if there are several. */
 function printDocument(views: ReadonlyMap<string | undefined, MembersView>): void {
   const documents = [...views].map(([group, view]) => [group, membersDocument(view)] as const);
   const groups = documents.length === 1 ? {} : { groups: Object.fromEntries(documents) };
   console.log(JSON.stringify({ ...documents[0]![1], ...groups }));
 }
 
-/**
- * Changes the membership of one group. The printed result starts with `groupLabel`, if any.
- */
+/** Changes one group's membership. The printed result starts with `groupLabel`, if any. */
 async function changeGroup(
   change: MembersChange,
   options: MemberOptions,
@@ -110,9 +105,7 @@ async function changeGroup(
 const describeMembers = (view: MembersView): string =>
   `the members are ${targetVoters(view).join(', ')}`;
 
-/**
- * Returns whether the membership reflects `change`, or will once the change in progress completes.
- */
+/** Whether the membership reflects `change`, or will after the change in progress. */
 function reflectsChange(
   view: MembersView,
   { add = {}, remove = [], move = {} }: MembersChange,

@@ -9,10 +9,7 @@ type Addresses = Readonly<Record<ServerId, string>>;
 
 const newServerHelp = 'id and address of a server started with "raftchart serve --join"';
 
-/**
- * Adds the `member` subcommands. `addConnectOptions` is called on each subcommand to add the
- * options for connecting to the cluster.
- */
+/** Adds the `member` subcommands, and calls `addConnectOptions` on each. */
 export function addMemberCommands(
   raftchart: Command,
   actions: Actions,

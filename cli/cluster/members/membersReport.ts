@@ -21,10 +21,7 @@ export function membersTable({ members, leaderId, followers }: MembersView): str
   return textTable([...leftColumns, ...rightColumns], rows);
 }
 
-/**
- * Describes what the membership change is waiting for. Returns undefined if no change is in
- * progress.
- */
+/** Describes what the membership change in progress, if any, is waiting for. */
 export function changeProgressText(view: MembersView): string | undefined {
   if (isSettled(view)) return undefined;
   const { members, wanted, followers } = view;

@@ -42,10 +42,7 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
 /** Counts the followers whose progress a report includes. Only the leader's report includes any. */
 const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
-/**
- * Returns the group name as a command argument, or no argument if `group` is undefined. Servers of
- * earlier releases do not accept a group argument.
- */
+/** Returns the group argument, if any. Servers of earlier releases do not accept one. */
 export const groupArgs = (group: string | undefined): readonly string[] =>
   group === undefined ? [] : [group];
 

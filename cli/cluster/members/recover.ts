@@ -107,10 +107,7 @@ async function lastWrittenMs(folder: string): Promise<number> {
   return maxOf([0, ...(await Promise.all(times))]);
 }
 
-/**
- * An inspected data folder: its path, the Raft state stored in it (`survey`), and its last
- * modification time in ms since the Unix epoch.
- */
+/** An inspected data folder: its path, its Raft state and its modification time. */
 export interface SurveyedFolder {
   readonly folder: string;
   readonly survey: FolderSurvey;

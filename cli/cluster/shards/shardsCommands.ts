@@ -12,10 +12,7 @@ interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
 }
 
-/**
- * Adds the `shards` subcommands. `addConnectOptions` is called on each subcommand to add the
- * options for connecting to the cluster.
- */
+/** Adds the `shards` subcommands, and calls `addConnectOptions` on each. */
 export function addShardsCommands(
   raftchart: Command,
   actions: Actions,

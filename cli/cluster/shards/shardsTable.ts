@@ -12,10 +12,7 @@ import type { Shards } from '../../../services/shardable/shardRanges.js';
 import { countText } from '../../terminal/formatCount.js';
 import { textTable } from '../../terminal/textTable.js';
 
-/**
- * Returns a table with a header and one line per group. Each unreachable group, slot move and
- * blocked transaction adds a further line.
- */
+/** Returns a line for each group, unreachable group, slot move and blocked transaction. */
 export function shardsTable({ groups, bytesPerSecond }: ShardsReport): string[] {
   const rows = groups.map(({ name, leaderId, slots, keys, servers }) => [
     name,

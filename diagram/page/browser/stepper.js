@@ -1,7 +1,4 @@
-/**
- * Steps through a chart as XState would, but without running guards or actions: the reader chooses
- * which guarded transition is taken.
- */
+/** Steps through a chart as XState would, but the reader chooses among guarded transitions. */
 
 /**
  * @typedef {{ event: string, type: string, guard?: string, targets: string[],

@@ -1,7 +1,4 @@
-/**
- * Checks that every request ends as done, not done or unknown once the cluster makes progress. Only
- * a client whose own server is paused may keep waiting.
- */
+/** Checks that every request settles once the cluster progresses, unless its server is paused. */
 import type { Law } from '../../../sim/law.js';
 
 export const everyRequestSettles: Law = {

@@ -58,10 +58,7 @@ export class DurableDisk {
     return index < this.baseIndex || this.termAt(index) === term;
   }
 
-  /**
-   * Splits a write into the parts that become durable one after another: term and vote, the new log
-   * base, then each entry. A crash can occur between any two parts.
-   */
+  /** Splits a write into parts that become durable in turn: term and vote, log base, entries. */
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
     const termAndVote = { ...write, base: undefined, entries: [] };

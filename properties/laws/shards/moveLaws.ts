@@ -18,10 +18,7 @@ export interface ShardView {
   readonly shardCount: number;
   /** Returns the shard status. Repeated calls return the same object until the status changes. */
   statusOf(machine: StateMachine<any, any, any, any>): ShardStatus;
-  /**
-   * Whether the state machine serves `shard` rather than redirecting clients. If absent, the status
-   * is trusted.
-   */
+  /** Whether the machine serves `shard` without a redirect. Default: trust the status. */
   serves?(machine: StateMachine<any, any, any, any>, shard: number): boolean;
 }
 
@@ -68,10 +65,7 @@ export class NewestStates {
   }
 }
 
-/**
- * Returns the invariant that no shard is ever lost, and that no shard is served by two groups at
- * once. The invariant is checked on each group's newest state.
- */
+/** The invariant that no shard is lost or served by two groups, in the groups' newest states. */
 export function oneOwner(view: ShardView): GroupsLaw {
   return {
     name: 'One Owner',
@@ -200,10 +194,7 @@ function describeOverlap(
   return undefined;
 }
 
-/**
- * Returns the invariant that, once the faults are over, each group ends up with exactly the shards
- * that the newest plan assigns to it.
- */
+/** The invariant that, after the faults, each group has exactly the newest plan's shards. */
 export function planComesTrue(view: ShardView): GroupsLaw {
   return {
     name: 'The Plan Comes True',
@@ -226,10 +217,7 @@ export function planComesTrue(view: ShardView): GroupsLaw {
   };
 }
 
-/**
- * Describes the first way in which the groups' statuses differ from the newest plan. Returns
- * undefined if they match it, or if there is no plan.
- */
+/** Describes the first difference between the groups' statuses and the newest plan, if any. */
 function describePlanMismatch(
   statuses: readonly (readonly [string, ShardStatus])[],
 ): string | undefined {
@@ -253,9 +241,7 @@ function describePlanMismatch(
 const rangeText = ({ first, last }: { readonly first: number; readonly last: number }) =>
   `${first}-${last}`;
 
-/**
- * Returns the invariant that, once the faults are over, every shard move completes or is aborted.
- */
+/** The invariant that, after the faults, every shard move completes or is aborted. */
 export function movesFinish(view: ShardView): GroupsLaw {
   return {
     name: 'Nobody Holds for Ever',

@@ -1,7 +1,4 @@
-/**
- * The convergence invariant: once the faults are over, no group keeps shards that its plan assigns
- * to another group.
- */
+/** Convergence: after the faults, no group keeps shards that its plan assigns to another. */
 import { clipRanges } from '../../../services/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';

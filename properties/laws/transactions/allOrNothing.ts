@@ -1,7 +1,4 @@
-/**
- * Atomicity: a cross-group transaction applies all of its steps or none. This is checked on each
- * group's newest state, once no transaction is in flight.
- */
+/** Atomicity: once no transaction is in flight, each has applied all of its steps or none. */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 

@@ -1,7 +1,4 @@
-/**
- * Strict serializability (Papadimitriou 1979): each transaction takes effect at one instant between
- * its start and its end, whichever groups take part.
- */
+/** Strict serializability (Papadimitriou 1979): a transaction takes effect at one instant. */
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { checkTransactions } from '../../../sim/transactions/checkTransactions.js';
 import type { Transaction } from '../../../sim/transactions/transaction.js';

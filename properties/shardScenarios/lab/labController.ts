@@ -1,7 +1,4 @@
-/**
- * Scenario clients that read and change the shard plan. The plan is held by a standalone controller
- * or by the first group.
- */
+/** Clients that read and change the plan, at a standalone controller or the first group. */
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -40,10 +37,7 @@ export interface PlannerAdapter {
 
 const planAddress = { machine: 'shards', key: 'plan' } as const;
 
-/**
- * The adapter for a plan that is held by a separate controller cluster, as in the MIT labs. That
- * cluster replicates the `shards` statechart.
- */
+/** For a plan in a separate cluster that replicates the `shards` chart, as in the MIT labs. */
 export const standaloneController: PlannerAdapter = {
   codec: jsonCodec,
   commandOf: (event) => ({ ...planAddress, event }),
@@ -56,10 +50,7 @@ export const standaloneController: PlannerAdapter = {
   },
 };
 
-/**
- * The adapter for a plan that is held in the first group's log. The plan is kept there by default
- * when there is no controller.
- */
+/** For a plan in the first group's log, which is the default without a controller. */
 export const firstGroupPlanner: PlannerAdapter = {
   codec: bytesCodec,
   commandOf: (event) => slotCodec.order({ order: 'plan', event }),
@@ -119,10 +110,7 @@ export class LabController {
   }
 }
 
-/**
- * The timeout for querying a group's shard status, in ms. A group that does not answer in time
- * counts as not matching the plan.
- */
+/** A group that does not report its status in this time counts as not matching the plan. */
 const statusTimeoutMs = 500;
 const pollMs = 20;
 

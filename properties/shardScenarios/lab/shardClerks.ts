@@ -69,10 +69,7 @@ export class ShardClerks {
     return clerkOf((input) => this.history.record(client, input, connection.send(input)));
   }
 
-  /**
-   * Creates a client that sends all requests to one group, and retries until that group serves
-   * them.
-   */
+  /** Creates a client that sends every request to one group, and retries until it is served. */
   pinnedClerk(group: number): Clerk {
     const client = this.#clerkCount++;
     const connection = new ClerkConnection(this.#lab, groupName(group));

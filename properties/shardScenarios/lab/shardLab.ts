@@ -33,10 +33,7 @@ import {
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;
 
-/**
- * Sends each new configuration to every group. If a group is down, it receives the configuration
- * after restarting.
- */
+/** Sends each new configuration to every group. A group that is down gets it on restart. */
 function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabClient[]): Task {
   for (let lastNumber = 0; ; yield pollMs) {
     const configuration = yield* controller.query();
@@ -148,9 +145,7 @@ export class ShardLab extends LabTime {
     for (const group of groups) this.groups[group]!.restart(...this.groups[group]!.numbers);
   }
 
-  /**
-   * Waits until `quietMs` pass without any task finishing. Returns the number of finished tasks.
-   */
+  /** Waits until no task has finished for `quietMs`, and returns how many have finished. */
   countFinished(tasks: readonly TaskHandle[], quietMs = 2_000): number {
     const finishedCount = () => tasks.filter(({ isOver }) => isOver).length;
     for (let count = -1; ; this.sleep(quietMs)) {

@@ -1,7 +1,4 @@
-/**
- * Generates the scenarios' load. It accesses either keys whose expected values are tracked, or keys
- * that several clients share.
- */
+/** Generates the scenarios' load, on keys with tracked values or keys that clients share. */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
@@ -31,10 +28,7 @@ export class ExpectedValues {
     this.#clerk = clerks.clerk();
   }
 
-  /**
-   * Writes a random text of `length` characters to each of `keys` (default: all keys), through a
-   * new client.
-   */
+  /** Writes random text of `length` characters to `keys` (default: all), with a new client. */
   write(length: number, ...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
     for (const key of keys.length === 0 ? this.keys : keys) {
@@ -44,10 +38,7 @@ export class ExpectedValues {
     }
   }
 
-  /**
-   * Checks the value of each key and then appends to it. The appends go through a long-lived client
-   * whose routing information may be stale.
-   */
+  /** Checks each key and appends to it, through a client whose routing table may be stale. */
   append(length: number): void {
     const reader = this.#clerks.clerk();
     for (const key of this.keys) {
@@ -108,10 +99,7 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
-/**
- * The maximum pause between a client's calls is this many ms times the number of clients. The total
- * request rate is thus the same for any number of clients.
- */
+/** The maximum pause between calls grows by this much per client, to keep the total rate. */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {

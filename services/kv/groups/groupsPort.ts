@@ -44,10 +44,7 @@ export interface GroupsPortOptions {
    * hosted here, it comes first. The list may change while the port is in use.
    */
   readonly hosted: readonly HostedGroup[];
-  /**
-   * Returns the connection to a group that is not hosted here. Repeated calls for a group return
-   * the same connection.
-   */
+  /** Returns the one connection to a group that is not hosted here. */
   readonly remote: (name: string) => GroupAccess;
   /** The members of `CommandPort` that describe this process and need no routing. */
   readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'runs' | 'slots'>;

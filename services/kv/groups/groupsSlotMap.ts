@@ -225,10 +225,7 @@ function sortByGroupName<T>(byName: readonly (readonly [name: string, T])[]) {
   return byName.toSorted(([a], [b]) => a.length - b.length || (a < b ? -1 : 1));
 }
 
-/**
- * Maps each process's Redis address to its id. The id is derived from the first group that the
- * process hosts.
- */
+/** Maps each process's Redis address to its id, derived from the first group that it hosts. */
 function processIdsByAddress(
   statuses: ReadonlyMap<string, ShardStatus>,
 ): ReadonlyMap<string, string> {

@@ -33,10 +33,7 @@ interface Scan extends ScanQuery {
 export class SlotScan {
   readonly #router: SlotRouter;
   readonly #routingTable: RoutingTable;
-  /**
-   * Number of slots that one query covers. It is adjusted so that a query examines about COUNT
-   * keys.
-   */
+  /** The slots per query, adjusted so that a query examines about COUNT keys. */
   #slotSpan = 64;
 
   constructor(router: SlotRouter, routingTable: RoutingTable) {
@@ -86,10 +83,7 @@ export class SlotScan {
     else finishScan(scan, last + 1 < slotCount ? nextHash : 0);
   }
 
-  /**
-   * Returns up to `span` consecutive slots, starting at `first`. All returned slots have the same
-   * owner.
-   */
+  /** Returns up to `span` consecutive slots from `first` that have the same owner. */
   #slotsWithSameOwner(first: number, span: number): readonly number[] {
     const group = this.#routingTable.groupOf(first);
     const slots = [first];

@@ -39,10 +39,7 @@ export class AdminClient {
     this.#send = send;
   }
 
-  /**
-   * Calls `done` with the first report that shows a working cluster. If there is none, `done` gets
-   * any report, or else the first error.
-   */
+  /** Calls `done` with the first report of a working cluster, else any report or an error. */
   fetchReport(done: (report: ShardsReport | string) => void): void {
     const [first, ...others] = this.#addresses;
     const replies = new Map<string, ShardsReport | string>();

@@ -85,10 +85,7 @@ export function surveyCluster(
   queryRemainingGroups();
 }
 
-/**
- * Returns a client for a group of `plan`, which may be newer than the plan that the process knows.
- * The caller must close the client.
- */
+/** Returns a client, which the caller must close, for a group of a possibly newer `plan`. */
 export function openGroup(
   access: ClusterAccess,
   plan: ShardConfiguration,

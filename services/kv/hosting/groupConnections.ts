@@ -22,10 +22,7 @@ export interface GroupConnectionsOptions {
   readonly log: (about: string, line: string) => void;
 }
 
-/**
- * Limit on concurrent requests to each remote group. It is high because the requests of all Redis
- * clients count against it.
- */
+/** The limit on concurrent requests to a remote group, for all Redis clients together. */
 const requestsMax = 100_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {

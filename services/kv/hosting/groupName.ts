@@ -1,7 +1,4 @@
-/**
- * Builds and parses group names. The first group has the cluster's name, such as `main`; the others
- * are `main/2`, `main/3` and so on.
- */
+/** Builds and parses group names: the cluster's name, such as `main`, then `main/2` and so on. */
 
 /** Maximum number of groups in a cluster. */
 export const groupNumberMax = 100;
@@ -13,10 +10,7 @@ export function groupNumber(name: string): number {
   return Number(numberedGroupPattern.exec(name)?.[2] ?? 1);
 }
 
-/**
- * Returns the name of a cluster's first group, given the name of any of its groups. The first group
- * has the same name as the cluster.
- */
+/** Returns the first group's name, which is the cluster's name, given any group's name. */
 export function firstGroup(name: string): string {
   return numberedGroupPattern.exec(name)?.[1] ?? name;
 }

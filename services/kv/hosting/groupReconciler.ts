@@ -56,10 +56,7 @@ const failuresBeforeLogging = 3;
 export class GroupReconciler {
   readonly #options: GroupReconcilerOptions;
   readonly #balancer: LeaderBalancer;
-  /**
-   * For each action, the earliest time of its next attempt, in monotonic ms. Infinity while the
-   * action is running.
-   */
+  /** Each action's earliest next attempt on the monotonic clock; Infinity while it runs. */
   readonly #nextAttemptMs = new Map<string, number>();
   /** Consecutive failures of each action. A few are normal, for example during an election. */
   readonly #failureCounts = new Map<string, number>();
@@ -107,10 +104,7 @@ export class GroupReconciler {
     }
   }
 
-  /**
-   * Adds to the plan every group that has never been part of a plan. Only the process that leads
-   * the first hosted group does this.
-   */
+  /** Adds every group that was never in a plan. Only the first hosted group's leader does. */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;
@@ -134,10 +128,7 @@ export class GroupReconciler {
     );
   }
 
-  /**
-   * Records this process's Redis address in the group's log, together with whether this process
-   * leads the group. Other processes learn both facts from there.
-   */
+  /** Records in the group's log this process's Redis address, and whether it leads. */
   #announce(group: ReconciledGroup): void {
     const { id: server, redisAddress } = this.#options;
     const { isLeader } = group;
@@ -183,10 +174,7 @@ export class GroupReconciler {
     );
   }
 
-  /**
-   * Runs an action, unless it is already running or is waiting to be retried. `failureText`
-   * identifies the action in log messages.
-   */
+  /** Runs an action unless it is running or awaits a retry. Logs use `failureText`. */
   attemptAction(
     failureText: string,
     run: (done: (error: string | undefined) => void) => void,

@@ -28,10 +28,7 @@ export interface GroupRemovalOptions<G> extends ClusterAccess {
 const checkIntervalMs = 500;
 const surveyTimeoutMs = 1_000;
 
-/**
- * How long a removed group keeps running. Meanwhile its processes can still report the end of
- * `shards remove`, and `shards add` can take the group back.
- */
+/** A removed group runs this long, so `shards remove` can finish or `shards add` undo it. */
 export const removalGraceMs = 2_000;
 
 export class GroupRemoval<G extends RemovableGroup> {

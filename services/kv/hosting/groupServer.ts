@@ -54,42 +54,28 @@ export type HostOptions = Omit<KvServerOptions, keyof KvGroupOptions | 'groups'>
 /** What a process provides to each of its group servers. */
 export interface GroupHost {
   readonly platform: KvPlatform;
-  /**
-   * Whether the process hosts several groups. If so, the groups share a CPU and their batches are
-   * smaller.
-   */
+  /** Whether the process hosts several groups, which share a CPU and use smaller batches. */
   readonly hasSeveralGroups: boolean;
-  /**
-   * The memory limit, in bytes, for the data of all hosted groups together. `heldBytes` returns how
-   * much memory that data currently uses.
-   */
+  /** The memory limit for the data of all hosted groups. `heldBytes` returns the usage. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly hostedGroups: () => readonly string[];
   readonly redisAddress: string;
   readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
   readonly randomId: () => string;
-  /**
-   * Whether this is the process's first group. Only that group logs events that concern the whole
-   * process.
-   */
+  /** Whether this is the process's first group, which alone logs process-wide events. */
   readonly isFirst: boolean;
   /** Logs a one-line notice for the operator; `about` names its subject. */
   readonly log: (about: string, line: string) => void;
 }
 
-/**
- * The Raft server of one group in this process. It opens no file, socket or timer before `start`.
- */
+/** One group's Raft server in this process. It opens no file, socket or timer before `start`. */
 export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGroup, GroupClient {
   /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
   readonly startup: IdentifiedGroup['startup'];
-  /**
-   * The target to which routing sends this group's commands and queries. The server is its own
-   * port, because it implements `GroupAccess`.
-   */
+  /** Routing sends this group's commands and queries here: the server is its own port. */
   readonly port = this;
   readonly #shardedStore: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;

@@ -19,10 +19,7 @@ export class GroupsMemory implements DataMemory {
   readonly #groups: readonly { readonly memory: MemoryLimit }[];
   readonly #remoteFullServers: () => readonly ServerId[];
 
-  /**
-   * All hosted groups share one byte count and one limit. `remoteFullServers` returns the full
-   * servers of groups that other processes host.
-   */
+  /** Hosted groups share one limit. `remoteFullServers` covers groups hosted elsewhere. */
   constructor(
     groups: readonly { readonly memory: MemoryLimit }[],
     remoteFullServers: () => readonly ServerId[],
@@ -39,10 +36,7 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
-  /**
-   * Whether any server of any group is over its limit. One such server is enough, because a client
-   * may write to any group.
-   */
+  /** Whether any server of any group is over its limit; a client may write to any group. */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;
   }
@@ -74,10 +68,7 @@ export class RemoteMemory {
     this.#options = options;
   }
 
-  /**
-   * The ids of the remote servers that are over their memory limit. Each is prefixed with its
-   * group's name, because ids are only unique within a group.
-   */
+  /** The remote servers over their limit. Ids carry the group's name, to make them unique. */
   get fullServers(): readonly ServerId[] {
     return [...this.#fullByGroup].flatMap(([group, servers]) =>
       servers.map((id) => `${group}:${id}`),

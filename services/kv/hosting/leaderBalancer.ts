@@ -30,10 +30,7 @@ interface LeaderBalancerOptions {
 
 /** A follower that has been silent for this long counts as down, in ms. */
 const silenceMaxMs = 1_000;
-/**
- * A follower that lags by this many entries is not made leader, since the transfer would stall
- * clients.
- */
+/** A follower that lags this far is not made leader, since the transfer would stall clients. */
 const lagEntriesMax = 1_000;
 /** How long to wait after an election, in ms, so that failed followers can be recognized. */
 const settleDelayMs = 1_500;
@@ -42,10 +39,7 @@ export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   /** When balancing was last triggered, in monotonic ms. Undefined if no balancing is pending. */
   #triggeredMs: number | undefined;
-  /**
-   * The followers that were fit to become a leader when `balance` was last called. Undefined if
-   * this process led no group at that time.
-   */
+  /** The eligible leaders at the last `balance`. Undefined if this process led no group. */
   #availableFollowers: ReadonlySet<ServerId> | undefined;
 
   constructor(options: LeaderBalancerOptions) {
@@ -94,10 +88,7 @@ export class LeaderBalancer {
   }
 }
 
-/**
- * Returns the servers that could take over a leadership. A server qualifies if it is up and caught
- * up in every one of `ledGroups` in which it is a voter.
- */
+/** Returns the servers that are up and caught up in all `ledGroups` in which they vote. */
 function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
   const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];
   for (const group of ledGroups) {

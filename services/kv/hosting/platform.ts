@@ -11,19 +11,13 @@ import type { KvGroupOptions } from '../server/kvServerOptions.js';
 import type { GroupConnection } from './remoteGroup.js';
 
 export interface KvPlatform extends RedisPlatform {
-  /**
-   * Creates the Raft server of one group, with the transport and the log store that `group`
-   * describes. `warn` logs a notice about the disk.
-   */
+  /** Creates the Raft server that `group` describes. `warn` logs a notice about the disk. */
   createServer(
     options: PortableServerOptions,
     group: KvGroupOptions,
     warn: (line: string) => void,
   ): { readonly actor: ServerActor; readonly transport: Transport };
-  /**
-   * Connects to another group as a Raft client. Calls `onRejected` whenever a handshake fails.
-   * Throws if the addresses are invalid.
-   */
+  /** Connects to a group. Calls `onRejected` on failed handshakes; throws on bad addresses. */
   connect(
     target: ConnectionTarget,
     onRejected: (peer: string, reason: string) => void,

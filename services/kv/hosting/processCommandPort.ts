@@ -39,10 +39,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   return new GroupsPort({ hosted: routed, remote: connectionTo, processInfo, clock });
 }
 
-/**
- * Returns the fields for INFO: the first group's status, one line for each other group, and the
- * total key counts.
- */
+/** Returns INFO's fields: the first group's status, a line per other group, and key totals. */
 function infoFieldsOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
   const [first, ...otherGroups] = groups.map((group) => group.statusLines());
   const counts = groups.map((group) => group.counts());

@@ -104,10 +104,7 @@ export class ShardsAdmin {
     return shardsReport(plan, responses, this.#options.clock.wallMs());
   }
 
-  /**
-   * The first plan lacks the addresses of the first group, which a new group needs from the start.
-   * So they are recorded with the first join, or before it.
-   */
+  /** Also records the first group's addresses, which a new group needs from the start. */
   #submitJoin(
     event: Extract<ShardsEvent, { type: 'join' }>,
     { plan, responses }: ClusterSurvey,

@@ -8,10 +8,7 @@ import type { GroupResponse } from './clusterSurvey.js';
 import type { PlanRequest } from './planRequests.js';
 
 export interface ShardsReport {
-  /**
-   * The sequence number of the shard plan. 0 means that there is no plan, and one group has all
-   * slots.
-   */
+  /** The shard plan's sequence number; 0 if there is no plan and one group has all slots. */
   readonly plan: number;
   readonly groups: readonly ShardGroupReport[];
   /** The names of the groups that have left the cluster and hold no slots. */
@@ -59,10 +56,7 @@ export interface ShardGroupReport {
   }[];
   /** Transactions that have locked slots for at least a second, blocking other commands. */
   readonly waiting: readonly {
-    /**
-     * `slots` is the number of slots that the transaction has locked. `forMs` is how long the locks
-     * have been held.
-     */
+    /** The number of slots that the transaction has locked. `forMs` is for how long. */
     readonly slots: number;
     readonly forMs: number;
     /** The groups that take part in the transaction, as far as this group knows. */
@@ -120,10 +114,7 @@ export function isPlanned(report: ShardsReport, request: PlanRequest): boolean {
   }
 }
 
-/**
- * Counts the slots that are known not to be where the plan assigns them. A slot counts if a
- * responding group has yet to hand it over or to receive it.
- */
+/** Counts the slots that a responding group has yet to send or receive under the plan. */
 export function unsettledSlots({ groups }: ShardsReport): number {
   const outgoing = groups.flatMap(({ leaving }) => leaving);
   const toSilent = outgoing.filter(({ to }) => groups.some((it) => it.name === to && it.error));

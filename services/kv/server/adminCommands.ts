@@ -1,7 +1,4 @@
-/**
- * Runs a server's two administrative commands: leadership transfer and snapshot. Reports when each
- * command completes.
- */
+/** Runs leadership transfers and snapshots for an operator, and reports their completion. */
 
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
@@ -65,10 +62,7 @@ export class AdminCommands {
     return actor.transferLeadership(to);
   }
 
-  /**
-   * Transfers leadership, and calls `done` once this server knows of another leader. Times out
-   * after two election timeouts.
-   */
+  /** Calls `done` once another leader is known. Times out after two election timeouts. */
   transfer(to: ServerId | undefined, done: AdminCallback): void {
     const { id } = this.#actor;
     const finish = this.watchForResult(done, (event): CommandState => {
@@ -104,10 +98,7 @@ export class AdminCommands {
     return role !== 'stopped' && snapshotIndex >= lastApplied ? undefined : startError;
   }
 
-  /**
-   * Takes a snapshot. Calls `done` once a snapshot covers every entry that had been applied at the
-   * time of this call.
-   */
+  /** Calls `done` once a snapshot covers every entry applied before this call. */
   snapshot(done: AdminCallback): void {
     const targetIndex = this.#actor.lastApplied;
     const finish = this.watchForResult(done, (event): CommandState => {
@@ -145,10 +136,7 @@ export class AdminCommands {
   }
 }
 
-/**
- * A function that completes a command, at most once. Its method `failAfter` completes the command
- * with an error after a timeout.
- */
+/** Completes a command at most once. `failAfter` fails the command after a timeout. */
 interface Completion {
   (error: Error | undefined): void;
   failAfter(ms: number, reason: string): void;

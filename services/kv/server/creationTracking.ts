@@ -26,17 +26,11 @@ export interface GroupStateMachine extends StateMachine<Uint8Array, Reply, Uint8
 export interface CreationTrackingOptions {
   readonly group: string;
   readonly store: Pick<KvStateMachine, 'needsCreationTracking' | 'recordsCreations'>;
-  /**
-   * Appends an entry to the log and returns true, or returns false if the entry is rejected. Calls
-   * `onSettled` only for an appended entry.
-   */
+  /** Appends an entry, or returns false. Calls `onSettled` only for an appended entry. */
   readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
 }
 
-/**
- * Wraps a group's state machine, which contains `store`, so that the first WATCH of a missing key
- * turns on creation tracking.
- */
+/** Wraps a group's machine, so that the first WATCH of a missing key enables the tracking. */
 export function withCreationTracking<M extends GroupStateMachine>(
   stateMachine: M,
   { group, store, propose }: CreationTrackingOptions,

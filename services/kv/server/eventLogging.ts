@@ -33,10 +33,7 @@ export class EventNotices {
     if (line !== undefined) this.#logRateLimited(rateLimitKeyOf(event), line);
   }
 
-  /**
-   * Writes a log line when this server loses an election. The election counts as lost once another
-   * election starts or another leader becomes known.
-   */
+  /** Logs a lost election, once another election starts or another leader is known. */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;
     const isElectionOver =

@@ -15,17 +15,11 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   /** Memory used by the data and its limit, in bytes. A limit of 0 means none. */
   readonly dataBytes: number;
   readonly dataBytesMax: number;
-  /**
-   * The servers that are over their memory limit. While this list is not empty, writes that may
-   * grow the data are rejected.
-   */
+  /** The servers over their memory limit. While there are any, growing writes are rejected. */
   readonly fullServers: readonly ServerId[];
   readonly keys: number;
   readonly expires: number;
-  /**
-   * If the process hosts several groups, this holds each group's report by group name. The other
-   * fields then describe the first group.
-   */
+  /** Each group's report, if there are several. The other fields describe the first group. */
   readonly groups?: Readonly<Record<string, KvReport>>;
 }
 

@@ -55,10 +55,7 @@ export class ActivityRunner {
     this.reconcile();
   }
 
-  /**
-   * Aborts the runs of activities that have ended, and proposes claims for new activities. Called
-   * after each applied log entry.
-   */
+  /** After each applied entry: aborts activities that have ended, and claims new ones. */
   reconcile(): void {
     const store = this.#options.getStore();
     const changed = store.activities.takeChanges();

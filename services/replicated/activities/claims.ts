@@ -30,10 +30,7 @@ export function findClaimedActivity(
   return store.isServed(pending.instance.address) ? pending : undefined;
 }
 
-/**
- * Claims activities for the entry's term and returns them. Skips those that have ended, are being
- * moved, or are already claimed in that term.
- */
+/** Claims and returns activities, except those ended, moving or already claimed in this term. */
 export function claimActivities(
   store: InstanceStore,
   activityNumbers: readonly number[],

@@ -33,10 +33,7 @@ export type SystemCommand =
   | { readonly duty: 'delivered'; readonly watermarks: readonly Watermark[] }
   /** Delivers messages from the outbox to this group's own instances. */
   | { readonly duty: 'flush' }
-  /**
-   * Carries the digest of the leader's state after the command at `index`. The other servers
-   * compare it with their own digests.
-   */
+  /** The leader's digest after the command at `index`, for the others to compare. */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
   /**
    * Switches the log to a new version of the machines or of the step semantics. `release` encodes
@@ -45,10 +42,7 @@ export type SystemCommand =
   | {
       readonly duty: 'upgrade';
       readonly release: number;
-      /**
-       * The store's change number at the time when the instances were checked for compatibility
-       * with the new version. Absent if they were not checked.
-       */
+      /** The store's change number when the instances' compatibility was checked, if it was. */
       readonly since?: number;
     }
   | OperatorCommand;
@@ -88,10 +82,7 @@ export interface ActivityReport {
   readonly value: Packed;
 }
 
-/**
- * Parses a system command. Returns undefined if the command carries an ordinary event, and throws
- * if it is a malformed or unknown system command.
- */
+/** Parses a system command. Returns undefined for an ordinary event; throws if malformed. */
 export function parseSystemCommand(command: unknown): SystemCommand | undefined {
   const { duty } = Object(command) as { readonly duty?: unknown };
   if (duty === undefined) return undefined;

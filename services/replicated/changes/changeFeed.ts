@@ -1,7 +1,4 @@
-/**
- * Serves long polls. A response holds an instance's changes after a given version, or its current
- * state if those changes are no longer buffered.
- */
+/** Serves long polls with an instance's changes, or with its state if they were dropped. */
 import { parseState } from '../packing/packedState.js';
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';

@@ -90,10 +90,7 @@ export class ChangeRing {
       this.#dropOldest();
   }
 
-  /**
-   * Returns up to about 1 MiB of an instance's changes after a version, in order. Returns undefined
-   * if some of them may have been dropped.
-   */
+  /** Returns about 1 MiB of changes after a version, or undefined if some may be missing. */
   after(address: string, after: number): ChangeBatch | undefined {
     const version = this.#resumeVersion(address, after);
     if (version === undefined) return undefined;
@@ -152,10 +149,7 @@ export class ChangeRing {
   }
 }
 
-/**
- * The placeholder that takes a dropped change's slot, so that the change's strings can be
- * garbage-collected.
- */
+/** Replaces a dropped change, so that its strings can be garbage-collected. */
 const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefined, length: 0 };
 
 function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {

@@ -1,7 +1,4 @@
-/**
- * Delivers each change of an instance to a subscriber once, in order. A server in the same process
- * pushes the changes; a remote server is long-polled.
- */
+/** Delivers an instance's changes once and in order, by local push or remote long poll. */
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { Stream } from '../../../actors/observing/stream.js';
@@ -45,16 +42,10 @@ export async function groupsOf(connection: ActorConnection): Promise<readonly Ac
   return ((await connection.connections?.()) ?? [connection]) as readonly ActorConnection[];
 }
 
-/**
- * The delay before a rejected watch is retried, in ms. A retry may succeed because the server may
- * have been upgraded in the meantime.
- */
+/** A rejected watch is retried after this delay, since the server may have been upgraded. */
 const watchRetryDelayMs = 1_000;
 
-/**
- * Receives an instance's updates. Its callbacks run in a later event-loop tick, never while log
- * entries are being applied.
- */
+/** Receives an instance's updates in a later event-loop tick, never while entries are applied. */
 export interface Subscriber {
   onUpdate(update: InstanceUpdate): void;
   onStopped(error: RaftError): void;
@@ -146,10 +137,7 @@ class UpdateQueue {
     if (this.#pendingUpdates.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
   }
 
-  /**
-   * Tells the subscriber that the connection has stopped, once the queued updates have been
-   * delivered.
-   */
+  /** Reports that the connection has stopped, after the queued updates. */
   fail(error: RaftError): void {
     this.#clock.defer(() => {
       if (!this.#isClosed) this.#subscriber.onStopped(error);

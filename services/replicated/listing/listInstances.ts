@@ -1,7 +1,4 @@
-/**
- * The client side of listing and counting. It asks every group, and merges the answers so that
- * each shard counts exactly once, also while shards move.
- */
+/** Lists and counts across groups, so that each shard counts once even while shards move. */
 import type { StateValue } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';

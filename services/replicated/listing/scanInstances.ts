@@ -1,7 +1,4 @@
-/**
- * Serves the queries that list and count one group's instances. A query does a bounded amount of
- * work and says where to continue, so that no server blocks.
- */
+/** Serves one group's list and count queries. Each does bounded work and returns a cursor. */
 import { matchesState, type StateValue } from 'xstate';
 import type { PackedState } from '../packing/packedState.js';
 import { type Instance, parseAddress } from '../state/instance.js';

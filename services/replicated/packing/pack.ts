@@ -206,10 +206,7 @@ function isPlainLeaf(value: unknown): value is string | number | boolean | null 
   return typeof value === 'string' || typeof value === 'boolean' || value === null;
 }
 
-/**
- * Whether `value` is a plain object rather than a class instance, even if it comes from another
- * JavaScript realm.
- */
+/** Whether `value` is a plain object, even one from another JavaScript realm. */
 function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
@@ -221,10 +218,7 @@ function assertDepth(path: string, depth: number, max: number): void {
   throw new NotPackable(`${path.slice(0, 60)}…`, problem);
 }
 
-/**
- * The depth limit for packed values. It is higher than `depthMax` because packing adds levels: for
- * example, a Map becomes an object that holds an array of pairs.
- */
+/** Higher than `depthMax`, because packing adds levels: a Map becomes an array in an object. */
 const packedDepthMax = 4 * depthMax;
 
 /** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */

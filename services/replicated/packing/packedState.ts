@@ -112,10 +112,7 @@ function orderedNodes(template: AnyMachineSnapshot, order: readonly string[]) {
   return ordered.length === nodes.length && !ordered.includes(undefined) ? ordered : undefined;
 }
 
-/**
- * Builds an XState snapshot from a packed state, with read-only references to its children. Throws
- * if the machine lacks that state.
- */
+/** Builds an XState snapshot with read-only children. Throws if the machine lacks the state. */
 export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
   const actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
   const views = new Map<number, ChildView>();

@@ -15,15 +15,9 @@ export const limits = {
   /** Maximum number of instances. A JavaScript Map holds at most 16 million entries. */
   instancesMax: 8_000_000,
   timersMax: 8_000_000,
-  /**
-   * Maximum number of timers that one tick entry fires. The leader keeps proposing tick entries
-   * until no timer is due.
-   */
+  /** Timers per tick entry. The leader proposes tick entries until no timer is due. */
   firedPerTickMax: 128,
-  /**
-   * Maximum number of timers that one command entry fires. It is low because commands are applied
-   * in batches.
-   */
+  /** Timers per command entry. The limit is low because commands are applied in batches. */
   firedPerCommandMax: 4,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
@@ -32,14 +26,8 @@ export const limits = {
    */
   changesMax: 10_000,
   changesLengthMax: 16 * 1024 * 1024,
-  /**
-   * The maximum length of one change, including its emitted events, in characters. A longer change
-   * is not kept for remote watchers.
-   */
+  /** In characters, with emitted events. A longer change is not kept for remote watchers. */
   changeLengthMax: 4 * 1024 * 1024,
-  /**
-   * Approximate maximum length of one watch response, in characters. Changes that do not fit are
-   * sent in the next response.
-   */
+  /** In characters, approximately. Changes that do not fit go into the next watch response. */
   responseLengthMax: 1024 * 1024,
 } as const;

@@ -38,10 +38,7 @@ class DateTraps {
     if (this.#isStepping) this.#install();
   }
 
-  /**
-   * Marks the start of a machine step, and installs the traps if a date is in use. Returns a
-   * function that restores the previous state.
-   */
+  /** Begins a step, with the traps if a date is in use. Returns a function that ends it. */
   beginStep(): () => void {
     const [wasStepping, wereInstalled] = [this.#isStepping, this.#originals !== undefined];
     this.#isStepping = true;
@@ -73,10 +70,7 @@ type GlobalObject = Record<string, unknown>;
 const platform = globalThis as unknown as GlobalObject;
 declare const process: { readonly env: { readonly NODE_ENV?: string } };
 
-/**
- * Whether this is a development environment. The result is cached, because reading the environment
- * takes longer than a step.
- */
+/** Cached, because reading the environment takes longer than a step. */
 const inDevelopment = isDevelopment();
 
 function isDevelopment(): boolean {
@@ -112,10 +106,7 @@ const dateTraps = new DateTraps(RealDate, (name) =>
   trap(`${name}() of a date`, 'the UTC methods, such as toISOString()'),
 );
 
-/**
- * Creates a date, and makes the Date methods that depend on the time zone or locale throw during
- * the current or next step.
- */
+/** Creates a date, and makes zone- and locale-dependent methods throw in this or the next step. */
 export function createDate(ms: number): Date {
   if (current === undefined) dateTraps.noteDate();
   else switchToUtc();

@@ -1,7 +1,4 @@
-/**
- * Defines an instance: the state of one replicated machine under one key. Instances are immutable,
- * so snapshots need not copy them.
- */
+/** An instance: one machine's state under one key. It is immutable, so snapshots share it. */
 import type { Packed } from '../packing/pack.js';
 
 /** A delayed event, or the scheduled removal of a final instance. */
@@ -27,17 +24,11 @@ export interface Activity {
   readonly id: string;
   readonly source: string;
   readonly input?: Packed;
-  /**
-   * The number of the activity's actor within the instance. Absent if the activity began under
-   * rules 1 or 2. Unlike `id`, it is unique in the instance.
-   */
+  /** The actor's number, unique in the instance unlike `id`. Absent under rules 1 and 2. */
   readonly actor?: number;
   /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
-  /**
-   * The term of the leader that runs the activity, the fencing token of its claim, and how many
-   * reports of this run have been applied.
-   */
+  /** The running leader's term, its fencing token, and the number of applied reports. */
   readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
   /** The idempotency key, and the number of claims so far. Both are set by the first claim. */
   readonly uid?: string;
@@ -72,10 +63,7 @@ export interface Instance {
   readonly activities: readonly Activity[];
   /** The data that `retry` needs. Set only while the instance is failed. */
   readonly failure?: InstanceFailure | undefined;
-  /**
-   * Why the instance failed. The digest omits this, because error messages differ between
-   * JavaScript engines.
-   */
+  /** Why the instance failed. Not digested, since messages differ between engines. */
   readonly reason?: Packed | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
@@ -83,10 +71,7 @@ export interface Instance {
   readonly digest: StateDigest;
 }
 
-/**
- * A 64-bit hash, stored as two 32-bit halves. The digest of a set of instances is the sum of their
- * digests.
- */
+/** A 64-bit hash in two halves. The digest of a set of instances is the sum of theirs. */
 export interface StateDigest {
   readonly low: number;
   readonly high: number;
@@ -130,9 +115,7 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
   return `[${JSON.stringify(address)},${version}${metadataJson}]`;
 }
 
-/**
- * Builds an instance's address from its machine name and key. The name must not contain a slash.
- */
+/** Builds an instance's address. The machine name must not contain a slash. */
 export function addressOf(machine: string, key: string): string {
   return `${machine}/${key}`;
 }

@@ -123,9 +123,7 @@ export interface InstanceChange {
   readonly snapshot?: PackedState;
   /** The events that the step emitted; absent if there were none. */
   readonly emitted?: readonly Packed[];
-  /**
-   * Set if the machine threw on an event from a timer or an activity: the event and the message.
-   */
+  /** The event and the message, if the machine threw on a timer's or activity's event. */
   readonly rejected?: { readonly event: Packed; readonly message: string };
 }
 
@@ -142,10 +140,7 @@ export type InstanceChanges = ReleaseTag &
 
 /** The state of an instance. A query returns undefined if the instance does not exist. */
 export interface InstanceView extends ReleaseTag {
-  /**
-   * The sequence number of the last change to this instance, from a counter that all instances
-   * share.
-   */
+  /** The number of this instance's last change, from a counter that all instances share. */
   readonly version: number;
   readonly snapshot: PackedState;
 }

@@ -20,10 +20,7 @@ import { type Receipt, Receipts } from './receipts.js';
 import { pageCount, pageIndexOf, pagesPerShard, shardCount, shardOfAddress } from './shards.js';
 
 interface Page {
-  /**
-   * The table generation that may mutate this page. In later generations the page is shared with
-   * frozen views, so it must be copied before a write.
-   */
+  /** The only generation that may mutate this page. Later ones must copy it first. */
   readonly generation: number;
   readonly instances: Map<string, Instance>;
 }

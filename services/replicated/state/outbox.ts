@@ -74,10 +74,7 @@ export class Outbox {
     return this.#channels.get(to)?.has(from) === true;
   }
 
-  /**
-   * Numbers a message and stores it. Numbers follow log time, so that they still rise after the
-   * shards of a lost group have restarted empty.
-   */
+  /** Stores a message. Its number follows log time, so it still rises after data loss. */
   add(message: Message, logTimeMs: number): void {
     this.lastNumber = Math.max(this.lastNumber + 1, logTimeMs * 1_000);
     this.restore({ ...message, number: this.lastNumber });

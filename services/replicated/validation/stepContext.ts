@@ -9,10 +9,7 @@ export interface StepContext {
   readonly at: number;
   /** The seed for `random()` during this step. */
   readonly seed: number;
-  /**
-   * True in the simulator, where the traps that detect nondeterministic calls are enabled by
-   * default.
-   */
+  /** True in the simulator, where the traps for nondeterministic calls are on by default. */
   readonly isSimulated?: boolean;
 }
 
@@ -57,10 +54,7 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
   }
 }
 
-/**
- * Derives a random seed from an instance's address and a number that identifies the step: a log
- * index, or the negated number of a timer or activity.
- */
+/** Derives a seed from an address and a log index, or a negated timer or activity number. */
 export function seedOf(stepNumber: number, address: string): number {
   let seed =
     Math.imul(stepNumber | 0, 0x9e3779b1) ^ Math.imul((stepNumber / twoTo32) | 0, 0x85ebca6b);

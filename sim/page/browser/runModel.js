@@ -1,7 +1,4 @@
-/**
- * Wraps the run data that is embedded in the page, and adds lookup tables for navigation and
- * drawing.
- */
+/** The run data embedded in the page, with lookup tables for navigation and drawing. */
 
 /** @typedef {import('../runViewModel.js').PageRun} PageRun */
 

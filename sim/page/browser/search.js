@@ -1,7 +1,4 @@
-/**
- * The search field. It finds the events that contain every word of the query, and steps through
- * them.
- */
+/** The search field. It steps through the events that contain every word of the query. */
 import { elementById } from './elements.js';
 
 /** @typedef {import('./runModel.js').RunModel} RunModel */
