@@ -52,6 +52,9 @@ function build() {
   if (!runScript('dist/tools/pageParts.js')) {
     return reportFailure('bundling the run page failed: nothing was built');
   }
+  if (!runScript('dist/tools/writeBundles.js')) {
+    return reportFailure('bundling failed: nothing was built');
+  }
   writeFileSync(stampFile, String(startedMs));
   return true;
 }
@@ -76,7 +79,7 @@ function isDistModified() {
 }
 
 function isSource(name) {
-  return /\.(ts|js|css|json)$/u.test(name) && !/\.(test|contract|fixture)\.ts$/u.test(name);
+  return /\.(tsx?|js|css|json)$/u.test(name) && !/\.(test|contract|fixture)\.ts$/u.test(name);
 }
 
 /**

@@ -1,0 +1,17 @@
+/** The last step of a build: writes the files of `dist` that a bundler produces. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const dist = fileURLToPath(new URL('..', import.meta.url));
+
+/** For each path in `dist`, the function that produces the file from the project's folder. */
+const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {};
+
+await Promise.all(
+  Object.entries(bundles).map(async ([name, produce]) => {
+    const [file, contents] = [path.join(dist, name), await produce(path.dirname(dist))];
+    mkdirSync(path.dirname(file), { recursive: true });
+    writeFileSync(file, contents);
+  }),
+);
