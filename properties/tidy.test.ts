@@ -41,7 +41,7 @@ const files = filesBelow(root).map((path): File => {
     /\.(test|contract|fixture)\.[jt]s$/u.test(path) || path.startsWith('properties/support/');
   return { path, folder: folderOf(path), text, code: codeOf(text), isTest };
 });
-const sources = files.filter(({ path }) => /\.(ts|js)$/u.test(path) && !path.endsWith('.d.ts'));
+const sources = files.filter(({ path }) => /\.(tsx?|js)$/u.test(path) && !path.endsWith('.d.ts'));
 const shipped = sources.filter(({ isTest }) => !isTest);
 
 function folderOf(path: string): string {
@@ -98,7 +98,7 @@ describe('imports', () => {
     machines: ['xstate'],
     actors: ['machines', 'rxjs'],
     services: ['machines', 'actors', 'xstate'],
-    sim: ['machines', 'actors', 'services', 'rxjs'],
+    sim: ['machines', 'actors', 'services', 'rxjs', 'preact'],
     diagram: ['machines', 'xstate', 'elkjs'],
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
     properties: ['machines', 'actors', 'services', 'sim', 'diagram', 'xstate', 'fast-check'],
@@ -107,7 +107,7 @@ describe('imports', () => {
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'xstate'],
     cli: [...parts, 'diagram', 'commander'],
-    tools: [...parts, 'cli', 'diagram', 'commander', '@microsoft/api-extractor'],
+    tools: [...parts, 'cli', 'diagram', 'commander', '@microsoft/api-extractor', 'rolldown'],
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],
   };
   /** Packages that the tests of any folder may import. */
@@ -260,7 +260,9 @@ describe('time, randomness and I/O', () => {
   ]);
 
   it('do not exist in machines and sim', () => {
-    const pure = shipped.filter(({ folder }) => folder === 'machines' || folder === 'sim');
+    const pure = shipped.filter(
+      ({ path, folder }) => ['machines', 'sim'].includes(folder) && !path.includes('/browser/'),
+    );
     expect(matchingLines(pure, platform, 'code')).toEqual([]);
   });
 
@@ -269,6 +271,7 @@ describe('time, randomness and I/O', () => {
       ({ path, folder }) =>
         ['actors', 'services', 'properties', 'diagram', 'exports'].includes(folder) &&
         !basename(path).startsWith('node') &&
+        !path.includes('/browser/') &&
         !ports.has(path),
     );
     expect(matchingLines(portable, platform, 'code')).toEqual([]);
