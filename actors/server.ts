@@ -18,6 +18,7 @@ import { type ChangeOptions, requestMembersChange } from './membership/changeMem
 import { removedReason } from './membership/members.js';
 import { type Inspect, inspectFeed } from './observing/inspectFeed.js';
 import type { RaftEvent } from './observing/raftEvents.js';
+import type { RequestTimer } from './observing/requestTimer.js';
 import type { Rpc } from './observing/rpcs.js';
 import type { Status } from './observing/status.js';
 import { type Stream, toStream } from './observing/stream.js';
@@ -152,6 +153,9 @@ export interface ServerInternals {
   readonly actor: ServerActor;
   /** Accepts encoded client requests, and routes them to the leader. */
   readonly port: RequestPort;
+  readonly timer: RequestTimer;
+  /** The state machine that the app created. */
+  readonly stateMachine: object;
 }
 
 const internalsByServer = new WeakMap<object, ServerInternals>();
@@ -209,7 +213,12 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     if (options.inspect !== undefined) inspectFeed(actor, options.inspect);
     const { watches } = options;
     this.#router = new Router({ actor, transport, clock, encodeValue, timeoutMs, watches });
-    internalsByServer.set(this, { actor, port: this.#router });
+    internalsByServer.set(this, {
+      actor,
+      port: this.#router,
+      timer: this.#router.timer,
+      stateMachine: this.#stateMachine,
+    });
     const { commandBytesMax } = options;
     this.#client = new AsyncClient({ port: this.#router, clock, codec, commandBytesMax });
     actor.events$.subscribe(({ type }) => {
@@ -234,7 +243,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
       settle = (entryOutcome) =>
         resolve(toPublicOutcome<R>(entryOutcome, this.#stopReason !== undefined));
     });
-    const position = this.#actor.propose(entry, (entryOutcome) => settle(entryOutcome));
+    const position = this.#actor.propose(entry, this.#router.timer.time('write', settle));
     if ('index' in position) return { isLeader: true, ...position, outcome };
     const { refusal, reason } = position;
     if (refusal !== 'RAFT_NOT_LEADER') throw new RaftError(refusal, 'notDone', reason);

@@ -111,6 +111,7 @@ export class ServerActor {
   readonly #steps = new Subject<ServerStep>();
   readonly #applied = new Subject<Applied>();
   readonly #events = new Subject<RaftEvent>();
+  readonly #syncs = new Subject<number>();
   readonly #subscriptions: Unsubscribable[] = [];
   #isApplyDeferred = false;
   #isStopped = false;
@@ -191,6 +192,7 @@ export class ServerActor {
       stallMs: this.#settings.electionTimeoutMaxMs,
       send: (effect) => this.#rpcs.send(effect),
       post: (event) => this.#mailbox.post(event),
+      onSync: (ms) => this.#syncs.observed && this.#syncs.next(ms),
       onConditionChange: (change) => this.#emit({ type: 'diskChanged', ...change }),
     });
     this.#snapshots = new Snapshots({
@@ -249,6 +251,21 @@ export class ServerActor {
   /** Emits lifecycle and diagnostic events. */
   get events$(): Observable<RaftEvent> {
     return this.#events;
+  }
+
+  /** Emits how long a write took to become durable, in ms. One write is timed at a time. */
+  get syncs$(): Observable<number> {
+    return this.#syncs;
+  }
+
+  /** The parts of the options that monitoring reads. */
+  get dependencies(): Pick<ServerActorOptions, 'clusterId' | 'transport' | 'store' | 'clock'> {
+    return this.#options;
+  }
+
+  /** Whether the server is receiving a snapshot, or loading one into its state machine. */
+  get isInstallingSnapshot(): boolean {
+    return this.#context?.installation !== undefined || this.#snapshots.isRestoring;
   }
 
   /** The statechart's current snapshot, which the simulator's checkers inspect. */

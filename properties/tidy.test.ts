@@ -148,7 +148,7 @@ describe('imports', () => {
       snapshots: ['wire', 'store', 'applying', 'observing', 'time', ''],
       transport: ['pending', 'wire', 'applying', 'observing', 'time', ''],
       client: ['pending', 'transport', 'applying', 'time', ''],
-      routing: ['pending', 'transport', 'applying', 'time', ''],
+      routing: ['pending', 'transport', 'applying', 'observing', 'time', ''],
       membership: [
         'pending',
         'client',

@@ -21,6 +21,8 @@ export interface DiskWritesOptions {
   readonly stallMs: number;
   readonly send: (send: Send) => void;
   readonly post: (event: ServerEvent) => void;
+  /** Called with the latency of each write that was timed, in ms. */
+  readonly onSync?: (ms: number) => void;
   readonly onConditionChange: (change: { disk: DiskCondition; cause?: 'threadPool' }) => void;
 }
 
@@ -40,7 +42,10 @@ export class DiskWrites {
       clock,
       stallMs,
       recentLatencyMs: () => pace.syncMs,
-      onLatencySample: (ms) => pace.recordSync(ms),
+      onLatencySample: (ms) => {
+        pace.recordSync(ms);
+        options.onSync?.(ms);
+      },
       findRoom: () => store.findRoom(),
       onChange: (disk) => {
         const isThreadPoolBusy = disk === 'stalled' && store.isThreadPoolBusy?.() === true;

@@ -9,6 +9,7 @@
  * produces the result from its own state.
  */
 import type { ServerId } from '../../machines/entry.js';
+import { RequestTimer } from '../observing/requestTimer.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
@@ -65,6 +66,8 @@ const deposedLeaderGraceMs = 100;
 const retryDelayMs = 20;
 
 export class Router {
+  /** Times the requests that need the leader. */
+  readonly timer: RequestTimer;
   readonly #options: RouterOptions;
   readonly #timeoutMs: number;
   readonly #localHandler: RequestHandler;
@@ -82,6 +85,7 @@ export class Router {
     this.#options = options;
     this.#timeoutMs = options.timeoutMs ?? 5_000;
     const { actor, clock, encodeValue } = options;
+    this.timer = new RequestTimer(clock);
     this.#queries = new QueryEvaluator({ actor, clock, encodeValue });
     this.#localHandler = new RequestHandler({ ...options, queries: this.#queries });
     this.#results = new ForwardedResults(actor, encodeValue, this.#queries);
@@ -110,7 +114,8 @@ export class Router {
     if (needsNoLeader(payload)) return this.#localHandler.handle(payload, done);
     if (this.#isStopped) return done({ type: 'notDone', reason: 'the server stopped' });
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#queue.push({ id: ++this.#lastRequestId, payload, done, whenRoom, deadlineMs });
+    const timedDone = this.timer.time(payload.kind === 'query' ? 'read' : 'write', done);
+    this.#queue.push({ id: ++this.#lastRequestId, payload, done: timedDone, whenRoom, deadlineMs });
     this.#cancelExpiryCheck ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#failExpired(),
     );

@@ -100,6 +100,14 @@ export interface Disk {
   remove(name: string, done: Done): void;
   /** Whether writes are waiting because other work in this process occupies the I/O threads. */
   isThreadPoolBusy?(): boolean;
+  /** Measures the file system that holds the folder. Calls back with undefined if it cannot. */
+  space?(done: (space: DiskSpace | undefined) => void): void;
+}
+
+export interface DiskSpace {
+  /** The bytes that an unprivileged process can still write. */
+  readonly freeBytes: number;
+  readonly totalBytes: number;
 }
 
 /** The error with which `Disk.prepare` fails when another store holds the folder lock. */

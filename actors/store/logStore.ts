@@ -33,7 +33,7 @@
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
-import type { Done } from './disk.js';
+import type { Disk, Done } from './disk.js';
 
 /** Identifies the owner of a data folder. Written at bootstrap. */
 export interface Identity {
@@ -189,6 +189,8 @@ export interface LogStore {
   findRoom(): void;
   /** Whether writes are waiting because other work in this process occupies the I/O threads. */
   isThreadPoolBusy?(): boolean;
+  /** Measures the free space, for monitoring. */
+  readonly space?: Disk['space'];
   /**
    * Calls back once all queued writes are durable or have failed, and all files are closed.
    * Abandons snapshot writers and closes snapshot readers. May be called repeatedly, and each call

@@ -8,7 +8,16 @@ import * as fs from 'node:fs';
 import path, { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { useNativeCrc32 } from '../wire/crc32.js';
-import type { Disk, DiskFile, Done, GrowingFile, HasTime, ReadableFile, Release } from './disk.js';
+import type {
+  Disk,
+  DiskFile,
+  DiskSpace,
+  Done,
+  GrowingFile,
+  HasTime,
+  ReadableFile,
+  Release,
+} from './disk.js';
 import { openDirectWrites } from './nodeDirectWrites.js';
 import { type NodeDiskError, nodeDiskError } from './nodeDiskError.js';
 import {
@@ -76,6 +85,13 @@ class NodeDisk implements Disk {
       const warning = folderWarning({ path: this.place, fileSystem, hasLockSocket });
       if (warning !== undefined) this.#warn?.(warning);
       done();
+    });
+  }
+
+  space(done: (space: DiskSpace | undefined) => void): void {
+    fs.statfs(this.place, (error, stats) => {
+      if (error) return done(undefined);
+      done({ freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize });
     });
   }
 

@@ -196,6 +196,14 @@ export interface ForwardStream {
   close(): void;
 }
 
+/** What a transport reports for monitoring. */
+export interface TransportStatistics {
+  /** Incoming connections that failed their handshake, or exceeded a limit. */
+  readonly rejectedConnections: number;
+  /** When the certificates in use expire, in ms since 1970, by purpose. Empty without TLS. */
+  readonly certificateExpiries: Readonly<Record<string, number>>;
+}
+
 /**
  * One server's network interface. The observables exist before `open` and never error. Values that
  * arrive while there is no subscriber are lost.
@@ -230,6 +238,8 @@ export interface Transport {
    * the same release.
    */
   readonly featureLevels?: ReadonlyMap<ServerId, number> | undefined;
+  /** Returns undefined unless the transport has been opened. */
+  statistics?(): TransportStatistics | undefined;
   /** Requests that other servers forward to this one. */
   readonly forwarded$: Observable<Forwarded>;
   /**

@@ -7,7 +7,7 @@
  */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
-import type { Disk, Done, Release } from '../disk.js';
+import type { Disk, DiskSpace, Done, Release } from '../disk.js';
 import type {
   Identity,
   LogStore,
@@ -174,6 +174,11 @@ class WalStore implements LogStore {
 
   isThreadPoolBusy(): boolean {
     return this.#disk.isThreadPoolBusy?.() ?? false;
+  }
+
+  space(done: (space: DiskSpace | undefined) => void): void {
+    if (this.#disk.space === undefined) done(undefined);
+    else this.#disk.space(done);
   }
 
   findRoom(): void {

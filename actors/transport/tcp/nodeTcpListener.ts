@@ -25,6 +25,8 @@ export type ConnectionAcceptors = Readonly<
 
 /** Accepts connections, and passes on those whose handshake succeeds. */
 export class TcpListener {
+  /** How many connections failed their handshake, or exceeded a limit. */
+  rejectedCount = 0;
   readonly #context: TcpContext;
   readonly #acceptors: ConnectionAcceptors;
   readonly #server: Server;
@@ -124,6 +126,7 @@ export class TcpListener {
       server.setSecureContext(credentials.listenOptions());
     });
     server.on('tlsClientError', (error, socket: TLSSocket) => {
+      this.rejectedCount++;
       const from = socket.remoteAddress ?? 'an unknown address';
       this.#context.errorReporter.add(from, describeSocketError(error));
       socket.destroy();
@@ -146,6 +149,7 @@ export class TcpListener {
         const { errorReporter, handshake } = this.#context;
         if (hello !== undefined && rejection === undefined)
           return this.#admit(socket, connection, hello);
+        this.rejectedCount++;
         // Do not attribute the error to a claimed server id if the certificate is invalid.
         const claimedId = peerIdentity.certificateError === undefined ? hello?.serverId : undefined;
         const isKnown =

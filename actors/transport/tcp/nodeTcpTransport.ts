@@ -20,6 +20,7 @@ import type {
   Transport,
   TransportNotice,
   TransportOptions,
+  TransportStatistics,
 } from '../transport.js';
 import { type ForwardSourceOptions, TcpForwardSource } from './nodeForwardReceiver.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
@@ -65,6 +66,12 @@ class TcpTransport implements Transport {
 
   get featureLevels(): ReadonlyMap<ServerId, number> | undefined {
     return this.#context?.handshake.knownServers.featureLevels;
+  }
+
+  statistics(): TransportStatistics | undefined {
+    if (this.#listener === undefined) return undefined;
+    const certificateExpiries = this.#context?.credentials?.expiries() ?? {};
+    return { rejectedConnections: this.#listener.rejectedCount, certificateExpiries };
   }
 
   open(options: TransportOptions, done: (error: Error | undefined) => void): void {

@@ -4,8 +4,9 @@
  * A server's certificate names it by the URI `raftchart://<cluster>/<server id>`. Host names are
  * not checked, because a server is identified by its id and not by its address.
  */
-import { constants } from 'node:crypto';
+import { constants, type X509Certificate } from 'node:crypto';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import { maxOf, minOf } from '../../../machines/arrays.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { certificateName, isCertified, type PeerIdentity } from '../peerIdentity.js';
 import {
@@ -69,6 +70,21 @@ export class TlsCredentials {
     } catch (error) {
       this.#onError(`${(error as Error).message}; the previous certificates stay in use`);
     }
+  }
+
+  /**
+   * Returns when the certificates expire, in ms since 1970. A chain expires with its first
+   * certificate, and a bundle of CAs with its last, because old CAs stay in it during a rotation.
+   */
+  expiries(): Readonly<Record<string, number>> {
+    this.reloadIfDue();
+    const { chain, serverCas, clientCas } = this.#material;
+    const expiryOf = ({ validTo }: X509Certificate) => Date.parse(validTo);
+    return {
+      ...(chain.length > 0 && { server: minOf(chain.map(expiryOf)) }),
+      ca: maxOf(serverCas.map(expiryOf)),
+      ...(clientCas && { client_ca: maxOf(clientCas.map(expiryOf)) }),
+    };
   }
 
   /**
