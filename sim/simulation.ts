@@ -56,8 +56,8 @@ import type { Operation, Refusal, Run, ServerView } from './run.js';
 import type { LoadItem } from './schedule.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import type {
-  GroupSurroundings,
   Intervention,
+  SharedEnvironment,
   SimulationInternals,
   SimulationOptions,
 } from './simulationOptions.js';
@@ -88,7 +88,7 @@ export class Simulation<C = unknown, R = unknown> {
   constructor(
     options: SimulationOptions<C, R>,
     clock = new VirtualClock(),
-    group?: GroupSurroundings,
+    group?: SharedEnvironment,
   ) {
     const { schedule, seed = 0, stateMachine, laws = [] } = options;
     this.#options = options;

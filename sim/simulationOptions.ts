@@ -33,7 +33,7 @@ export interface SimulationOptions<C, R> {
 }
 
 /** What a simulation shares with the other groups of its run. */
-export interface GroupSurroundings {
+export interface SharedEnvironment {
   readonly tracer: Tracer;
   /** Set if the group's servers run in processes that may host other groups too. */
   readonly site?:

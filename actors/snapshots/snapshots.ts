@@ -77,7 +77,7 @@ const retryMs = 1_000;
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  readonly #taker: SnapshotTaker;
+  readonly #snapshotTaker: SnapshotTaker;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   /** Size of the newest snapshot, in bytes. */
@@ -99,7 +99,7 @@ export class Snapshots {
   constructor(options: SnapshotsOptions) {
     const { store, clock, settings, send, emit } = options;
     this.#options = options;
-    this.#taker = new SnapshotTaker({
+    this.#snapshotTaker = new SnapshotTaker({
       store,
       clock,
       taken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
@@ -124,7 +124,7 @@ export class Snapshots {
 
   /** Whether a snapshot is being taken or restored. */
   get isBusy(): boolean {
-    return this.#taker.isInProgress || this.isRestoring;
+    return this.#snapshotTaker.isInProgress || this.isRestoring;
   }
 
   // ---- taking
@@ -133,7 +133,7 @@ export class Snapshots {
   take(): void {
     const { applier } = this.#options;
     this.#appliedAtStart = applier.appliedSinceSnapshot;
-    this.#taker.take(applier.freeze());
+    this.#snapshotTaker.take(applier.freeze());
   }
 
   /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
@@ -313,7 +313,7 @@ export class Snapshots {
   stop(): void {
     this.#isStopped = true;
     this.#cancelReplacement?.();
-    this.#taker.stop();
+    this.#snapshotTaker.stop();
     this.#sender.stop();
     this.#receiver.stop();
   }

@@ -79,7 +79,7 @@ export class DirectWrites {
       return fallback();
     }
     this.#moveWindow(start, end, blankFrom, (isLoaded) => {
-      if (!isLoaded) return this.#disableThen(fallback);
+      if (!isLoaded) return this.#disable(fallback);
       const window = this.#window;
       window.set(bytes, offset - this.#windowStart);
       const length = end - start;
@@ -91,9 +91,9 @@ export class DirectWrites {
         start,
         (error, bytesWritten) => {
           if (!error && bytesWritten === length) done(null);
-          else if (!error || error.code === 'EINVAL') this.#disableThen(fallback);
+          else if (!error || error.code === 'EINVAL') this.#disable(fallback);
           // A failed write counts as a failed sync, so it must not be retried through the fallback.
-          else this.#disableThen(() => done(error));
+          else this.#disable(() => done(error));
         },
       );
     });
@@ -130,7 +130,7 @@ export class DirectWrites {
     );
   }
 
-  #disableThen(next: () => void): void {
+  #disable(next: () => void): void {
     this.#isDisabled = true;
     next();
   }

@@ -132,8 +132,8 @@ function groupsTable({ named, groups }: ClusterView): string[] {
     const leader = leaderReport(servers);
     return servers.map(({ id, process, report }) => {
       // A server that has an id but no address may be up: its group has just named it.
-      const isUnasked = process === undefined && id !== undefined;
-      const cells = cellsOf(report, leader, id, isUnasked ? 'unknown' : 'down');
+      const isNotQueried = process === undefined && id !== undefined;
+      const cells = cellsOf(report, leader, id, isNotQueried ? 'unknown' : 'down');
       return [name, process === undefined ? '-' : addressText(process.address), ...cells];
     });
   });

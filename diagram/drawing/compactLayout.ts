@@ -165,13 +165,15 @@ class CompactLayout {
   /** Returns a state's card, without the rows that an arrow to a sibling shows in full. */
   #cardOf(state: ChartState): Card {
     const parentOf = (id: string) => this.#paths.get(id)!.at(-2);
-    const isArrowEnough = (transition: ChartState['transitions'][number]): boolean =>
+    const isSimpleTransition = (transition: ChartState['transitions'][number]): boolean =>
       !transition.isInternal &&
       transition.guard === undefined &&
       transition.taken === undefined &&
       transition.rules.length + notesOf(transition).length === 0 &&
       transition.targets.every((id) => parentOf(id) === parentOf(state.id));
-    const tabled = new Set(state.transitions.filter((t) => !isArrowEnough(t)).map((t) => t.event));
+    const tabled = new Set(
+      state.transitions.filter((t) => !isSimpleTransition(t)).map((t) => t.event),
+    );
     const transitions = state.transitions.filter(({ event }) => tabled.has(event));
     return cardOf({ ...state, transitions }, (id) => this.#nameOf(id));
   }

@@ -4,14 +4,14 @@ import { keysOf, kvCommands } from './kvCommands.js';
 import { slotOfKey } from './kvHistory.js';
 import { isError } from './respClient.js';
 
-type Sighting = (operation: KvOperation, history: readonly KvOperation[]) => boolean;
+type SituationDetector = (operation: KvOperation, history: readonly KvOperation[]) => boolean;
 
 const isDone = ({ outcome }: KvOperation) => outcome === 'done';
 const isNamed = ({ commands }: KvOperation, name: string) => commands[0]![0] === name;
 const spansSlots = ({ commands }: KvOperation) => new Set(keysOf(commands).map(slotOfKey)).size > 1;
 
 /** Whether the operation is a read that found a key gone, just after the key had been set. */
-const seesExpiry: Sighting = (read, history) => {
+const observesExpiry: SituationDetector = (read, history) => {
   const [name, key] = read.commands[0]!;
   if (name !== 'GET' || read.output !== null) return false;
   const write = history.findLast(
@@ -26,7 +26,7 @@ const seesExpiry: Sighting = (read, history) => {
   return ttlMs !== undefined && read.called < write.returned! + ttlMs + 50;
 };
 
-const sightings: Readonly<Record<string, Sighting>> = {
+const detectors: Readonly<Record<string, SituationDetector>> = {
   'a command on several slots was done': (item) =>
     isDone(item) && item.commands.length === 1 && spansSlots(item),
   'a transaction on several slots committed': (item) =>
@@ -42,7 +42,7 @@ const sightings: Readonly<Record<string, Sighting>> = {
         called <= item.returned! &&
         keysOf(commands).includes(item.commands[0]![1]!),
     ),
-  'a key expired under a reader': seesExpiry,
+  'a key expired under a reader': observesExpiry,
   'KEYS listed keys': (item) =>
     isNamed(item, 'KEYS') && Array.isArray(item.output) && item.output.length > 0,
   'SCAN listed keys': (item) =>
@@ -54,13 +54,13 @@ const sightings: Readonly<Record<string, Sighting>> = {
     kind === 'command' && outcome === 'unknown',
 };
 
-export const kvSituations: readonly string[] = Object.keys(sightings);
+export const kvSituations: readonly string[] = Object.keys(detectors);
 
 /** Adds the situations of a history to the counters. */
 export function countKvSituations(
   history: readonly KvOperation[],
   counters: Record<string, number>,
 ): void {
-  for (const [situation, isSeen] of Object.entries(sightings))
+  for (const [situation, isSeen] of Object.entries(detectors))
     counters[situation]! += history.filter((operation) => isSeen(operation, history)).length;
 }

@@ -208,7 +208,7 @@ export class KvWorkload implements Workload<Pipeline> {
 
   #availabilityLaw(): GroupsLaw {
     const sometimes = { 'every key was read after the faults': 0 };
-    const complaint = () => {
+    const describeProblem = () => {
       const hanging = this.history.find(
         ({ returned, client }) => returned === undefined && client !== repairer,
       );
@@ -228,10 +228,10 @@ export class KvWorkload implements Workload<Pipeline> {
         this.#unmetGoals.set(finalReader, 'the final reads get no reply');
         clock.schedule(finalReadDelayMs, () => this.#readAllKeys());
       },
-      isWaiting: () => complaint() !== undefined,
+      isWaiting: () => describeProblem() !== undefined,
       allLeftAlone() {
-        if (complaint() === undefined) sometimes['every key was read after the faults']++;
-        return complaint();
+        if (describeProblem() === undefined) sometimes['every key was read after the faults']++;
+        return describeProblem();
       },
     };
     return {

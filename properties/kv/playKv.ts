@@ -20,9 +20,9 @@ import type { Run } from '../../sim/run.js';
 import { electionSafety } from '../laws/raft/electionSafety.js';
 import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';
 import {
-  clusterSightings,
-  largeEntrySightings,
-  snapshotSightings,
+  clusterSituations,
+  largeEntrySituations,
+  snapshotSituations,
 } from '../shards/groupSightings.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
 import type { KvSchedule, Pipeline } from './kvSchedules.js';
@@ -39,12 +39,12 @@ export function kvSimulation({ schedule, seed }: KvCase): SimulatedGroupsOptions
     schedule,
     seed,
     workload: (context) => new KvWorkload(schedule, context),
-    laws: [electionSafety, ...perGroupLaws, snapshotSightings, largeEntrySightings],
+    laws: [electionSafety, ...perGroupLaws, snapshotSituations, largeEntrySituations],
     groupsLaws: [
       oneOwner(slotView),
       movesFinish(slotView),
       planComesTrue(slotView),
-      clusterSightings(slotView, { ...schedule, sites: sitesOf(schedule) }),
+      clusterSituations(slotView, { ...schedule, sites: sitesOf(schedule) }),
     ],
   };
 }

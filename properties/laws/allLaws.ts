@@ -14,7 +14,7 @@ import { memberLaws } from './members/memberLaws.js';
 import { progress } from './progress.js';
 import { raftLaws } from './raft/raftLaws.js';
 import { successorIsReady } from './raft/transferTargetReady.js';
-import { electionSightings, leadershipSightings, logSightings } from './situationCounters.js';
+import { electionSituations, leadershipSituations, logSituations } from './situationCounters.js';
 
 /** Returns the invariants for any state machine, plus linearizability if `model` is given. */
 export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
@@ -27,9 +27,9 @@ export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
     progress,
     everyRequestSettles,
     ...(model === undefined ? [] : linearizability(model)),
-    electionSightings,
-    logSightings,
-    leadershipSightings,
+    electionSituations,
+    logSituations,
+    leadershipSituations,
   ];
 }
 

@@ -6,7 +6,7 @@ import type { Leadership } from '../../machines/leadership.js';
 import { Log } from '../../machines/log.js';
 import { entriesAfter, logBase, snapshotAt } from '../support/script.js';
 import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
-import { electionSightings, leadershipSightings, logSightings } from './situationCounters.js';
+import { electionSituations, leadershipSituations, logSituations } from './situationCounters.js';
 
 /** Returns the counters that are not zero. */
 function nonZeroCounts(run: ScriptedDiskRun): Record<string, number> {
@@ -34,14 +34,14 @@ function append(term: number, overrides: object = {}) {
 
 describe('sightings of elections', () => {
   it('count a split vote when neither of two candidates wins', () => {
-    const run = new ScriptedDiskRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSituations);
     for (const id of ['a', 'b']) run.becomes(id, 'candidate').steps(id, { currentTerm: 2 });
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
     expect(nonZeroCounts(run)).toEqual({ 'votes were split, and nobody was elected': 1 });
   });
 
   it('count no split vote for a lone candidate, or if a candidate won', () => {
-    const run = new ScriptedDiskRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSituations);
     run.becomes('a', 'candidate').steps('a', { currentTerm: 2 });
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
     for (const id of ['b', 'c']) run.becomes(id, 'candidate').steps(id, { currentTerm: 3 });
@@ -58,7 +58,7 @@ describe('sightings of elections', () => {
       term: 2,
       isTransfer: false,
     } as const;
-    const run = new ScriptedDiskRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSituations);
     run.steps('a', { currentTerm: 2, log: logOf(1, 2) });
     run.steps('a', {}, { ...request, lastLogIndex: 5, lastLogTerm: 1 });
     expect(nonZeroCounts(run)).toEqual({ 'a vote was refused for an older log': 1 });
@@ -69,7 +69,7 @@ describe('sightings of elections', () => {
   });
 
   it('count candidates that yield to a leader, and stale leaders', () => {
-    const run = new ScriptedDiskRun(electionSightings);
+    const run = new ScriptedDiskRun(electionSituations);
     run.becomes('a', 'candidate').steps('a', { currentTerm: 2 });
     run.becomes('a', 'follower').steps('a', {}, append(2));
     run.becomes('a', 'preCandidate').steps('a', {}, timeout);
@@ -91,7 +91,7 @@ describe('sightings of elections', () => {
 
 describe('sightings of logs', () => {
   it('count commits of entries from an earlier term, but not from the current one', () => {
-    const run = new ScriptedDiskRun(logSightings);
+    const run = new ScriptedDiskRun(logSituations);
     run.steps('a', { currentTerm: 2, log: logOf(1, 2, 2), leadership: leading() });
     run.steps('a', { commitIndex: 2 });
     run.steps('a', { commitIndex: 3 });
@@ -101,7 +101,7 @@ describe('sightings of logs', () => {
   });
 
   it('count a conflict hint that skips more than one entry', () => {
-    const run = new ScriptedDiskRun(logSightings);
+    const run = new ScriptedDiskRun(logSituations);
     const withNextIndex = (nextIndex: number) => ({
       leadership: leading({ progress: { b: { nextIndex } } as never }),
     });
@@ -114,7 +114,7 @@ describe('sightings of logs', () => {
   });
 
   it('count late duplicates', () => {
-    const run = new ScriptedDiskRun(logSightings);
+    const run = new ScriptedDiskRun(logSituations);
     run.steps('a', { log: logOf(1, 1, 1) });
     run.steps('a', {}, append(1, { entries: entriesAfter(0, [1, 1, 1]) }));
     expect(nonZeroCounts(run)).toEqual({});
@@ -123,7 +123,7 @@ describe('sightings of logs', () => {
   });
 
   it('count situations during and after a snapshot transfer', () => {
-    const run = new ScriptedDiskRun(logSightings);
+    const run = new ScriptedDiskRun(logSituations);
     const chunk = { type: 'InstallSnapshotRequest', offset: 0 } as never;
     const installing = (offset: number) => ({ installation: { offset } as Installation });
     run.steps('a', installing(1), chunk);
@@ -147,7 +147,7 @@ describe('sightings of reads and transfers', () => {
   const transfer = { to: 'b', sinceMs: 0, isTold: false };
 
   function runWithLeader(patch: Partial<ServerContext> = {}): ScriptedDiskRun {
-    const run = new ScriptedDiskRun(leadershipSightings);
+    const run = new ScriptedDiskRun(leadershipSituations);
     run.steps('a', { leadership: leading(), commitIndex: 1, ...patch });
     return run;
   }

@@ -9,13 +9,13 @@ import type { ServerId } from '../../machines/entry.js';
 import { roleOf } from '../../machines/server.js';
 import type { Law, Watch } from '../../sim/law.js';
 
-export const leadershipSightings: Law = {
+export const leadershipSituations: Law = {
   name: 'Sightings of Office',
   sentence: 'Counts situations in reads and leadership transfers, and is never violated.',
-  watch: () => new LeadershipSightings(),
+  watch: () => new LeadershipSituations(),
 };
 
-class LeadershipSightings implements Watch {
+class LeadershipSituations implements Watch {
   readonly sometimes = {
     'a leader was deposed with reads in flight': 0,
     'a lease answered a read': 0,
@@ -61,13 +61,13 @@ class LeadershipSightings implements Watch {
   }
 }
 
-export const logSightings: Law = {
+export const logSituations: Law = {
   name: 'Sightings of Logs',
   sentence: 'Counts situations in logs and snapshots, and is never violated.',
-  watch: () => new LogSightings(),
+  watch: () => new LogSituations(),
 };
 
-class LogSightings implements Watch {
+class LogSituations implements Watch {
   readonly sometimes = {
     'entries of an earlier term were committed by a later leader': 0,
     'a conflict hint skipped a term': 0,
@@ -172,13 +172,13 @@ class LogSightings implements Watch {
   }
 }
 
-export const electionSightings: Law = {
+export const electionSituations: Law = {
   name: 'Sightings of Elections',
   sentence: 'Counts situations in elections, and is never violated.',
-  watch: () => new ElectionSightings(),
+  watch: () => new ElectionSituations(),
 };
 
-class ElectionSightings implements Watch {
+class ElectionSituations implements Watch {
   readonly sometimes = {
     'votes were split, and nobody was elected': 0,
     'a vote was refused for an older log': 0,

@@ -21,7 +21,7 @@ import { movesFinish, oneOwner, planComesTrue, statusView } from '../laws/shards
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
-import { clusterSightings, snapshotSightings } from './groupSightings.js';
+import { clusterSituations, snapshotSituations } from './groupSightings.js';
 import { listModel, unshardedModel } from './machineModel.js';
 import { MachineWorkload, operator } from './machineWorkload.js';
 import { perGroupLaws } from './runShardSchedule.js';
@@ -127,12 +127,12 @@ function simulationOf(
       return sharded(stateMachine(server), { group, isFirst, neighbours: { execute } });
     },
     workload: (context) => new MachineWorkload({ machine, model, batching }, context),
-    laws: [...perGroupLaws, snapshotSightings],
+    laws: [...perGroupLaws, snapshotSituations],
     groupsLaws: [
       oneOwner(view),
       movesFinish(view),
       planComesTrue(view),
-      clusterSightings(view, schedule),
+      clusterSituations(view, schedule),
       ...laws,
     ],
   };

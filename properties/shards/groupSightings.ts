@@ -8,7 +8,7 @@ import { NewestStates, type ShardView } from '../laws/shards/moveLaws.js';
 /** An entry of at least this size exceeds the default limit of a message, in bytes. */
 const largeEntryBytes = 256 * 1_024;
 
-export const snapshotSightings: Law = {
+export const snapshotSituations: Law = {
   name: 'Sightings of Snapshots',
   sentence: 'Followers install snapshots.',
   watch() {
@@ -30,7 +30,7 @@ export const snapshotSightings: Law = {
   },
 };
 
-export const largeEntrySightings: Law = {
+export const largeEntrySituations: Law = {
   name: 'Sightings of Large Entries',
   sentence: 'Large entries are replicated.',
   watch() {
@@ -46,7 +46,7 @@ export const largeEntrySightings: Law = {
 };
 
 /** Counts situations between the groups of a run with this schedule. */
-export function clusterSightings(view: ShardView, schedule: GroupsSchedule): GroupsLaw {
+export function clusterSituations(view: ShardView, schedule: GroupsSchedule): GroupsLaw {
   const { groups, sites = groups.map((group) => [group]), clockSkewsMs = [] } = schedule;
   const skewOf = (group: string) =>
     clockSkewsMs[groups.indexOf(sites.find((site) => site.includes(group))![0]!)] ?? 0;

@@ -171,11 +171,11 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
 
   #connect(client: number): GroupClient {
     const { clock, groups } = this.#context;
-    const beside = groups.values().next().value!.servers.length;
+    const colocatedWith = groups.values().next().value!.servers.length;
     return new GroupClient({
       client,
       groups,
-      beside,
+      colocatedWith,
       clock: exactClock(clock),
       timeoutMs: requestTimeoutMs,
     });

@@ -35,27 +35,29 @@ const otherFaultKinds = [
 export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
   return fc
     .record(scheduleParts())
-    .map(({ groups: count, isPlanned, servers, wishes, ...rest }) => {
+    .map(({ groups: count, isPlanned, servers, wishes: moveRequests, ...rest }) => {
       const { adds, kinds, windows, cutOffs, ...settings } = rest;
       const groups = groupNames.slice(0, count);
       /** Returns a fault's start time. Half of the faults start during a shard move. */
-      const startTime = (at: number, midst: MidMoveTime | null) =>
-        midst === null ? at : resolveMidMoveTime(midst, wishes, isPlanned);
-      const moves = isPlanned ? planEvents(wishes, groups) : directMoves(wishes, groups);
+      const startTime = (at: number, midMove: MidMoveTime | null) =>
+        midMove === null ? at : resolveMidMoveTime(midMove, moveRequests, isPlanned);
+      const moves = isPlanned
+        ? planEvents(moveRequests, groups)
+        : directMoves(moveRequests, groups);
       return {
         groups,
         servers,
         forMs: faultPhaseMs,
         quietMs: recoveryMs,
         settings,
-        windows: windows.map(({ sketch, group, midst }) => {
-          const at = startTime(sketch.at, midst);
+        windows: windows.map(({ sketch, group, midst: midMove }) => {
+          const at = startTime(sketch.at, midMove);
           return windowOf({ ...sketch, at }, pickGroup(groups, group), kinds.flat());
         }),
         load: [...moves, ...adds, ...finalReads()].sort((a, b) => a.at - b.at),
         deviations: [],
-        cutOffs: cutOffs.map(({ at, dur, group, midst }) => ({
-          at: startTime(at, midst),
+        cutOffs: cutOffs.map(({ at, dur, group, midst: midMove }) => ({
+          at: startTime(at, midMove),
           dur,
           group: pickGroup(groups, group),
         })),
@@ -143,7 +145,7 @@ export interface MoveRequest {
   /** The group that receives the request, and may reject it. Null means the shards' owner. */
   readonly from: number | null;
   /** The delay until a competing move of the same shards to another group, in ms. */
-  readonly rivalMs: number | null;
+  readonly competingMoveDelayMs: number | null;
 }
 
 /** Generates a move request at a time drawn from `at`. */
@@ -154,19 +156,19 @@ function moveRequest(at: fc.Arbitrary<number>): fc.Arbitrary<MoveRequest> {
     count: fc.constantFrom(1, 1, 2, 4, 8),
     to: fc.nat(2),
     from: fc.option(fc.nat(2), { freq: 5 }),
-    rivalMs: fc.option(fc.nat(12), { freq: 3 }),
+    competingMoveDelayMs: fc.option(fc.nat(12), { freq: 3 }),
   });
 }
 
 /** A time during a shard move: the index of the move request, and the delay after it. */
 export interface MidMoveTime {
-  readonly wish: number;
+  readonly moveIndex: number;
   readonly afterMs: number;
 }
 
 /** Generates a time during a move, or null in half of the cases. */
 function midMoveTime(): fc.Arbitrary<MidMoveTime | null> {
-  return fc.option(fc.record({ wish: fc.nat(9), afterMs: fc.nat(15) }), { freq: 2 });
+  return fc.option(fc.record({ moveIndex: fc.nat(9), afterMs: fc.nat(15) }), { freq: 2 });
 }
 
 /**
@@ -174,7 +176,7 @@ function midMoveTime(): fc.Arbitrary<MidMoveTime | null> {
  * requested through the plan, because such a move starts later than a direct move.
  */
 function resolveMidMoveTime(
-  { wish: moveIndex, afterMs }: MidMoveTime,
+  { moveIndex, afterMs }: MidMoveTime,
   requests: readonly MoveRequest[],
   isPlanned: boolean,
 ): number {
@@ -194,7 +196,7 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
   const owners = Array.from({ length: sumShardCount }, () => groups[0]!);
   return requests
     .toSorted((a, b) => a.at - b.at)
-    .flatMap(({ at, first, count, to: index, from, rivalMs }) => {
+    .flatMap(({ at, first, count, to: index, from, competingMoveDelayMs }) => {
       const owner = owners[first]!;
       const others = groups.filter((name) => name !== owner);
       const to = pickGroup(others, index);
@@ -209,10 +211,12 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
         group,
         command: moveCommand({ first, last, to: destination }),
       });
-      const rivalDestination = pickGroup(others, index + 1);
+      const competingDestination = pickGroup(others, index + 1);
       return [
         moveItemAt(at, to),
-        ...(rivalMs === null ? [] : [moveItemAt(at + rivalMs, rivalDestination)]),
+        ...(competingMoveDelayMs === null
+          ? []
+          : [moveItemAt(at + competingMoveDelayMs, competingDestination)]),
       ];
     });
 }

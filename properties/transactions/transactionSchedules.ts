@@ -39,7 +39,7 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       servers: fc.constantFrom(3, 3, 3, 1),
       wishes: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
       moves: fc.array(moveSketch(), { maxLength: 4 }),
-      among: fc.noShrink(fc.subarray([...faultKinds], { minLength: 1, maxLength: 4 })),
+      enabledFaultKinds: fc.noShrink(fc.subarray([...faultKinds], { minLength: 1, maxLength: 4 })),
       windows: fc.array(fc.record({ sketch: arbitrarySketch(faultPhaseMs), group: fc.nat(2) }), {
         maxLength: 8,
         size: 'max',
@@ -47,30 +47,41 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       cutOffs: fc.array(cutOff(), { maxLength: 2 }),
       snapshotAfterEntries: fc.constantFrom(500_000, 5, 20),
     })
-    .map(({ groups: count, servers, wishes, moves, among, windows, cutOffs, ...settings }) => {
-      const groups = groupNames.slice(0, count);
-      const load = [
-        ...initialMoves(groups),
-        ...moves.map((item) => moveItem(item, groups)),
-        ...transactionLoad(wishes),
-      ];
-      return {
-        groups,
+    .map(
+      ({
+        groups: count,
         servers,
-        forMs: faultPhaseMs,
-        quietMs: recoveryMs,
-        settings,
-        windows: windows.map(({ sketch, group }) =>
-          windowOf(sketch, pickGroup(groups, group), among),
-        ),
-        load: [...load, lastRead].sort((a, b) => a.at - b.at),
-        deviations: [],
-        cutOffs: cutOffs.map(({ group, ...rest }) => ({
-          ...rest,
-          group: pickGroup(groups, group),
-        })),
-      };
-    });
+        wishes: moveRequests,
+        moves,
+        enabledFaultKinds,
+        windows,
+        cutOffs,
+        ...settings
+      }) => {
+        const groups = groupNames.slice(0, count);
+        const load = [
+          ...initialMoves(groups),
+          ...moves.map((item) => moveItem(item, groups)),
+          ...transactionLoad(moveRequests),
+        ];
+        return {
+          groups,
+          servers,
+          forMs: faultPhaseMs,
+          quietMs: recoveryMs,
+          settings,
+          windows: windows.map(({ sketch, group }) =>
+            windowOf(sketch, pickGroup(groups, group), enabledFaultKinds),
+          ),
+          load: [...load, lastRead].sort((a, b) => a.at - b.at),
+          deviations: [],
+          cutOffs: cutOffs.map(({ group, ...rest }) => ({
+            ...rest,
+            group: pickGroup(groups, group),
+          })),
+        };
+      },
+    );
 }
 
 /** Generates a time. Half of the times fall into short bursts, so that transactions overlap. */

@@ -370,8 +370,9 @@ class InstanceUpgrade {
     for (const old of oldInvocations.filter((invocation) => !continued.has(invocation))) {
       const child = childOf(old);
       if (child === undefined) continue;
-      const rival = added.find(({ node }) => matches.get(node) === old.node);
-      if (rival !== undefined && child.hasEnded !== true) throw replacedError(child, rival);
+      const conflicting = added.find(({ node }) => matches.get(node) === old.node);
+      if (conflicting !== undefined && child.hasEnded !== true)
+        throw replacedError(child, conflicting);
       endActor(this.#actors, child.number);
       renames.set(child.id, undefined);
     }

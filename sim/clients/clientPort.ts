@@ -18,7 +18,7 @@ export interface ClientPortOptions {
    * The number of the server whose network location the client shares. If that server exists, the
    * client is subject to the same partitions as the server. Default: `client % servers`.
    */
-  readonly beside?: number | undefined;
+  readonly colocatedWith?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;
   readonly sending: (request: ForwardRequest) => void;
@@ -53,9 +53,9 @@ export class ClientPort implements RequestPort {
   }
 
   #connect(): SimulatedConnection {
-    const { client, network, beside } = this.#options;
+    const { client, network, colocatedWith } = this.#options;
     const onEnded = () => this.#failOver(connection);
-    const connection = network.connect(client, this.#serverNumber, onEnded, beside);
+    const connection = network.connect(client, this.#serverNumber, onEnded, colocatedWith);
     return connection;
   }
 

@@ -20,7 +20,10 @@ export class ActiveDiskFaults {
     readonly mattered: OnFaultEffect;
   }>();
   readonly #stalls = new Set<OnFaultEffect>();
-  readonly #slowdowns = new Set<{ readonly extraMs: number; readonly mattered: OnFaultEffect }>();
+  readonly #slowdowns = new Set<{
+    readonly extraMs: number;
+    readonly mattered: OnFaultEffect;
+  }>();
   readonly #fullDiskFaults = new Set<OnFaultEffect>();
   /** The callbacks of the fsyncs that wait for a stall to end. */
   #stalledSyncs: (() => void)[] = [];

@@ -18,7 +18,7 @@ import { nothingToHeal } from './heal.js';
 export const wipe: FaultRules<FaultOf<'wipe'>> = {
   ids: ['P10', 'D13'],
   expected: 'detected',
-  mattersWhen: 'always',
+  effectiveWhen: 'always',
   destroysStateOf: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     mattered();
@@ -29,7 +29,7 @@ export const wipe: FaultRules<FaultOf<'wipe'>> = {
 export const rejoin: FaultRules<FaultOf<'rejoin'>> = {
   ids: ['P10', 'D13'],
   expected: 'masked',
-  mattersWhen: 'always',
+  effectiveWhen: 'always',
   destroysStateOf: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     mattered();
@@ -46,7 +46,7 @@ function swapPartner({ fault, host, hosts }: SwapContext) {
 export const swap: FaultRules<FaultOf<'swap'>> = {
   ids: ['N20', 'P10', 'D13'],
   expected: 'detected',
-  mattersWhen: 'the two servers were different',
+  effectiveWhen: 'the two servers were different',
   destroysStateOf: (context) => [context.host!, swapPartner(context)],
   begin: (context) => {
     const [first, second] = [context.host!, swapPartner(context)];
@@ -65,7 +65,7 @@ export const swap: FaultRules<FaultOf<'swap'>> = {
 export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
   ids: ['P11'],
   expected: 'outside',
-  mattersWhen: 'always',
+  effectiveWhen: 'always',
   destroysStateOf: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     const copy = host!.folder.copy();
@@ -86,7 +86,7 @@ function overwriteRules<F extends Fault>(
   const rules: FaultRules<F> = {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
-    mattersWhen: damageWasDetected,
+    effectiveWhen: damageWasDetected,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const randomBits = draw(seed, purposes.harm, host!.number, number);
@@ -106,7 +106,7 @@ function alterFilesRules<F extends Fault>(
   const rules: FaultRules<F> = {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
-    mattersWhen: damageWasDetected,
+    effectiveWhen: damageWasDetected,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }: FaultContext<F>) => {
       const heal = host!.kill();
@@ -132,7 +132,7 @@ export const truncateFile = alterFilesRules<FaultOf<'truncateFile'>>('D9', withT
 export const damageSnapshot: FaultRules<FaultOf<'damageSnapshot'>> = {
   ids: ['D7', 'D9'],
   expected: 'masked',
-  mattersWhen: 'the server detected it',
+  effectiveWhen: 'the server detected it',
   destroysStateOf: ({ host }) => [host!],
   begin: ({ host, seed, number, mattered }) => {
     const { actor, disk, folder } = host!;

@@ -42,7 +42,7 @@ export interface FaultRules<F extends Fault = Fault> {
   readonly ids: readonly string[];
   readonly expected: ExpectedResult;
   /** Describes when the fault counts as having had an effect. */
-  readonly mattersWhen: string;
+  readonly effectiveWhen: string;
   /** Returns the hosts that would lose durable state. A majority must stay intact. */
   destroysStateOf?(
     context: Pick<FaultContext<F>, 'fault' | 'host' | 'hosts'>,

@@ -110,10 +110,10 @@ export class FaultScheduler<C, R> {
     const faultNumber = ++this.#startedCount;
     const count = (this.counts[fault.kind] ??= { fired: 0, mattered: 0 });
     count.fired++;
-    let hasMattered = false;
+    let wasEffective = false;
     const mattered = () => {
-      if (!hasMattered) count.mattered++;
-      hasMattered = true;
+      if (!wasEffective) count.mattered++;
+      wasEffective = true;
     };
     tracer.fault('fault', faultNumber, fault, host?.id);
     const heal = beginFault({

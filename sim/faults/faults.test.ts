@@ -93,10 +93,10 @@ describe('a fault', () => {
   });
 
   it('has catalogue ids and a description of when it matters', () => {
-    for (const { ids, mattersWhen } of Object.values(faultRules)) {
+    for (const { ids, effectiveWhen } of Object.values(faultRules)) {
       expect(ids.length).toBeGreaterThan(0);
       for (const id of ids) expect(id).toMatch(/^[A-Z]\d+$/u);
-      expect(mattersWhen).not.toBe('');
+      expect(effectiveWhen).not.toBe('');
     }
   });
 });

@@ -16,28 +16,28 @@ const processWasRunning = 'the process was running';
 export const crash: FaultRules<FaultOf<'crash'>> = {
   ids: ['P1', 'P2', 'D1', 'D2', 'D3', 'D12'],
   expected: 'masked',
-  mattersWhen: processWasRunning,
+  effectiveWhen: processWasRunning,
   begin: ({ host, mattered }) => host!.crash(mattered),
 };
 
 export const kill: FaultRules<FaultOf<'kill'>> = {
   ids: ['P1', 'P2'],
   expected: 'masked',
-  mattersWhen: processWasRunning,
+  effectiveWhen: processWasRunning,
   begin: ({ host, mattered }) => host!.kill(mattered),
 };
 
 export const pause: FaultRules<FaultOf<'pause'>> = {
   ids: ['P6', 'P8', 'C5', 'K7'],
   expected: 'masked',
-  mattersWhen: 'a timer or a message had to wait',
+  effectiveWhen: 'a timer or a message had to wait',
   begin: ({ host, mattered }) => host!.scheduler.pause(mattered),
 };
 
 export const crashLoop: FaultRules<FaultOf<'crashLoop'>> = {
   ids: ['P3', 'P1', 'S2'],
   expected: 'masked',
-  mattersWhen: processWasRunning,
+  effectiveWhen: processWasRunning,
   begin: ({ host, clock, fault: { everyMs }, mattered }) => {
     let heal = host!.crash(mattered);
     let isHealed = false;
@@ -62,7 +62,7 @@ export const crashLoop: FaultRules<FaultOf<'crashLoop'>> = {
 export const crashAll: FaultRules<FaultOf<'crashAll'>> = {
   ids: ['P4'],
   expected: 'masked',
-  mattersWhen: processWasRunning,
+  effectiveWhen: processWasRunning,
   begin: ({ hosts, clock, fault: { everyMs }, mattered }) => {
     const heals: Heal[] = [];
     let isHealed = false;
@@ -86,28 +86,28 @@ export const crashAll: FaultRules<FaultOf<'crashAll'>> = {
 export const sluggish: FaultRules<FaultOf<'sluggish'>> = {
   ids: ['P7'],
   expected: 'masked',
-  mattersWhen: 'an input or timer was delayed',
+  effectiveWhen: 'an input or timer was delayed',
   begin: ({ host, fault: { extraMs }, mattered }) => host!.scheduler.slow(extraMs, mattered),
 };
 
 export const stall: FaultRules<FaultOf<'stall'>> = {
   ids: ['P8', 'P2'],
   expected: 'masked',
-  mattersWhen: 'an input or output of the server had to wait',
+  effectiveWhen: 'an input or output of the server had to wait',
   begin: ({ host, mattered }) => host!.stall(mattered),
 };
 
 export const outOfMemory: FaultRules<FaultOf<'outOfMemory'>> = {
   ids: ['P13', 'P2'],
   expected: 'masked',
-  mattersWhen: 'the server applied a command',
+  effectiveWhen: 'the server applied a command',
   begin: ({ host, mattered }) => host!.exhaustMemory(mattered),
 };
 
 export const transfer: FaultRules<FaultOf<'transfer'>> = {
   ids: ['M6', 'B2'],
   expected: 'masked',
-  mattersWhen: 'the server was leader and accepted the request',
+  effectiveWhen: 'the server was leader and accepted the request',
   begin: ({ host, mattered }) => {
     if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
     return nothingToHeal;
@@ -117,14 +117,14 @@ export const transfer: FaultRules<FaultOf<'transfer'>> = {
 export const change: FaultRules<FaultOf<'change'>> = {
   ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
   expected: 'masked',
-  mattersWhen: 'the change began',
+  effectiveWhen: 'the change began',
   begin: ({ fault: { to }, requestMembers, mattered }) => requestMembers(to, mattered),
 };
 
 export const secondProcess: FaultRules<FaultOf<'secondProcess'>> = {
   ids: ['P1'],
   expected: 'detected',
-  mattersWhen: 'a first process was running',
+  effectiveWhen: 'a first process was running',
   begin: ({ host, mattered }) => {
     host!.startSecondProcess(mattered);
     return nothingToHeal;
@@ -138,28 +138,28 @@ const wallClockWasRead = 'the server read its wall clock while it was wrong';
 export const clockJump: FaultRules<FaultOf<'clockJump'>> = {
   ids: ['C1', 'C3', 'K5'],
   expected: 'masked',
-  mattersWhen: wallClockWasRead,
+  effectiveWhen: wallClockWasRead,
   begin: ({ host, fault, mattered }) => host!.time.jump(fault.ms, mattered),
 };
 
 export const strobe: FaultRules<FaultOf<'strobe'>> = {
   ids: ['C4', 'C3'],
   expected: 'masked',
-  mattersWhen: wallClockWasRead,
+  effectiveWhen: wallClockWasRead,
   begin: ({ host, fault: { ms, everyMs }, mattered }) => host!.time.strobe(ms, everyMs, mattered),
 };
 
 export const drift: FaultRules<FaultOf<'drift'>> = {
   ids: ['C2'],
   expected: 'masked',
-  mattersWhen: 'the server set a timer during the drift',
+  effectiveWhen: 'the server set a timer during the drift',
   begin: ({ host, fault, mattered }) => host!.time.drift(fault.percent, mattered),
 };
 
 export const impatient: FaultRules<FaultOf<'impatient'>> = {
   ids: ['C5', 'B2'],
   expected: 'masked',
-  mattersWhen: 'a timer would have been longer',
+  effectiveWhen: 'a timer would have been longer',
   begin: ({ host, mattered }) => addFaultCallback(host!.shortTimerFaults, mattered, () => {}),
 };
 
@@ -168,14 +168,14 @@ export const impatient: FaultRules<FaultOf<'impatient'>> = {
 export const slowDisk: FaultRules<FaultOf<'slowDisk'>> = {
   ids: ['D10', 'P7'],
   expected: 'masked',
-  mattersWhen: 'a sync took longer',
+  effectiveWhen: 'a sync took longer',
   begin: ({ host, fault, mattered }) => host!.diskFaults.addSlowdown(fault.extraMs, mattered),
 };
 
 export const stallDisk: FaultRules<FaultOf<'stallDisk'>> = {
   ids: ['D10'],
   expected: 'masked',
-  mattersWhen: 'a sync had to wait',
+  effectiveWhen: 'a sync had to wait',
   begin: ({ host, mattered }) => host!.diskFaults.addStall(mattered),
 };
 
@@ -183,7 +183,7 @@ function failureRules<F extends Fault>(operation: DiskOperation, ids: readonly s
   const rules: FaultRules<F> = {
     ids,
     expected: 'detected',
-    mattersWhen: `a ${operation} failed`,
+    effectiveWhen: `a ${operation} failed`,
     begin: ({ host, mattered }) => {
       const repair = host!.failDisk(operation, mattered);
       // A running server rarely reads its disk, so restart it to make it read everything.
@@ -201,6 +201,6 @@ export const failRead = failureRules<FaultOf<'failRead'>>('read', ['D5']);
 export const fullDisk: FaultRules<FaultOf<'fullDisk'>> = {
   ids: ['D6'],
   expected: 'masked',
-  mattersWhen: 'a write found no space',
+  effectiveWhen: 'a write found no space',
   begin: ({ host, mattered }) => host!.diskFaults.makeDiskFull(host!.disk, mattered),
 };

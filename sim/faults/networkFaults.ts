@@ -19,7 +19,7 @@ function partitionRules<F extends Fault>(
   const rules: FaultRules<F> = {
     ids,
     expected: 'masked',
-    mattersWhen: 'it dropped a message',
+    effectiveWhen: 'it dropped a message',
     begin: (context) =>
       context.activeFaults.add({ cuts: cutLinksOf(context), mattered: context.mattered }),
   };
@@ -70,7 +70,7 @@ export const ring = partitionRules<FaultOf<'ring'>>(['N11'], ({ hosts: { length 
 export const flap: FaultRules<FaultOf<'flap'>> = {
   ids: ['N13', 'N8'],
   expected: 'masked',
-  mattersWhen: 'it dropped a message',
+  effectiveWhen: 'it dropped a message',
   begin: ({ host, fault: { everyMs }, clock, activeFaults, mattered }) => {
     const startMs = clock.nowMs;
     const impairs = linksOf(host!.number);
@@ -94,7 +94,7 @@ const messageWasDelayed = 'a message was delayed';
 export const delay: FaultRules<FaultOf<'delay'>> = {
   ids: ['N3', 'N4', 'N19'],
   expected: 'masked',
-  mattersWhen: messageWasDelayed,
+  effectiveWhen: messageWasDelayed,
   begin: ({ fault: { percent, maxMs }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: () => true,
@@ -118,7 +118,7 @@ export const delay: FaultRules<FaultOf<'delay'>> = {
 export const slowLink: FaultRules<FaultOf<'slowLink'>> = {
   ids: ['N5'],
   expected: 'masked',
-  mattersWhen: messageWasDelayed,
+  effectiveWhen: messageWasDelayed,
   begin: ({ host, hosts, fault: { to, extraMs }, activeFaults, mattered }) => {
     const isAffected = (message: { from: number; to: number }) =>
       message.from === host!.number && message.to === to % hosts.length;
@@ -128,7 +128,12 @@ export const slowLink: FaultRules<FaultOf<'slowLink'>> = {
       return extraMs > 0;
     };
     const impairs = (from: number, other: number) => isAffected({ from, to: other });
-    return activeFaults.add({ impairs, touches: addDelay, strains: addDelay, mattered });
+    return activeFaults.add({
+      impairs,
+      touches: addDelay,
+      strains: addDelay,
+      mattered,
+    });
   },
 };
 
@@ -138,7 +143,7 @@ const exponentialQuantiles = [1, 2, 3, 4, 5, 7, 8, 10, 12, 14, 17, 21, 25, 31, 4
 export const latency: FaultRules<FaultOf<'latency'>> = {
   ids: ['N4', 'N3'],
   expected: 'masked',
-  mattersWhen: messageWasDelayed,
+  effectiveWhen: messageWasDelayed,
   begin: ({ fault: { meanMs }, activeFaults, seed, mattered }) => {
     const randomDelayMs = (randomBits: number) =>
       Math.floor((meanMs * exponentialQuantiles[randomBits % 16]!) / 16);
@@ -165,7 +170,7 @@ const throttleSlotMs = 100;
 export const throttle: FaultRules<FaultOf<'throttle'>> = {
   ids: ['N6'],
   expected: 'masked',
-  mattersWhen: 'a message exceeded the limit',
+  effectiveWhen: 'a message exceeded the limit',
   begin: ({ fault: { messages }, clock, activeFaults, mattered }) => {
     /** For each link, the current time slot and the number of messages sent in it. */
     const links: { slot: number; count: number }[] = [];
@@ -186,7 +191,7 @@ export const throttle: FaultRules<FaultOf<'throttle'>> = {
 export const clog: FaultRules<FaultOf<'clog'>> = {
   ids: ['N14', 'N15'],
   expected: 'masked',
-  mattersWhen: messageWasDelayed,
+  effectiveWhen: messageWasDelayed,
   begin: ({ host, clock, activeFaults, mattered }) => {
     const { number } = host!;
     const heldMessages: { readonly resume: () => void; readonly origin: number }[] = [];
@@ -212,7 +217,7 @@ export const clog: FaultRules<FaultOf<'clog'>> = {
 export const loss: FaultRules<FaultOf<'loss'>> = {
   ids: ['N1'],
   expected: 'masked',
-  mattersWhen: 'a message was lost, or a connection broke',
+  effectiveWhen: 'a message was lost, or a connection broke',
   begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: allLinks,
@@ -229,7 +234,7 @@ export const loss: FaultRules<FaultOf<'loss'>> = {
 export const lossOf: FaultRules<FaultOf<'lossOf'>> = {
   ids: ['N16', 'S3', 'M6'],
   expected: 'masked',
-  mattersWhen: 'a message was lost',
+  effectiveWhen: 'a message was lost',
   begin: ({ fault: { type, percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: allLinks,
@@ -246,14 +251,14 @@ export const lossOf: FaultRules<FaultOf<'lossOf'>> = {
 export const duplication: FaultRules<FaultOf<'duplication'>> = {
   ids: ['N2', 'K2', 'S3'],
   expected: 'masked',
-  mattersWhen: 'a message was delivered twice',
+  effectiveWhen: 'a message was delivered twice',
   begin: (context) => addDuplication(context, context.fault.percent, purposes.duplicate, 64),
 };
 
 export const replay: FaultRules<FaultOf<'replay'>> = {
   ids: ['N2', 'N19', 'S4'],
   expected: 'masked',
-  mattersWhen: 'a message was delivered again',
+  effectiveWhen: 'a message was delivered again',
   begin: (context) =>
     addDuplication(context, context.fault.percent, purposes.replay, context.fault.maxMs),
 };
@@ -284,7 +289,7 @@ function addDuplication(
 export const corruption: FaultRules<FaultOf<'corruption'>> = {
   ids: ['N17'],
   expected: 'masked',
-  mattersWhen: 'a damaged message was dropped, or a connection broke',
+  effectiveWhen: 'a damaged message was dropped, or a connection broke',
   begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: allLinks,

@@ -25,7 +25,7 @@ export interface GroupClientOptions {
    * The client counts as located at the server with this number in each group. That server's
    * network faults also affect the client; see {@link ClientPort}.
    */
-  readonly beside?: number | undefined;
+  readonly colocatedWith?: number | undefined;
   /** The request timeout, in ms. */
   readonly timeoutMs: number;
   /** Whether the client is currently partitioned from a group. */
@@ -51,12 +51,17 @@ export class GroupClient {
   }
 
   #createSession(group: string): SessionClient {
-    const { client, groups, clock, beside, isCutOff = () => false } = this.#options;
+    const { client, groups, clock, colocatedWith, isCutOff = () => false } = this.#options;
     const simulation = groups.get(group);
     if (simulation === undefined) throw new RangeError(`${group}: there is no such group`);
     const { network, clock: virtualClock } = simulation.surroundings;
     const link = { clock: virtualClock, network, sending: () => {}, moved: () => {} };
-    const port = new ClientPort({ client, servers: simulation.servers.length, beside, ...link });
+    const port = new ClientPort({
+      client,
+      servers: simulation.servers.length,
+      colocatedWith,
+      ...link,
+    });
     return new SessionClient({
       port: {
         // While the client is cut off from the group, it gets no response and keeps retrying.

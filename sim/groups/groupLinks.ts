@@ -22,14 +22,14 @@ const timeoutMs = 250;
 export class GroupLinks {
   readonly #clock: VirtualClock;
   readonly #groups: ReadonlyMap<string, Simulation<any, any>>;
-  readonly #clientOptions: Pick<GroupClientOptions, 'codec' | 'beside'>;
+  readonly #clientOptions: Pick<GroupClientOptions, 'codec' | 'colocatedWith'>;
   readonly #cutOffs = new Set<{ readonly group: string }>();
   readonly #incarnationByServer = new Map<string, number>();
 
   constructor(
     clock: VirtualClock,
     groups: ReadonlyMap<string, Simulation<any, any>>,
-    clientOptions: Pick<GroupClientOptions, 'codec' | 'beside'> = {},
+    clientOptions: Pick<GroupClientOptions, 'codec' | 'colocatedWith'> = {},
   ) {
     this.#clock = clock;
     this.#groups = groups;

@@ -8,7 +8,7 @@ import { ClientPort } from '../clients/clientPort.js';
 import { ActiveFaults } from '../network/activeFaults.js';
 import { type RunningProcess, SharedProcess } from '../sharedProcess.js';
 import type { Simulation } from '../simulation.js';
-import type { GroupSurroundings } from '../simulationOptions.js';
+import type { SharedEnvironment } from '../simulationOptions.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { GroupsSchedule } from './groupsSchedule.js';
 
@@ -89,7 +89,7 @@ export class Sites {
     this.processes = this.#sites.flatMap(({ processes }) => processes);
   }
 
-  siteOf(group: string): NonNullable<GroupSurroundings['site']> {
+  siteOf(group: string): NonNullable<SharedEnvironment['site']> {
     const { processes, activeFaults } = this.#sites.find(({ groups }) => groups.includes(group))!;
     const addresses = serverAddresses(this.#options.schedule, group);
     return { clusterId: group, addresses, processes, activeFaults };
@@ -109,7 +109,7 @@ export class Sites {
     const port = new ClientPort({
       client: ++this.#portCount,
       servers: schedule.servers,
-      beside: schedule.servers,
+      colocatedWith: schedule.servers,
       clock,
       network: groups.get(group)!.surroundings.network,
       sending: () => {},

@@ -248,10 +248,15 @@ export class Network {
    * that server's network faults. If no server has that number, the client is free of network
    * faults. `onEnded` is called when the connection breaks.
    */
-  connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
+  connect(
+    client: number,
+    to: number,
+    onEnded: () => void,
+    colocatedWith?: number,
+  ): SimulatedConnection {
     const serverCount = this.#ids.length;
     const end: ConnectionEnd = { isOpen: true, hear: (run) => run() };
-    const ends = [client + serverCount, beside ?? client % serverCount, to] as const;
+    const ends = [client + serverCount, colocatedWith ?? client % serverCount, to] as const;
     return this.#openConnection(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
@@ -278,7 +283,7 @@ export class Network {
   /** Opens a connection from `dialer` to `server`. The dialer is located at server `beside`. */
   #openConnection(
     from: ConnectionEnd,
-    [dialer, beside, server]: readonly [dialer: number, beside: number, server: number],
+    [dialer, colocatedWith, server]: readonly [dialer: number, beside: number, server: number],
     term: number,
     requestsOf: (endpoint: Endpoint) => Subject<Forwarded>,
     onEnded?: () => void,
@@ -295,7 +300,7 @@ export class Network {
       key: [link, connectionNumber],
       from,
       to,
-      between: [beside, server],
+      between: [colocatedWith, server],
       term,
       onEnded,
       onRequest: (request) => {

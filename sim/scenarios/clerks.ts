@@ -38,10 +38,10 @@ export class Clerks {
   }
 
   /** Creates a client on the same side of partitions as server `beside` (default: round-robin). */
-  clerk(beside?: number): Clerk {
+  clerk(colocatedWith?: number): Clerk {
     const { servers } = this.#lab;
     const clerkNumber = this.#clerkCount++;
-    const client = clerkNumber * servers + (beside ?? clerkNumber % servers);
+    const client = clerkNumber * servers + (colocatedWith ?? clerkNumber % servers);
     const session = new LabClient(this.#lab, client);
     return clerkOf((input) => this.#history.record(client, input, callStore(session, input)));
   }

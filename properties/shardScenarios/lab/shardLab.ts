@@ -97,7 +97,7 @@ export class ShardLab extends LabTime {
     const simulations = new Map<string, Simulation<any, any>>();
     const links = new GroupLinks(this.clock, simulations, {
       codec: bytesCodec,
-      beside: clientLocation,
+      colocatedWith: clientLocation,
     });
     const names = Array.from({ length: groups }, (_, group) => groupName(group));
     this.groups = names.map((group, index) => {

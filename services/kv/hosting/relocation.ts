@@ -152,7 +152,8 @@ class Relocation {
     let plan = ownPlan;
     for (const [name, found] of responses) {
       if (found === undefined || !isMember(ownPlan, name)) continue;
-      if (!isSameGroup(ownPlan, name, found.status)) return this.#done(this.#strangerText(name));
+      if (!isSameGroup(ownPlan, name, found.status))
+        return this.#done(this.#identityMismatchText(name));
       if (supersedes(found.status.plan, plan)) plan = found.status.plan;
     }
     const error = this.#validate(plan, responses);
@@ -178,7 +179,7 @@ class Relocation {
       const where = addresses.has(name) ? ` at ${addresses.get(name)!.join(', ')}` : '';
       if (found === undefined)
         return `${name} does not answer${where}: a majority of its servers must be up`;
-      if (!isSameGroup(plan, name, found.status)) return this.#strangerText(name);
+      if (!isSameGroup(plan, name, found.status)) return this.#identityMismatchText(name);
       if (this.#listsOldAddresses(name, found)) {
         const remedy = `first give them their new addresses with "raftchart member move"`;
         return `the members of ${name} are still listed at ${found.servers.join(', ')}; ${remedy}`;
@@ -195,7 +196,7 @@ class Relocation {
     return intersects(addressesOf(status.plan, name), servers);
   }
 
-  #strangerText(name: string): string {
+  #identityMismatchText(name: string): string {
     const servers = this.#targets.addresses.get(name)?.join(', ');
     return `the group at ${servers} is named ${name}, but is not this cluster's ${name}`;
   }

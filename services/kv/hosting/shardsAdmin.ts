@@ -125,9 +125,9 @@ export class ShardsAdmin {
 
   #submit(event: ShardsEvent, plan: ShardConfiguration, done: Callback<ShardConfiguration>): void {
     const command = slotCodec.order({ order: 'plan', event });
-    const asked = new Set<string>();
+    const triedGroups = new Set<string>();
     const sendTo = (planner: string): void => {
-      asked.add(planner);
+      triedGroups.add(planner);
       const client = openGroup(this.#options, plan, planner);
       client.execute(command, (outcome) => {
         client.close();
@@ -140,7 +140,8 @@ export class ShardsAdmin {
         if (result.verdict === 'planned') return done(undefined, result.configuration);
         if (result.verdict !== 'notPlanned') return done(`${planner} returned no plan`);
         // During a handover of the plan, two groups may each name the other one.
-        if (result.planner === undefined || asked.has(result.planner)) return done(result.reason);
+        if (result.planner === undefined || triedGroups.has(result.planner))
+          return done(result.reason);
         sendTo(result.planner);
       });
     };

@@ -156,9 +156,9 @@ function describe(
   const outdated = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
   const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
     const suspects = [...new Set(outdated.length > 0 ? outdated : [suspect])].join(' ');
-    const consent = outdated.length > 0 || type === 'noOwner' ? ' --accept-loss' : '';
+    const lossFlag = outdated.length > 0 || type === 'noOwner' ? ' --accept-loss' : '';
     const blocker = silences.get(waitsFor) ?? recoveries.find((p) => p.groups[0] === waitsFor);
-    return blocker?.repair ?? `raftchart shards repair ${suspects}${consent}`;
+    return blocker?.repair ?? `raftchart shards repair ${suspects}${lossFlag}`;
   };
   return [
     ...silences.values(),

@@ -41,18 +41,18 @@ export function attemptOf({ attempts }: JobContext, worker: string): Attempt | u
 }
 
 /** Whether any task can be assigned. */
-export function hasAssignableTask({ again, next, tasks }: JobContext): boolean {
-  return again.length > 0 || next < tasks.length;
+export function hasAssignableTask({ again: retryQueue, next, tasks }: JobContext): boolean {
+  return retryQueue.length > 0 || next < tasks.length;
 }
 
 /** Whether there is an assignable task that no worker is running. */
-export function hasUnattendedTask(context: JobContext): boolean {
-  return context.next < context.tasks.length || firstUnattendedRetry(context) !== undefined;
+export function hasUnassignedTask(context: JobContext): boolean {
+  return context.next < context.tasks.length || firstUnassignedRetry(context) !== undefined;
 }
 
 /** The first requeued task that no worker is running. */
-function firstUnattendedRetry({ again, attempts }: JobContext): number | undefined {
-  return again.find((task) => !attempts.some((attempt) => attempt.task === task));
+function firstUnassignedRetry({ again: retryQueue, attempts }: JobContext): number | undefined {
+  return retryQueue.find((task) => !attempts.some((attempt) => attempt.task === task));
 }
 
 /**
@@ -61,17 +61,17 @@ function firstUnattendedRetry({ again, attempts }: JobContext): number | undefin
  */
 function nextRetry(context: JobContext): number | undefined {
   return (
-    firstUnattendedRetry(context) ??
+    firstUnassignedRetry(context) ??
     (context.next < context.tasks.length ? undefined : context.again[0])
   );
 }
 
 /** Assigns a requeued or new task, if there is one, to a worker that has none. */
 export function assignTask(context: JobContext, worker: string): Partial<JobContext> {
-  const { plan, again, tasks, attempts, reissues } = context;
+  const { plan, again: retryQueue, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
   const retryTask = nextRetry(context);
-  const remainingRetries = again.filter((task) => task !== retryTask);
+  const remainingRetries = retryQueue.filter((task) => task !== retryTask);
   const next = retryTask === undefined ? context.next + 1 : context.next;
   const task = retryTask ?? context.next;
   const token = context.lastToken + 1;

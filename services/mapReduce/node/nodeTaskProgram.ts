@@ -6,7 +6,7 @@ import process from 'node:process';
 import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { addErrorLocation } from '../loading/nodeErrorLocation.js';
-import { LastGasp, lastGaspDescriptor } from '../tasks/nodeCrashNote.js';
+import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { endWithParent } from './nodeParentWatchdog.js';
 
@@ -48,12 +48,12 @@ function exitWithError(thrown: unknown): void {
   );
 }
 
-const lastGasp = new LastGasp(lastGaspDescriptor);
+const crashNote = new CrashNote(crashNoteDescriptor);
 
 async function runTask({ jobName, bytesMax, assignment }: TaskRequest): Promise<void> {
   const { token } = assignment;
   try {
-    await createTaskRunner({ jobName, bytesMax, lastGasp })(assignment);
+    await createTaskRunner({ jobName, bytesMax, crashNote })(assignment);
     sendToParent({ type: 'done', token });
   } catch (error) {
     const record = error instanceof RecordFailure ? error.record : undefined;

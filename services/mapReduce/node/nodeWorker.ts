@@ -7,7 +7,7 @@ import type { ActorConnection } from '../../replicated/changes/followChanges.js'
 import type { Perform } from '../job/assignment.js';
 import type { JobSnapshot } from '../job/job.js';
 import type { Board } from '../job/jobBoard.js';
-import { hasAssignableTask, hasUnattendedTask } from '../job/jobTasks.js';
+import { hasAssignableTask, hasUnassignedTask } from '../job/jobTasks.js';
 import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
@@ -90,7 +90,7 @@ async function workOnNextJob(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { connection } = worker;
-  for (const hasWork of [hasUnattendedTask, hasAssignableTask]) {
+  for (const hasWork of [hasUnassignedTask, hasAssignableTask]) {
     for (const name of jobs) {
       const snapshot = await jobAt(connection, name).read({ signal });
       const isActive = !hasEnded(snapshot);
@@ -119,7 +119,7 @@ async function runTasks(
     isFirst &&
     leaving?.aborted !== true &&
     latest?.status === 'active' &&
-    hasUnattendedTask(latest.context);
+    hasUnassignedTask(latest.context);
   onJob(jobName);
   try {
     let latest: JobSnapshot | undefined;

@@ -6,7 +6,7 @@ import { oneLine } from '../../../actors/sanitizeText.js';
 import { RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { inheritedFlags } from '../loading/nodeInheritedFlags.js';
-import { LastGaspFile } from '../tasks/nodeCrashNote.js';
+import { CrashNoteFile } from '../tasks/nodeCrashNote.js';
 import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
 
 const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.url));
@@ -58,7 +58,7 @@ export class WorkerProcess {
   /** Aborts when the process has ended. */
   readonly endSignal: AbortSignal;
   readonly #child: ChildProcess;
-  readonly #lastGasp = new LastGaspFile();
+  readonly #crashNote = new CrashNoteFile();
   #currentTask: CurrentTask | undefined;
   #uncaughtErrorMessage: string | undefined;
   /** The reason that was passed to `kill`. */
@@ -70,7 +70,7 @@ export class WorkerProcess {
     this.#child = fork(programPath, [String(process.pid)], {
       execArgv: [...inheritedFlags(process.execArgv), ...memoryFlags],
       env: { ...memoryVariables, ...process.env },
-      stdio: ['inherit', 'inherit', 'inherit', 'ipc', this.#lastGasp.descriptor],
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc', this.#crashNote.descriptor],
     });
     this.ended = new Promise((resolve) => {
       const end = (cause: string) => resolve(this.#onEnded(cause));
@@ -138,7 +138,7 @@ export class WorkerProcess {
     const endText = killText ?? `ended with ${this.#uncaughtErrorMessage ?? cause}`;
     this.#endDescription = `its worker ${endText}`;
     const token = this.#currentTask?.token;
-    const lastRecord = this.#lastGasp.readAndClose();
+    const lastRecord = this.#crashNote.readAndClose();
     const isFromCurrentTask = lastRecord !== undefined && lastRecord.token === token;
     this.#failCurrentTask(
       this.#endDescription,

@@ -18,15 +18,15 @@ export interface LastRecord extends ByteRange {
 }
 
 /** The file's descriptor in the worker, after the standard streams and the IPC channel. */
-export const lastGaspDescriptor = 4;
+export const crashNoteDescriptor = 4;
 
 /** The note holds three float64 values: the attempt's token, and the record's start and end. */
-const lastGaspBytes = 24;
+const crashNoteBytes = 24;
 
 /** Writes the current input record to a file, so that the parent can read it after a crash. */
-export class LastGasp {
+export class CrashNote {
   readonly #descriptor: number;
-  readonly #bytes = new Uint8Array(lastGaspBytes);
+  readonly #bytes = new Uint8Array(crashNoteBytes);
   readonly #view = new DataView(this.#bytes.buffer);
 
   constructor(descriptor: number) {
@@ -38,7 +38,7 @@ export class LastGasp {
     this.#view.setFloat64(0, token);
     this.#view.setFloat64(8, from);
     this.#view.setFloat64(16, to);
-    writeSync(this.#descriptor, this.#bytes, 0, lastGaspBytes, 0);
+    writeSync(this.#descriptor, this.#bytes, 0, crashNoteBytes, 0);
   }
 
   /** Notes in the file that no input record is being processed. */
@@ -50,19 +50,19 @@ export class LastGasp {
 const noRecord: LastRecord = { token: 0, from: 0, to: 0 };
 
 /** The file in which a worker notes its current record. The parent reads it after an exit. */
-export class LastGaspFile {
+export class CrashNoteFile {
   /** The descriptor to pass to the worker, or `'ignore'` if the file could not be created. */
   readonly descriptor: number | 'ignore' = openUnlinkedFile();
 
   /** Returns the last record, if any, and closes the file. */
   readAndClose(): LastRecord | undefined {
     if (this.descriptor === 'ignore') return undefined;
-    const bytes = new Uint8Array(lastGaspBytes);
-    const count = readSync(this.descriptor, bytes, 0, lastGaspBytes, 0);
+    const bytes = new Uint8Array(crashNoteBytes);
+    const count = readSync(this.descriptor, bytes, 0, crashNoteBytes, 0);
     closeSync(this.descriptor);
     const view = new DataView(bytes.buffer);
     const token = view.getFloat64(0);
-    if (count < lastGaspBytes || token === 0) return undefined;
+    if (count < crashNoteBytes || token === 0) return undefined;
     return { token, from: view.getFloat64(8), to: view.getFloat64(16) };
   }
 }
@@ -73,7 +73,7 @@ function openUnlinkedFile(): number | 'ignore' {
     const descriptor = openSync(file, 'wx+', 0o600);
     unlinkSync(file);
     // Write an empty note to allocate the file's disk space now, in case the disk fills up later.
-    new LastGasp(descriptor).clear();
+    new CrashNote(descriptor).clear();
     return descriptor;
   } catch {
     // Without the file, crashes just cannot be attributed to a record.

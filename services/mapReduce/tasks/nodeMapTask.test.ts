@@ -6,7 +6,7 @@ import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../
 import { type Assignment, RecordFailure } from '../job/assignment.js';
 import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
-import { LastGasp } from './nodeCrashNote.js';
+import { CrashNote } from './nodeCrashNote.js';
 import { mapTask, type TaskEnvironment } from './nodeMapTask.js';
 
 const input = 'one\ntwo\nthree\nfour\n';
@@ -30,11 +30,11 @@ type TaskOverrides = Partial<Assignment> & Partial<TaskEnvironment>;
 
 /** Runs a map task and returns the pairs that it wrote. */
 async function runMapTask(app: MapReduceApp, overrides: TaskOverrides = {}): Promise<string[]> {
-  const { bytesMax = 1e6, lastGasp, leftOut = [], isCareful = false } = overrides;
+  const { bytesMax = 1e6, crashNote, leftOut = [], isCareful = false } = overrides;
   const files = [{ name: 'f', bytes: input.length }];
   const plan = { ...examplePlan({ reduceCount: 2, inFolder }), files };
   const assignment = { stage: 'mapping', task: 0, token, plan, maps: [], reduces: [] } as const;
-  await mapTask({ ...assignment, leftOut, isCareful }, { app, folder, bytesMax, lastGasp });
+  await mapTask({ ...assignment, leftOut, isCareful }, { app, folder, bytesMax, crashNote });
   const names = readdirSync(folder.path).filter((name) => name.startsWith('mr-'));
   const texts = names.map((name) => readFileSync(path.join(folder.path, name), 'utf8'));
   return texts.flatMap((text) => text.split('\n').slice(0, -1)).sort();
@@ -168,10 +168,10 @@ describe('a map task', () => {
     [false, []],
     [true, [0, 4, 8, 14, undefined]],
   ])(
-    'writes a last gasp before each line only when tracking records: %s',
+    'writes a last note before each line only when tracking records: %s',
     async (isCareful, expectedOffsets) => {
       const offsets: (number | undefined)[] = [];
-      class RecordingLastGasp extends LastGasp {
+      class RecordingCrashNote extends CrashNote {
         override write(record: { readonly from: number }): void {
           offsets.push(record.from);
         }
@@ -179,7 +179,7 @@ describe('a map task', () => {
           offsets.push(undefined);
         }
       }
-      await runMapTask(lineByLine, { isCareful, lastGasp: new RecordingLastGasp(-1) });
+      await runMapTask(lineByLine, { isCareful, crashNote: new RecordingCrashNote(-1) });
       expect(offsets).toEqual(expectedOffsets);
     },
   );

@@ -17,7 +17,7 @@ import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { CurrentRecord } from './currentRecord.js';
 import { mergeRuns } from './mergeRuns.js';
 import { writeFiles, writeRun } from './nodeAtomicFile.js';
-import type { LastGasp } from './nodeCrashNote.js';
+import type { CrashNote } from './nodeCrashNote.js';
 import { collectGarbage, retainForJit } from './nodeGarbageCollection.js';
 import { MapCalls } from './nodeMapCaller.js';
 import { premergeRuns } from './nodePremergeRuns.js';
@@ -73,7 +73,7 @@ export interface TaskEnvironment {
   /** The approximate size of the buffer for pairs, in bytes. */
   readonly bytesMax: number;
   /** Reports the current record to the parent process. */
-  readonly lastGasp?: LastGasp | undefined;
+  readonly crashNote?: CrashNote | undefined;
 }
 
 /**
@@ -83,7 +83,7 @@ export interface TaskEnvironment {
 export async function mapTask(assignment: Assignment, environment: TaskEnvironment): Promise<void> {
   const { plan, token } = assignment;
   const { app, folder, bytesMax } = environment;
-  const record = createCurrentRecord(assignment, environment.lastGasp);
+  const record = createCurrentRecord(assignment, environment.crashNote);
   const spills: (readonly string[])[] = [];
   const buffer = retainForJit(
     new MapBuffer(record, {
@@ -136,11 +136,14 @@ async function writeMerged(
  * Creates the tracker of the current input record. Reporting records to the parent process costs a
  * system call each, so the tracker reports them only if the task has failed before.
  */
-function createCurrentRecord({ token, isCareful }: Assignment, lastGasp?: LastGasp): CurrentRecord {
-  if (lastGasp === undefined || !isCareful) return new CurrentRecord();
+function createCurrentRecord(
+  { token, isCareful }: Assignment,
+  crashNote?: CrashNote,
+): CurrentRecord {
+  if (crashNote === undefined || !isCareful) return new CurrentRecord();
   return new CurrentRecord((range) => {
-    if (range === undefined) lastGasp.clear();
-    else lastGasp.write({ token, ...range });
+    if (range === undefined) crashNote.clear();
+    else crashNote.write({ token, ...range });
   });
 }
 

@@ -5,7 +5,7 @@ import type { Assignment, Perform } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { withErrorLocations } from '../loading/nodeErrorLocation.js';
 import { loadApp } from '../loading/nodeLoadApp.js';
-import type { LastGasp } from './nodeCrashNote.js';
+import type { CrashNote } from './nodeCrashNote.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
@@ -19,7 +19,7 @@ export interface PerformOptions {
   /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
   /** Reports the current record to the parent process, in case this process dies on it. */
-  readonly lastGasp?: LastGasp | undefined;
+  readonly crashNote?: CrashNote | undefined;
 }
 
 /** Returns the function that runs the job's tasks. An app's module is imported only once. */
@@ -29,7 +29,7 @@ export function createTaskRunner(options: PerformOptions): Perform {
 
 async function runTask(
   assignment: Assignment,
-  { jobName, bytesMax = bytesMaxDefault, lastGasp }: PerformOptions,
+  { jobName, bytesMax = bytesMaxDefault, crashNote }: PerformOptions,
 ): Promise<void> {
   const { plan, stage } = assignment;
   const folder = new JobFolder(plan.outFolder, jobName);
@@ -37,7 +37,7 @@ async function runTask(
   const app = await loadApp(plan.app, plan.parameters);
   const task = stage === 'mapping' ? mapTask : reduceTask;
   try {
-    await task(assignment, { app, folder, bytesMax, lastGasp });
+    await task(assignment, { app, folder, bytesMax, crashNote });
   } finally {
     collectGarbage();
   }

@@ -58,8 +58,8 @@ export class Lab extends LabCluster {
     while (this.nowMs < deadlineMs) {
       const index = this.#proposeToAnyServer(command);
       for (let waitedMs = 0; index !== undefined && waitedMs < 2_000; waitedMs += 20) {
-        const isEnough = applied.serversAt(index) >= servers;
-        if (isEnough && applied.commandAt(index) === command) return index;
+        const isOnEnoughServers = applied.serversAt(index) >= servers;
+        if (isOnEnoughServers && applied.commandAt(index) === command) return index;
         yield 20;
       }
       if (index !== undefined && !retry) break;

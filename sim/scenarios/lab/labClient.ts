@@ -30,7 +30,7 @@ export class LabClient {
     const port = new ClientPort({
       client,
       servers: lab.servers,
-      beside,
+      colocatedWith: beside,
       clock,
       network,
       sending: ({ bytes, sessionId, sequence }) => {
