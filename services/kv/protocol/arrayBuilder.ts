@@ -1,5 +1,5 @@
-/** Builds an array reply of any length, in time that is spread evenly over its elements. */
-import { array, type Reply, replyType } from './reply.js';
+/** Builds an aggregate reply of any length, in time that is spread evenly over its elements. */
+import { aggregate, array, type Reply, replyType } from './reply.js';
 
 const elementsPerSegment = 256;
 
@@ -7,6 +7,12 @@ export class ArrayBuilder {
   /** The encoded elements before `#elements`, without the array's type byte. */
   readonly #segments: Uint8Array[] = [];
   #elements: Reply[] = [];
+  readonly #type: number;
+
+  /** `type` is one of those that `aggregate` accepts. */
+  constructor(type: number = replyType.array) {
+    this.#type = type;
+  }
 
   push(element: Reply): void {
     if (this.#elements.push(element) < elementsPerSegment) return;
@@ -15,11 +21,11 @@ export class ArrayBuilder {
   }
 
   finish(): Reply {
-    const last = array(this.#elements);
+    const last = aggregate(this.#type, this.#elements);
     if (this.#segments.length === 0) return last;
     const segments = [...this.#segments, last.subarray(1)];
     const reply = new Uint8Array(segments.reduce((sum, { length }) => sum + length, 1));
-    reply[0] = replyType.array;
+    reply[0] = this.#type;
     let offset = 1;
     for (const segment of segments) {
       reply.set(segment, offset);

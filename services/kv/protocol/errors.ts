@@ -10,6 +10,9 @@ export const wouldOverflow = errorReply('ERR increment or decrement would overfl
 export const notAFloat = errorReply('ERR value is not a valid float');
 export const wouldBeInfinite = errorReply('ERR increment would produce NaN or Infinity');
 export const offsetOutOfRange = errorReply('ERR offset is out of range');
+export const wrongType = errorReply(
+  'WRONGTYPE Operation against a key holding the wrong kind of value',
+);
 export const noSuchKey = errorReply('ERR no such key');
 export const databaseOutOfRange = errorReply('ERR DB index is out of range');
 export const databaseNotSelected = errorReply(

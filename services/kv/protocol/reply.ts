@@ -4,11 +4,15 @@
  * The first byte is the RESP3 type byte. The content follows, without RESP's lengths and line ends:
  *
  * - `+` status, `-` error, `=` verbatim text: UTF-8
- * - `:` integer: decimal digits
+ * - `:` integer, `(` big number: decimal digits
+ * - `,` double: its text, which RESP2 sends as a bulk string
+ * - `#` boolean: `t` or `f`, which RESP2 sends as 1 or 0
  * - `$` bulk string: the bytes
  * - `_` null; `N` null array, which RESP2 distinguishes
- * - `*` array, `~` set, `%` map (alternating keys and values): one length-prefixed reply per
- *   element
+ * - `*` array, `~` set, `>` push, `%` map (alternating keys and values): one length-prefixed reply
+ *   per element
+ * - `P` pairs, laid out like a map: a flat array in RESP2, an array of two-element arrays in RESP3
+ * - `F` an error that a command produced, which a router must not take for a redirect
  * - `V` a RESP version byte, then a reply to write in that version. HELLO inside a transaction
  *   can change the version between two elements.
  *
@@ -16,6 +20,7 @@
  */
 
 import { fieldSize, putBytes, putField } from './fields.js';
+import { formatDouble } from './formatDouble.js';
 import { latin1Bytes } from './latin1.js';
 
 export type Reply = Uint8Array;
@@ -32,6 +37,12 @@ export const replyType = {
   array: 0x2a,
   set: 0x7e,
   map: 0x25,
+  push: 0x3e,
+  pairs: 0x50,
+  double: 0x2c,
+  boolean: 0x23,
+  bigNumber: 0x28,
+  finalError: 0x46,
   withRespVersion: 0x56,
 } as const;
 
@@ -72,6 +83,24 @@ export function integer(value: number | bigint): Reply {
   return cached ?? withTypeByte(replyType.integer, latin1Bytes(String(value)));
 }
 
+export function double(value: number): Reply {
+  return withTypeByte(replyType.double, latin1Bytes(formatDouble(value)));
+}
+
+export function booleanReply(value: boolean): Reply {
+  return withTypeByte(replyType.boolean, latin1Bytes(value ? 't' : 'f'));
+}
+
+/** Returns an integer of any size. `digits` must have no line break. */
+export function bigNumber(digits: string): Reply {
+  return withTypeByte(replyType.bigNumber, latin1Bytes(digits));
+}
+
+/** Returns a message that answers no request, such as one of pub/sub. */
+export function pushReply(elements: readonly Reply[]): Reply {
+  return aggregate(replyType.push, elements);
+}
+
 export function array(elements: readonly Reply[]): Reply {
   return aggregate(replyType.array, elements);
 }
@@ -102,7 +131,8 @@ function withTypeByte(type: number, content: Uint8Array): Reply {
   return reply;
 }
 
-function aggregate(type: number, elements: readonly Reply[]): Reply {
+/** Returns an array, set, push, map or list of pairs. The last two take a flat list. */
+export function aggregate(type: number, elements: readonly Reply[]): Reply {
   let size = 1;
   for (const element of elements) size += fieldSize(element.length);
   const reply = new Uint8Array(size);

@@ -19,10 +19,11 @@ const framingBytes = 32;
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
 const asciiZero = 0x30;
+const asciiT = 0x74;
 const minusOne = [0x2d, 0x31] as const;
 const textPrefix = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
 /** Maximum nesting depth of a reply. This release produces no deeper replies. */
-const depthMax = 8;
+const depthMax = 256;
 
 export class ReplyWriter {
   #slab = new Uint8Array(slabBytes);
@@ -93,6 +94,16 @@ export class ReplyWriter {
         return this.#writeLine(source, start, end);
       case replyType.bulk:
         return this.#writeBulk(source, start + 1, end);
+      case replyType.double:
+      case replyType.bigNumber:
+        if (version === 3) return this.#writeLine(source, start, end);
+        return this.#writeBulk(source, start + 1, end);
+      case replyType.boolean:
+        if (version === 3) return this.#writeLine(source, start, end);
+        this.#reserve(framingBytes);
+        return this.#writeHeader(replyType.integer, source[start + 1] === asciiT ? 1 : 0);
+      case replyType.finalError:
+        return this.#writeLine(source, start + 1, end);
       case replyType.nil:
         return this.#writeNil(replyType.bulk, version);
       case replyType.nilArray:
@@ -102,6 +113,8 @@ export class ReplyWriter {
       case replyType.array:
       case replyType.set:
       case replyType.map:
+      case replyType.push:
+      case replyType.pairs:
         return this.#writeAggregate(source.subarray(start, end), type, version, depth);
       case replyType.withRespVersion:
         return this.#write(source, start + 2, end, source[start + 1] === 3 ? 3 : 2, depth);
@@ -150,10 +163,16 @@ export class ReplyWriter {
     let count = 0;
     for (; countingReader.hasMore; count++) countingReader.next();
     this.#reserve(framingBytes);
+    const nestsPairs = version === 3 && type === replyType.pairs;
     if (version === 2) this.#writeHeader(replyType.array, count);
+    else if (nestsPairs) this.#writeHeader(replyType.array, Math.floor(count / 2));
     else this.#writeHeader(type, type === replyType.map ? Math.floor(count / 2) : count);
     const elements = new FieldReader(reply, 1);
-    while (elements.hasMore) {
+    for (let index = 0; elements.hasMore; index++) {
+      if (nestsPairs && index % 2 === 0) {
+        this.#reserve(framingBytes);
+        this.#writeHeader(replyType.array, 2);
+      }
       elements.next();
       this.#write(reply, elements.start, elements.end, version, depth + 1);
     }

@@ -1,0 +1,79 @@
+/** The raw arguments of a command, as its implementation reads them. */
+import { FieldReader, MalformedDataError } from '../../protocol/fields.js';
+import { parseInteger } from '../../protocol/integer.js';
+import { latin1, putLatin1 } from '../../protocol/latin1.js';
+import type { Request } from '../../protocol/request.js';
+import type { ByteSpan } from '../record.js';
+
+/** Room before each word for a length prefix, because `commandFromRequest` may encode in place. */
+const gapBytes = 6;
+
+/**
+ * Arguments are numbered as in Redis: 1 is the first after the command's name. The log does not
+ * hold the name, so argument 0 may be empty. Spans and views point into the log entry.
+ */
+export class Arguments implements Request {
+  readonly bytes: Uint8Array;
+  /** The number of arguments, including the name. */
+  readonly count: number;
+  readonly starts: readonly number[];
+  readonly ends: readonly number[];
+
+  constructor(bytes: Uint8Array, starts: readonly number[], ends: readonly number[]) {
+    this.bytes = bytes;
+    this.count = starts.length;
+    this.starts = starts;
+    this.ends = ends;
+  }
+
+  /** Reads the fields from `offset` on, but for the last few. Throws `MalformedDataError`. */
+  static fromFields(bytes: Uint8Array, offset: number, skippedCount = 0): Arguments {
+    const [starts, ends] = [[0], [0]];
+    for (const reader = new FieldReader(bytes, offset); reader.hasMore; ) {
+      reader.next();
+      starts.push(reader.start);
+      ends.push(reader.end);
+    }
+    if (skippedCount >= starts.length) throw new MalformedDataError('a field is missing');
+    if (skippedCount > 0) starts.length = ends.length -= skippedCount;
+    return new Arguments(bytes, starts, ends);
+  }
+
+  /** `words` have one character for each byte, and begin with the command's name. */
+  static fromWords(words: readonly string[]): Arguments {
+    let length = 0;
+    for (const word of words) length += gapBytes + word.length;
+    const bytes = new Uint8Array(length);
+    const [starts, ends]: [number[], number[]] = [[], []];
+    let offset = 0;
+    for (const word of words) {
+      starts.push(offset + gapBytes);
+      offset = putLatin1(bytes, offset + gapBytes, word);
+      ends.push(offset);
+    }
+    return new Arguments(bytes, starts, ends);
+  }
+
+  span(index: number): ByteSpan {
+    return { bytes: this.bytes, start: this.starts[index]!, end: this.ends[index]! };
+  }
+
+  view(index: number): Uint8Array {
+    return this.bytes.subarray(this.starts[index], this.ends[index]);
+  }
+
+  /** The argument with one character for each byte. */
+  text(index: number): string {
+    return latin1(this.bytes, this.starts[index], this.ends[index]);
+  }
+
+  /** The argument in lower case, for comparison with keywords. */
+  keyword(index: number): string {
+    return this.text(index).toLowerCase();
+  }
+
+  /** The argument as a 64-bit integer, or undefined if it is not one. */
+  integer(index: number): number | bigint | undefined {
+    return parseInteger(this.bytes, this.starts[index], this.ends[index]);
+  }
+}

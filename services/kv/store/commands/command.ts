@@ -1,0 +1,241 @@
+/**
+ * The record that defines a data command, and what its implementation receives.
+ *
+ * `defineCommand` is the way to add a command: the log holds its opcode and raw arguments, and the
+ * store parses them. The commands of releases 0.1.0 and 0.2.0 have parsed encodings, which several
+ * names share. Each of those is an `Operation`, and `encodedCommand` defines the names.
+ */
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import type { Shards } from '../../../shardable/shardRanges.js';
+import { wrongArity } from '../../protocol/errors.js';
+import { FieldReader } from '../../protocol/fields.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import { errorReply, integer, type Reply } from '../../protocol/reply.js';
+import { argument, type Request } from '../../protocol/request.js';
+import type { Keyspace } from '../keyspace.js';
+import {
+  type CommandReader,
+  commandFromFields,
+  commandFromRequest,
+  commandHeaderBytes,
+  firstQueryOpcode,
+} from '../kvCommand.js';
+import type { ByteSpan } from '../record.js';
+import { Arguments } from './arguments.js';
+import {
+  type CommandDescription,
+  type CommandInfo,
+  describeCommand,
+  hasArity,
+  runsInStore,
+} from './commandInfo.js';
+import type { Keys } from './keyPositions.js';
+import type { StoreEvent } from './storeEvent.js';
+
+export * from './keyPositions.js';
+
+/** Maximum length of a value. It affects the replicated state, so it is not configurable. */
+export const stringBytesMax = 8 * 1024 * 1024;
+/** Maximum size of a reply. It fits in one message, so it can be forwarded between servers. */
+export const replyBytesMax = 15 * 1024 * 1024;
+/** An operation on many keys or elements pauses after this many. */
+export const keysPerStep = 256;
+
+export const zeroReply = integer(0);
+export const oneReply = integer(1);
+/** The reply of a command that changed nothing because its result would be too long. */
+export const replyTooLong = errorReply(
+  `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
+);
+
+/** A command whose work has no small bound returns steps, and owns the keyspace until they end. */
+export type Result = Reply | Steps<Reply>;
+
+/** What a command sees while it runs. All commands of a transaction share one context. */
+export interface CommandContext {
+  /** The data. `keyspace.now` is the log time. */
+  readonly keyspace: Keyspace;
+  /** The version for written keys; 0 in a query. */
+  readonly version: number;
+  /** A write whose reply would be longer returns `replyTooLong` before it changes anything. */
+  readonly replyBytesMax: number;
+  /** The steps that the entry's scripts have used so far. */
+  scriptSteps: number;
+  /** Returns a number in [0, 1). Every server gets the same sequence for a log entry. */
+  random(): number;
+  /** Reports an event to this server's listener, once the entry has been applied. */
+  emit(event: StoreEvent): void;
+  /** Lets a command with `runsCommands` run other commands. */
+  beginScript(script: ScriptOptions): ScriptCaller;
+}
+
+export interface ScriptOptions {
+  /** The keys that the script declares. */
+  readonly keys: readonly ByteSpan[];
+  readonly isReadOnly: boolean;
+}
+
+export interface ScriptCaller {
+  /** Runs a command, or returns an error. `words` have one character for each byte. */
+  call(words: readonly string[]): Result;
+}
+
+/**
+ * Estimates a command's work, in units of about half a microsecond, to decide whether it runs in
+ * slices. An estimate affects no result.
+ */
+export type Work = (args: Arguments, keyspace: Keyspace) => number;
+
+export const constantWork: Work = () => 0;
+export const perArgument: Work = (args) => args.count - 1;
+
+/** What the store, the routing and the pipeline know about one opcode. */
+export interface Operation {
+  /** The first byte of the encoded command. Opcodes from 128 on are read-only. */
+  readonly opcode: number;
+  /** The feature level that every server of a group needs before its log may hold the opcode. */
+  readonly level: 1 | 2 | 4;
+  /** The keys among the command's fields, or the slots that it covers if it names no keys. */
+  readonly keys: Keys | SlotScope;
+  /** Whether the reply can contain stored data of any length. The function gets the flags. */
+  readonly reply: 'short' | 'long' | ((flags: number) => 'short' | 'long');
+  readonly work: Work;
+  /**
+   * Allows keys of several groups: each group runs the command on its keys. The replies are added
+   * up, or have one element for each key, or are replaced by a constant. Default: CROSSSLOT.
+   */
+  readonly acrossGroups?: 'sum' | 'list' | Reply;
+  /** Set if the command's flags may announce trailing fields; see `callerFlag`. */
+  readonly hasRawArguments?: true;
+  /** Must be deterministic, and must read all its arguments before it changes anything. */
+  readonly run: (command: CommandReader, context: CommandContext) => Result;
+}
+
+export interface SlotScope {
+  /** Returns the slots that the command is restricted to; none if it has no restriction. */
+  readonly slotsOf: (command: CommandReader) => readonly number[] | 'all';
+  /** Whether an unrestricted command concerns the keys of all groups. */
+  readonly coversKeyspace: boolean;
+}
+
+/** The connection or script that sends a command. */
+export interface Caller {
+  /** The wall clock of a connection, or the log time of a script, in ms. */
+  nowMs(): number;
+  random(): number;
+  /** The slots that a command on the whole keyspace covers, or undefined for all. */
+  ownSlots(): readonly Shards[] | undefined;
+  /** The rules that restrict the caller's user, or undefined if the user may do everything. */
+  aclRules(): string | undefined;
+  isMemoryFull(): boolean;
+}
+
+/** A command for the store, with a conversion of its reply if needed, or an immediate reply. */
+export type Encoded =
+  | Uint8Array
+  | { readonly command: Uint8Array; readonly transformReply: (reply: Reply) => Reply }
+  | { readonly reply: Reply };
+
+/** Converts a request, whose arity has been checked. May overwrite a long request. */
+export type Encoder = (request: Request, caller: Caller) => Encoded;
+
+export interface StoreCommand extends CommandInfo {
+  readonly encode: Encoder;
+  /** The operation that belongs to this command alone, and its implementation. */
+  readonly operation?: Operation;
+  readonly run?: CommandDefinition['run'];
+}
+
+export interface CommandDefinition extends CommandDescription, Pick<Operation, 'opcode' | 'work'> {
+  readonly reply: 'short' | 'long';
+  /** Set for a read that calls `context.random`. The front end then sends a seed. */
+  readonly isRandom?: boolean;
+  /** Set for a command that calls `context.beginScript`. */
+  readonly runsCommands?: boolean;
+  /** Must be deterministic, and must parse all its arguments before it changes anything. */
+  readonly run: (args: Arguments, context: CommandContext) => Result;
+}
+
+/** Flags of a command with raw arguments. The first two each announce a trailing field. */
+export const callerFlag = { seed: 1, aclRules: 2, memoryFull: 4 } as const;
+
+/** Defines a command of feature level 4. */
+export function defineCommand(definition: CommandDefinition): StoreCommand {
+  const { name, opcode, keys, reply, work, run, isRandom, runsCommands } = definition;
+  const info = describeCommand(definition);
+  if (!runsInStore(info) || info.flags.includes('readonly') !== opcode >= firstQueryOpcode)
+    throw new Error(`The flags of '${name}' do not match its opcode ${opcode}.`);
+  const operation: Operation = {
+    opcode,
+    level: 4,
+    keys,
+    reply,
+    work,
+    hasRawArguments: true,
+    run({ bytes }, context) {
+      const args = rawArguments(bytes);
+      return hasArity(info, args.count) ? run(args, context) : wrongArity(name);
+    },
+  };
+  const encode: Encoder =
+    isRandom || runsCommands
+      ? (request, caller) => encodeWithCaller(definition, request, caller)
+      : (request) => commandFromRequest(opcode, 0, request);
+  return { ...info, encode, operation, run };
+}
+
+/** Defines a command that the front end parses, or answers by itself. */
+export function encodedCommand(
+  definition: CommandDescription & { readonly encode: Encoder },
+): StoreCommand {
+  return { ...describeCommand(definition), encode: definition.encode };
+}
+
+/** An encoder that passes the arguments to an operation unchanged. */
+export function passTo(opcode: number, flags = 0): Encoder {
+  return (request) => commandFromRequest(opcode, flags, request);
+}
+
+function encodeWithCaller(
+  { opcode, isRandom, runsCommands }: CommandDefinition,
+  request: Request,
+  caller: Caller,
+): Uint8Array {
+  const fields: Uint8Array[] = [];
+  for (let index = 1; index < request.count; index++) fields.push(argument(request, index));
+  let flags = runsCommands && caller.isMemoryFull() ? callerFlag.memoryFull : 0;
+  if (isRandom) {
+    flags |= callerFlag.seed;
+    fields.push(latin1Bytes(String(Math.floor(caller.random() * 2 ** 32))));
+  }
+  const rules = runsCommands ? caller.aclRules() : undefined;
+  if (rules !== undefined) {
+    flags |= callerFlag.aclRules;
+    fields.push(latin1Bytes(rules));
+  }
+  return commandFromFields(opcode, flags, fields);
+}
+
+const trailingFieldCount = (flags: number): number => (flags & 1) + ((flags >> 1) & 1);
+
+/** Decodes the arguments of a command of `defineCommand`. Throws `MalformedDataError`. */
+export function rawArguments(command: Uint8Array): Arguments {
+  return Arguments.fromFields(command, commandHeaderBytes, trailingFieldCount(command[1]!));
+}
+
+/** What a command with raw arguments says about its caller. */
+export interface CallerFields {
+  readonly seed: number | undefined;
+  readonly aclRules: string | undefined;
+  readonly isMemoryFull: boolean;
+}
+
+/** Throws `MalformedDataError`. */
+export function readCallerFields(command: Uint8Array): CallerFields {
+  const flags = command[1]!;
+  const isMemoryFull = (flags & callerFlag.memoryFull) !== 0;
+  const reader = new FieldReader(command, rawArguments(command).ends.at(-1) || commandHeaderBytes);
+  const seed = flags & callerFlag.seed ? Number(latin1(reader.field())) : undefined;
+  const aclRules = flags & callerFlag.aclRules ? latin1(reader.field()) : undefined;
+  return { seed, aclRules, isMemoryFull };
+}

@@ -1,0 +1,77 @@
+/** What COMMAND, the ACL and the manual know about a command, wherever it runs. */
+import type { Keys } from './keyPositions.js';
+
+/** Redis's documentation groups, each with the ACL category of its commands, if it has one. */
+const categoryByGroup = {
+  string: 'string',
+  generic: 'keyspace',
+  hash: 'hash',
+  list: 'list',
+  set: 'set',
+  'sorted-set': 'sortedset',
+  stream: 'stream',
+  scripting: 'scripting',
+  pubsub: 'pubsub',
+  transactions: 'transaction',
+  connection: 'connection',
+  cluster: undefined,
+  server: undefined,
+} as const;
+
+export type CommandGroup = keyof typeof categoryByGroup;
+
+export interface CommandInfo {
+  /** The name in lower case. A subcommand's name starts with its parent's, as in `client|id`. */
+  readonly name: string;
+  /** Number of arguments, including the name. A negative value gives the minimum. */
+  readonly arity: number;
+  /** Redis's command flags, such as `write`, `denyoom`, `noscript` and `no_auth`. */
+  readonly flags: readonly string[];
+  readonly group: CommandGroup;
+  /** ACL categories, without the `@`. */
+  readonly categories: readonly string[];
+  readonly keys: Keys;
+  /** The arguments that name pub/sub channels, which the ACL checks. */
+  readonly channels: Keys | undefined;
+  /** The arguments, in the notation of `redis/commands/commandSyntax.ts`. */
+  readonly syntax: string;
+  readonly summary: string;
+}
+
+/** The notation in which a `CommandInfo` is written. Lists are separated by spaces. */
+export interface CommandDescription
+  extends Pick<CommandInfo, 'name' | 'arity' | 'group' | 'keys' | 'syntax' | 'summary'> {
+  readonly flags: string;
+  /** The ACL categories that follow neither from the group nor from the flags. */
+  readonly categories?: string;
+  readonly channels?: Keys;
+}
+
+export function describeCommand(description: CommandDescription): CommandInfo {
+  const { name, arity, group, keys, channels, syntax, summary } = description;
+  const flags = wordsOf(description.flags);
+  const categories = [
+    categoryByGroup[group],
+    flags.includes('write') && 'write',
+    // The read-only variants of EVAL are not in Redis's category `read` either.
+    flags.includes('readonly') && group !== 'scripting' && 'read',
+    flags.includes('admin') && 'admin',
+    flags.includes('fast') ? 'fast' : 'slow',
+    flags.includes('blocking') && 'blocking',
+    flags.includes('admin') && 'dangerous',
+    ...wordsOf(description.categories ?? ''),
+  ].filter((category) => typeof category === 'string');
+  return { name, arity, flags, group, categories, keys, channels, syntax, summary };
+}
+
+const wordsOf = (text: string): string[] => text.split(' ').filter((word) => word !== '');
+
+/** Whether a command accepts `count` arguments, including its name. */
+export function hasArity({ arity }: Pick<CommandInfo, 'arity'>, count: number): boolean {
+  return arity > 0 ? count === arity : count >= -arity;
+}
+
+/** Whether a command runs in the store, as opposed to concerning a connection or a server. */
+export function runsInStore({ flags }: CommandInfo): boolean {
+  return flags.includes('write') || flags.includes('readonly') || flags.includes('may_replicate');
+}
