@@ -1,10 +1,9 @@
 /**
  * Sharding support for the key-value store. Its shards are the slots of Redis Cluster. This module
- * finds the slots that a command touches, exports and imports slots in chunks, and encodes
- * redirects.
+ * finds the slots that a command touches, and encodes redirects.
  */
 
-import type { ShardObjection, ShardPiece } from '../../shardable/shardable.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import {
   decodeShardOrder,
@@ -15,19 +14,10 @@ import type { ShardCodec } from '../../shards/shardCodec.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { bytesReadingsCodec } from '../../transactions/readValidationCodec.js';
 import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
-import {
-  FieldReader,
-  fieldEnd,
-  fieldSize,
-  MalformedDataError,
-  putVarint,
-  varintEnd,
-  varintSize,
-} from '../protocol/fields.js';
+import { fieldEnd, MalformedDataError, varintEnd } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot, slotCount } from './keySlot.js';
-import type { Keyspace } from './keyspace.js';
 import {
   CommandReader,
   commandHeaderBytes,
@@ -35,9 +25,7 @@ import {
   reservedOpcodes,
   scanFlag,
 } from './kvCommand.js';
-import type { Leaf } from './leaf.js';
-import { MigratedRecords } from './migratedRecords.js';
-import { hashRangeOf, readRanges, slotOfHash } from './slotRanges.js';
+import { readRanges, slotOfHash } from './slotRanges.js';
 
 /** First byte of the result of a transaction control command. No reply type uses it. */
 const transactionResultType = 0;
@@ -243,74 +231,6 @@ function slotsOfCommands(reader: CommandReader, slots: number[] = []): readonly 
 }
 
 /**
- * Exports about `bytesMax` bytes of these slots, starting at the cursor `from`. Returns a chunk
- * with one field per record, in snapshot format, and the next cursor. Keys with equal hashes stay
- * in one chunk.
- */
-export function exportSlots(
-  keyspace: Keyspace,
-  slots: Shards,
-  from: Uint8Array | undefined,
-  bytesMax: number,
-): ShardPiece {
-  const { begin: first, end } = hashRangeOf(slots);
-  const begin = from === undefined ? first : new FieldReader(from).varint();
-  const records: [leaf: Leaf, index: number, size: number][] = [];
-  let bytes = 0;
-  let previousHash = -1;
-  const next = keyspace.visitRecords(begin, (leaf, index, hash) => {
-    if (hash >= end || (bytes >= bytesMax && hash !== previousHash)) return false;
-    previousHash = hash;
-    const size = leaf.recordSize(index);
-    bytes += fieldSize(size);
-    records.push([leaf, index, size]);
-    return true;
-  });
-  const chunk = new Uint8Array(bytes);
-  let offset = 0;
-  for (const [leaf, index, size] of records) {
-    offset = leaf.putRecord(index, size, chunk, putVarint(chunk, offset, size));
-  }
-  if (next === undefined || next >= end) return { piece: chunk };
-  const cursor = new Uint8Array(varintSize(next));
-  putVarint(cursor, 0, next);
-  return { piece: chunk, next: cursor };
-}
-
-/**
- * Finds the longest prefix of `slots` whose data fits in about `bytesMax` bytes, and returns the
- * prefix's last slot. The prefix has at least one slot.
- */
-export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): number {
-  const { begin, end } = hashRangeOf(slots);
-  let bytes = 0;
-  const firstExcludedHash = keyspace.visitLeaves(begin, (leaf, first) => {
-    if (leaf.firstHash >= end) return end;
-    const fitsEntirely = first === 0 && bytes + leaf.contentBytes <= bytesMax;
-    if (fitsEntirely) bytes += leaf.contentBytes;
-    for (let index = first; !fitsEntirely && index < leaf.size; index++) {
-      bytes += leaf.recordSize(index);
-      if (bytes > bytesMax) return leaf.hashAt(index);
-    }
-    return undefined;
-  });
-  return Math.max(slots.first, slotOfHash(Math.min(firstExcludedHash ?? end, end)) - 1);
-}
-
-/**
- * Stores the records of a chunk from `exportSlots`, and sets the version of each key to `version`.
- */
-export function importSlots(keyspace: Keyspace, chunk: Uint8Array, version: number): void {
-  keyspace.putRecords(new MigratedRecords(chunk, version));
-}
-
-/** Removes all keys in these slots. */
-export function dropSlots(keyspace: Keyspace, slots: Shards): void {
-  const { begin, end } = hashRangeOf(slots);
-  keyspace.removeHashRange(begin, end);
-}
-
-/**
  * Encodes a Redis Cluster redirect (MOVED or TRYAGAIN). Its target `to` is the name of a Raft
  * group, not a network address.
  */
@@ -351,3 +271,5 @@ export const slotCodec: ShardCodec<Uint8Array, Reply> = {
   transactions: bytesTransactionCodec(reservedOpcodes.transactionControl, transactionResultType),
   readings: bytesReadingsCodec(reservedOpcodes.readValidation, readingsResultType),
 };
+
+export { dropSlots, exportSlots, fitSlots } from './slotTransfer.js';
