@@ -8,12 +8,19 @@
  * is modified. Unused views are garbage-collected.
  */
 
+import { joinRecord, PartialCollection } from './collections/fragments.js';
 import { ExpiryQueue } from './expiryQueue.js';
 import type { KeyCreations } from './keyCreations.js';
 import { keyHash } from './keySlot.js';
 import { Leaf } from './leaf.js';
 import type { MigratedRecords } from './migratedRecords.js';
-import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.js';
+import {
+  type ByteSpan,
+  noExpiry,
+  type RecordReader,
+  type StoredValue,
+  type Value,
+} from './record.js';
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 
 export class Keyspace {
@@ -37,6 +44,8 @@ export class Keyspace {
   #readerCount = 0;
   /** In a keyspace that `view` returned: `dueMs`, since a view has no expiry queue. */
   #viewDueMs: number | undefined;
+  /** The collection whose fragments `joinRecord` is reading. It is not yet a key. */
+  #partial: PartialCollection | undefined;
 
   constructor(regions = emptyRegions()) {
     this.#regions = regions;
@@ -45,6 +54,16 @@ export class Keyspace {
   /** The current log time, in ms. */
   get now(): number {
     return this.#nowMs;
+  }
+
+  /** The generation whose trees may be modified in place. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  /** Whether the last record given to `joinRecord` must be continued. */
+  get hasPartialCollection(): boolean {
+    return this.#partial !== undefined;
   }
 
   /** Number of keys. */
@@ -92,15 +111,30 @@ export class Keyspace {
       this.remove(key);
       return;
     }
-    const hash = hashOf(key);
+    if (this.#insert(hashOf(key), key, value, version, expiresAt)) this.creations?.recordKey(key);
+  }
+
+  /** Returns whether the key is new. */
+  #insert(hash: number, key: ByteSpan, value: Value, version: number, expiresAt: number): boolean {
     const region = this.#writableRegion(regionOf(hash));
     const leafIndex = region.indexOf(hash);
     const leaf = this.#writableLeaf(region, leafIndex);
     this.#subtractFromTotals(leaf);
     const previousSize = leaf.size;
     leaf.put(hash, key, value, version, expiresAt);
-    if (leaf.size > previousSize) this.creations?.recordKey(key);
+    const isNew = leaf.size > previousSize;
     this.#addToTotalsAndSplit(region, leafIndex, leaf);
+    return isNew;
+  }
+
+  /**
+   * Returns the value of a record of a snapshot or move, or undefined if the next record continues
+   * it. All records of a key must be read at one log time. Throws `MalformedDataError`.
+   */
+  joinRecord(key: ByteSpan, record: RecordReader): Value | undefined {
+    const joined = joinRecord(this.#partial, key, record, this.#generation);
+    this.#partial = joined instanceof PartialCollection ? joined : undefined;
+    return joined instanceof PartialCollection ? undefined : joined;
   }
 
   /**
@@ -109,18 +143,32 @@ export class Keyspace {
    */
   putRecords(records: MigratedRecords): void {
     for (let from = 0; from < records.size; ) {
-      const hash = records.hashAt(from);
-      const regionIndex = regionOf(hash);
-      const region = this.#writableRegion(regionIndex);
-      const leafIndex = region.indexOf(hash);
-      const end = region.firstHashOf(leafIndex + 1) ?? regionFirstHash(regionIndex + 1);
-      const leaf = this.#writableLeaf(region, leafIndex);
-      this.#subtractFromTotals(leaf);
-      from = leaf.putRecords(records, from, end);
-      this.#addToTotalsAndSplit(region, leafIndex, leaf);
+      const isCopyable = this.#partial === undefined && records.isInline(from);
+      const to = isCopyable ? this.#copyRun(records, from) : from;
+      if (to === from) {
+        const { key, value: record } = records.read(from);
+        const value = this.joinRecord(key, record);
+        if (value !== undefined)
+          this.#insert(records.hashAt(from), key, value, records.version, record.expiresAt);
+      }
+      from = Math.max(to, from + 1);
     }
     // Some records may have expired during the migration.
     this.advance(this.#nowMs);
+  }
+
+  /** Copies records into one leaf, and returns the index of the first one that is left. */
+  #copyRun(records: MigratedRecords, from: number): number {
+    const hash = records.hashAt(from);
+    const regionIndex = regionOf(hash);
+    const region = this.#writableRegion(regionIndex);
+    const leafIndex = region.indexOf(hash);
+    const end = region.firstHashOf(leafIndex + 1) ?? regionFirstHash(regionIndex + 1);
+    const leaf = this.#writableLeaf(region, leafIndex);
+    this.#subtractFromTotals(leaf);
+    const to = leaf.putRecords(records, from, end);
+    this.#addToTotalsAndSplit(region, leafIndex, leaf);
+    return to;
   }
 
   /** Removes a key. Returns whether it existed. */
@@ -219,7 +267,10 @@ export class Keyspace {
     onExpired?: (begin: number, end: number) => void,
     leavesMax = Number.POSITIVE_INFINITY,
   ): boolean {
-    if (timeMs > this.#nowMs) this.#nowMs = timeMs;
+    if (timeMs > this.#nowMs) {
+      this.#nowMs = timeMs;
+      this.#partial = undefined;
+    }
     for (let leafCount = 0; this.#expiringLeaves.mayBeDue(this.#nowMs); leafCount++) {
       if (leafCount >= leavesMax) return false;
       const leaf = this.#expiringLeaves.first();
@@ -291,6 +342,7 @@ export class Keyspace {
     this.#nowMs = other.#nowMs;
     this.#size = other.#size;
     this.#expiringCount = other.#expiringCount;
+    this.#partial = other.#partial;
     this.creations = other.creations;
   }
 

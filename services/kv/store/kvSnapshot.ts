@@ -4,7 +4,7 @@
  *
  * A snapshot is a sequence of frames, each prefixed with its length as a big-endian u32. The header
  * frame holds `KV`, the format version, the log time and the number of keys. One frame per record
- * follows, in hash order.
+ * follows, in hash order. A large collection has several records (`collections/fragments.ts`).
  *
  * If key creations are tracked, the snapshot has format 2. Its header also holds `firstVersion` and
  * `time` of the `KeyCreations` filter. Frames with the filter's cells, as varints, come before the
@@ -13,6 +13,7 @@
 import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
 import { FieldReader, MalformedDataError, putVarint } from '../protocol/fields.js';
 import { IncomingBytes } from '../protocol/incomingBytes.js';
+import { Fragment } from './collections/fragments.js';
 import { creationCellCount, KeyCreations } from './keyCreations.js';
 import type { FrozenKeyspace } from './keyspace.js';
 import { Keyspace } from './keyspace.js';
@@ -42,20 +43,34 @@ export function writeKvSnapshot(view: FrozenKeyspace): Iterable<Uint8Array> {
 function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
   let slice = new Uint8Array(sliceBytes);
   let offset = putHeader(slice, view);
+  const hasCapacity = (frameBytes: number): boolean =>
+    offset + frameHeaderBytes + frameBytes <= slice.length;
+  /** Starts a slice that can hold the frame, and returns the previous slice. */
+  const replaceSlice = (frameBytes: number): Uint8Array => {
+    const finished = slice.subarray(0, offset);
+    slice = new Uint8Array(Math.max(sliceBytes, frameHeaderBytes + frameBytes));
+    offset = 0;
+    return finished;
+  };
   const cells = view.creations?.cells ?? [];
   for (let first = 0; first < cells.length; first += cellsPerFrame) {
-    if (offset + frameHeaderBytes + 8 * cellsPerFrame > slice.length) {
-      yield slice.subarray(0, offset);
-      slice = new Uint8Array(sliceBytes);
-      offset = 0;
-    }
+    if (!hasCapacity(8 * cellsPerFrame)) yield replaceSlice(0);
     offset = putFrame(slice, offset, cells.slice(first, first + cellsPerFrame));
   }
   for (const leaf of leavesOf(view)) {
     for (let index = 0; index < leaf.size; index++) {
       const size = leaf.recordSize(index);
-      const largeValue = size > sliceBytes ? leaf.outOfLineValue(index) : undefined;
-      if (largeValue !== undefined) {
+      const largeValue = leaf.outOfLineValue(index);
+      if (largeValue?.tree !== undefined) {
+        for (let rank: number | undefined = 0; rank !== undefined; ) {
+          const fragment: Fragment = new Fragment(leaf.keyAt(index), leaf.item(index), rank);
+          if (!hasCapacity(fragment.size)) yield replaceSlice(fragment.size);
+          offset = fragment.put(slice, putLength(slice, offset, fragment.size));
+          rank = fragment.nextRank;
+        }
+        continue;
+      }
+      if (largeValue !== undefined && size > sliceBytes) {
         if (offset > 0) yield slice.subarray(0, offset);
         slice = new Uint8Array(frameHeaderBytes + size - (largeValue.end - largeValue.start));
         yield slice.subarray(0, leaf.putRecordHeader(index, slice, putLength(slice, 0, size)));
@@ -64,11 +79,7 @@ function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
         offset = 0;
         continue;
       }
-      if (offset + frameHeaderBytes + size > slice.length) {
-        yield slice.subarray(0, offset);
-        slice = new Uint8Array(Math.max(sliceBytes, frameHeaderBytes + size));
-        offset = 0;
-      }
+      if (!hasCapacity(size)) yield replaceSlice(size);
       offset = leaf.putRecord(index, size, slice, putLength(slice, offset, size));
     }
   }
@@ -142,7 +153,8 @@ export class KvSnapshotReader implements IncrementalRestore {
 
   finish(): void {
     this.runOrFail(() => {
-      if (this.#offset < this.#incoming.end || this.#missingCellCount > 0)
+      const isIncomplete = this.#missingCellCount > 0 || this.#keyspace.hasPartialCollection;
+      if (this.#offset < this.#incoming.end || isIncomplete)
         throw new MalformedDataError('it is truncated');
       if (this.#expectedKeyCount === undefined) throw new MalformedDataError('it is empty');
       const { size } = this.#keyspace;
@@ -218,5 +230,6 @@ function putRecord(keyspace: Keyspace, frame: Uint8Array): void {
   readValue(reader);
   if (reader.hasMore) throw new MalformedDataError('a record has trailing bytes');
   const key = { bytes: frame, start: reader.keyStart, end: reader.keyEnd };
-  keyspace.put(key, reader, reader.version, reader.expiresAt);
+  const value = keyspace.joinRecord(key, reader);
+  if (value !== undefined) keyspace.put(key, value, reader.version, reader.expiresAt);
 }

@@ -119,7 +119,7 @@ export class Leaf implements Expiring {
     const offset = this.#recordLog.append(this.#keys, key, value, version, expiresAt);
     const position = this.#keys.isAfterLast(hash) ? ~this.size : this.find(hash, key);
     if (position >= 0) {
-      this.#markDead(this.#keys.offsetAt(position));
+      this.#markDead(this.#keys.offsetAt(position), value);
       this.#keys.setOffset(position, offset);
     } else {
       this.#keys.insert(~position, hash, offset);
@@ -137,7 +137,7 @@ export class Leaf implements Expiring {
 
   /**
    * Inserts as many records as one bulk copy allows, starting at index `from`. Only hashes below
-   * `end` qualify. Returns the index of the first record that was not inserted.
+   * `end` qualify. Returns the index of the first record that was not inserted, which may be `from`.
    */
   putRecords(records: MigratedRecords, from: number, end: number): number {
     const keys = this.#keys;
@@ -147,11 +147,7 @@ export class Leaf implements Expiring {
       bytes: bytesMax - this.#recordLog.liveBytes,
     };
     const to = keys.isAfterLast(records.hashAt(from)) ? records.endOfRun(from, capacity) : from;
-    if (to === from) {
-      const { key, value } = records.read(from);
-      this.put(records.hashAt(from), key, value, records.version, value.expiresAt);
-      return from + 1;
-    }
+    if (to === from) return from;
     const offset = this.#recordLog.appendAll(keys, records.bytesOf(from, to), records.version);
     const shift = offset - records.offsetAt(from);
     keys.reserve(to - from);
@@ -193,9 +189,9 @@ export class Leaf implements Expiring {
    * Marks the record at `offset` as overwritten or removed, and updates the leaf's
    * `earliestExpiry`.
    */
-  #markDead(offset: number): void {
+  #markDead(offset: number, successor?: Value): void {
     const expiresAt = this.expiringCount === 0 ? noExpiry : this.#recordLog.expiresAt(offset);
-    this.#recordLog.markDead(offset);
+    this.#recordLog.markDead(offset, successor);
     if (expiresAt === noExpiry) return;
     this.expiringCount--;
     if (this.expiringCount === 0) {
@@ -275,10 +271,10 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Returns the value of the record at `index` if it is stored out of line, that is, in a buffer of
-   * its own.
+   * Returns the value of the record at `index` if it is stored out of line, that is, in a buffer or
+   * tree of its own.
    */
-  outOfLineValue(index: number): ByteSpan | undefined {
+  outOfLineValue(index: number): Value | undefined {
     return this.#recordLog.outOfLineValue(this.#keys.offsetAt(index));
   }
 

@@ -6,7 +6,7 @@ import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { writeKvSnapshot } from './kvSnapshot.js';
 import { noExpiry } from './record.js';
-import { dropSlots, exportSlots, fitSlots, importSlots } from './slots.js';
+import { dropSlots, exportSlots, fitSlots, importSlots } from './slotTransfer.js';
 
 const span = (text: string) => ({ bytes: latin1Bytes(text), start: 0, end: text.length });
 const bytesOf = (keyspace: Keyspace) => Buffer.concat([...writeKvSnapshot(keyspace.freeze())]);

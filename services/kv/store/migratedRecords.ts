@@ -13,9 +13,15 @@ import {
   varintEnd,
   varintSize,
 } from '../protocol/fields.js';
-import { replyType } from '../protocol/reply.js';
 import { keyHash } from './keySlot.js';
-import { type ByteSpan, outOfLineBytesMin, RecordReader, readValue } from './record.js';
+import {
+  type ByteSpan,
+  isRecordType,
+  outOfLineBytesMin,
+  RecordReader,
+  readValue,
+  valueType,
+} from './record.js';
 
 /** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */
 interface LeafCapacity {
@@ -116,11 +122,14 @@ export class MigratedRecords {
     let to = from;
     for (let previousHash = -1; to < toMax; previousHash = hashes[to++]!) {
       if (hashes[to]! <= previousHash || hashes[to]! >= end) break;
-      const recordEnd = offsets[to + 1]!;
-      if (recordEnd - offsets[from]! > bytes || recordEnd - offsets[to]! >= outOfLineBytesMin)
-        break;
+      if (offsets[to + 1]! - offsets[from]! > bytes || !this.isInline(to)) break;
     }
     return to;
+  }
+
+  /** Whether the record at `index` is short enough to be stored as it is. No fragment is. */
+  isInline(index: number): boolean {
+    return this.offsetAt(index + 1) - this.offsetAt(index) < outOfLineBytesMin;
   }
 
   /** Decodes a single record. */
@@ -152,6 +161,16 @@ export function shiftExpiries(chunk: Uint8Array, offsetMs: number): Uint8Array {
   return shifted.subarray(0, length);
 }
 
+/** Whether a chunk has a record of a collection, which needs feature level 4. */
+export function hasCollections(chunk: Uint8Array): boolean {
+  for (let offset = 0; offset < chunk.length; offset = fieldEnd(chunk, offset)) {
+    const keyEnd = fieldEnd(chunk, varintEnd(chunk, offset));
+    const valueOffset = varintEnd(chunk, varintEnd(chunk, keyEnd));
+    if (chunk[varintEnd(chunk, valueOffset)] !== valueType.string) return true;
+  }
+  return false;
+}
+
 function bufferFor(length: number): Uint8Array {
   if (length > scratchBytesMax) return new Uint8Array(length);
   if (length > scratchBuffer.length) scratchBuffer = new Uint8Array(scratchBytesMax);
@@ -164,10 +183,10 @@ function countFields(bytes: Uint8Array): number {
   return count;
 }
 
-/** Throws unless the bytes from `offset` to `end` are exactly one string value. */
+/** Throws unless the bytes from `offset` to `end` are exactly one value. */
 function assertValue(bytes: Uint8Array, offset: number, end: number): void {
   const typeOffset = varintEnd(bytes, offset);
-  if (fieldEnd(bytes, offset) === end && typeOffset < end && bytes[typeOffset] === replyType.bulk)
+  if (fieldEnd(bytes, offset) === end && typeOffset < end && isRecordType(bytes[typeOffset]))
     return;
   throw new MalformedDataError('a record has an unknown format; use a newer release');
 }

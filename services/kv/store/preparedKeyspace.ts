@@ -12,7 +12,7 @@ import type { Shards } from '../../shardable/shardRanges.js';
 import { ok, type Reply } from '../protocol/reply.js';
 import { Keyspace } from './keyspace.js';
 import { runOperation, startOperation } from './operations/runOperation.js';
-import { dropSlots, importSlots } from './slots.js';
+import { dropSlots, importSlots } from './slotTransfer.js';
 
 /** A write: a command, or a chunk of keys from another group. */
 export interface KeyspaceWrite {

@@ -2,9 +2,9 @@
  * The record format: how a key and its value are laid out in memory and in snapshots.
  *
  * A record has the key as a field, the version and the expiry time (ms, 0 for none) as varints, and
- * the value as a field. The value is stored as the reply to GET, including the type byte. Long
- * values are stored out of line, in a buffer of their own. In memory, an empty value field marks
- * them, since a reply is never empty.
+ * the value as a field. The value starts with its type byte. A string is stored as the reply to
+ * GET, and a collection as one field for each entry (`collections/sequence.ts`). Long strings and
+ * large collections are stored out of line. In memory, an empty value field marks them.
  */
 
 import {
@@ -18,6 +18,39 @@ import {
   varintSize,
 } from '../protocol/fields.js';
 import { type Reply, replyType } from '../protocol/reply.js';
+import { type ByteSpan, compareBytes } from './byteSpan.js';
+import type { Sequence } from './collections/sequence.js';
+
+export type { ByteSpan };
+
+/** The first byte of a stored value. */
+export const valueType = {
+  string: replyType.bulk,
+  hash: 0x68, // h
+  list: 0x6c, // l
+  set: 0x73, // s
+  sortedSet: 0x7a, // z
+  stream: 0x78, // x
+} as const;
+
+/** In snapshots and moves: the type of a record that the next one continues. */
+export const fragmentType = 0x63; // c
+
+const typeNames = new Map<number, string>([
+  [valueType.string, 'string'],
+  [valueType.hash, 'hash'],
+  [valueType.list, 'list'],
+  [valueType.set, 'set'],
+  [valueType.sortedSet, 'zset'],
+  [valueType.stream, 'stream'],
+]);
+
+/** Returns the name that Redis's TYPE command has for the value's type. */
+export const typeName = ({ type }: StoredValue): string => typeNames.get(type)!;
+
+/** Whether a record of a snapshot or move may have this type byte. */
+export const isRecordType = (type: number | undefined): boolean =>
+  type === valueType.string || type === fragmentType || typeNames.has(type ?? 0);
 
 /** Expiry time of a key that does not expire. */
 export const noExpiry = Number.POSITIVE_INFINITY;
@@ -25,15 +58,12 @@ export const noExpiry = Number.POSITIVE_INFINITY;
 /** Values of at least this size get their own buffer, so that compaction need not copy them. */
 export const outOfLineBytesMin = 4 * 1024;
 
-/** A temporary view of `bytes[start, end)`. The receiver must not keep a reference to it. */
-export interface ByteSpan {
-  readonly bytes: Uint8Array;
-  readonly start: number;
-  readonly end: number;
-}
-
 /** A value to be stored. */
 export interface Value extends ByteSpan {
+  /** One of `valueType`. Defaults to a string. */
+  readonly type?: number;
+  /** Set for a collection that is too large to be packed into its record. It has no bytes. */
+  readonly tree?: TreeValue | undefined;
   /**
    * Whether the value has its own buffer, which the store may retain. If so, byte 0 is the type
    * byte, `start` is 1, and the bytes before `end` never change. APPEND uses the capacity after
@@ -95,8 +125,48 @@ export class BorrowedValue implements Value {
   }
 }
 
+const noBytes = new Uint8Array(0);
+
+/**
+ * A collection that is stored as a tree. A write changes the tree in place and then stores a new
+ * `TreeValue`, so the sizes here are those that the keyspace has counted.
+ */
+export class TreeValue implements Value {
+  readonly bytes = noBytes;
+  readonly start = 0;
+  readonly end = 0;
+  readonly type: number;
+  readonly sequence: Sequence;
+  readonly contentBytes: number;
+  readonly heldBytes: number;
+
+  constructor(type: number, sequence: Sequence) {
+    this.type = type;
+    this.sequence = sequence;
+    this.contentBytes = sequence.contentBytes;
+    this.heldBytes = sequence.heldBytes;
+  }
+
+  get tree(): TreeValue {
+    return this;
+  }
+}
+
+/**
+ * Returns a value for another key, which later writes to either key leave unchanged. A tree is
+ * shared, in constant time. A long string is copied when it is stored, because APPEND would
+ * otherwise extend a buffer that both keys share.
+ */
+export function duplicateValue({ bytes, start, end, type, tree }: StoredValue): Value {
+  return tree === undefined
+    ? { bytes, start, end, type }
+    : new TreeValue(type, tree.sequence.copy());
+}
+
 /** A key's value, version and expiry. Later writes to the key do not change its bytes. */
 export class StoredValue implements Value {
+  readonly type: number;
+  readonly tree: TreeValue | undefined;
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
@@ -107,20 +177,20 @@ export class StoredValue implements Value {
   readonly expiresAt: number;
   readonly borrowed: BorrowedValue | undefined;
 
-  constructor(
-    value: ByteSpan,
-    isOutOfLine: boolean,
-    version: number,
-    expiresAt: number,
-    borrowed?: BorrowedValue,
-  ) {
+  constructor(value: Value, version: number, expiresAt: number) {
+    this.type = value.type ?? valueType.string;
+    this.tree = value.tree;
     this.bytes = value.bytes;
     this.start = value.start;
     this.end = value.end;
-    this.isOutOfLine = isOutOfLine;
+    this.isOutOfLine = value.isOutOfLine === true;
     this.version = version;
     this.expiresAt = expiresAt;
-    this.borrowed = borrowed;
+    this.borrowed = value.borrowed;
+  }
+
+  get isString(): boolean {
+    return this.type === valueType.string;
   }
 
   /**
@@ -150,13 +220,7 @@ export function compareRecordKey(bytes: Uint8Array, offset: number, key: ByteSpa
     start = reader.start;
     length = reader.end - start;
   }
-  const keyLength = key.end - key.start;
-  const commonLength = Math.min(length, keyLength);
-  for (let index = 0; index < commonLength; index++) {
-    const difference = bytes[start + index]! - key.bytes[key.start + index]!;
-    if (difference !== 0) return difference;
-  }
-  return length - keyLength;
+  return compareBytes(bytes, start, start + length, key);
 }
 
 /** Returns the end offset of the record at `offset`, which must be complete. */
@@ -167,6 +231,8 @@ export function recordEnd(bytes: Uint8Array, offset: number): number {
 
 /** Reads records from memory. */
 export class RecordReader extends FieldReader {
+  /** The value's type byte, once `readType` has read it. */
+  type: number = valueType.string;
   keyStart = 0;
   keyEnd = 0;
   version = 0;
@@ -186,15 +252,20 @@ export class RecordReader extends FieldReader {
     this.expiresAt = expiry === 0 ? noExpiry : expiry;
     this.next();
   }
+
+  /** Reads the type byte, so that `start` and `end` delimit the value's content. */
+  readType(): void {
+    this.type = this.bytes[this.start++]!;
+  }
 }
 
-/** Reads a record and skips the type byte of its value. Throws `MalformedDataError`. */
+/** Reads a record and the type byte of its value. Throws `MalformedDataError`. */
 export function readValue(record: RecordReader): void {
   record.readRecord();
-  if (record.start === record.end || record.bytes[record.start] !== replyType.bulk) {
+  if (record.start === record.end || !isRecordType(record.bytes[record.start])) {
     throw new MalformedDataError('a value has an unknown type; use a newer release');
   }
-  record.start++;
+  record.readType();
 }
 
 /** Size of a record without its value, in bytes. */
@@ -221,15 +292,15 @@ export function putRecordHeader(
 export const valueSize = (value: ByteSpan) => fieldSize(1 + value.end - value.start);
 
 /** Writes a value as a field. Returns the end offset. */
-export function putValue(target: Uint8Array, from: number, value: ByteSpan): number {
+export function putValue(target: Uint8Array, from: number, value: Value): number {
   const offset = putValueHeader(target, from, value);
   return putBytes(target, offset, value.bytes, value.start, value.end);
 }
 
 /** Writes a value's length prefix and type byte. Returns the offset for its content. */
-export function putValueHeader(target: Uint8Array, from: number, value: ByteSpan): number {
+export function putValueHeader(target: Uint8Array, from: number, value: Value): number {
   const offset = putVarint(target, from, 1 + value.end - value.start);
-  target[offset] = replyType.bulk;
+  target[offset] = value.type ?? valueType.string;
   return offset + 1;
 }
 

@@ -39,7 +39,9 @@ export class RecordLog {
   #deadBytes = 0;
   /** Out-of-line values, by the offset of their record. */
   #outOfLineValues: Map<number, Value> | undefined;
+  /** The memory that the out-of-line values use, and the size of their content. */
   #outOfLineBytes = 0;
+  #outOfLineContentBytes = 0;
   /** The highest version of any record appended to this log. */
   #versionMax = 0;
   /**
@@ -57,7 +59,7 @@ export class RecordLog {
 
   /** The size of the live records including their out-of-line values, in bytes. */
   get contentBytes(): number {
-    return this.liveBytes + this.#outOfLineBytes;
+    return this.liveBytes + this.#outOfLineContentBytes;
   }
 
   /** Memory used, in bytes, including dead records and spare capacity. */
@@ -113,16 +115,22 @@ export class RecordLog {
 
   /**
    * Marks the record at `offset` as overwritten or removed, so that compaction can reclaim its
-   * bytes.
+   * bytes. `successor` is the value that overwrites it.
    */
-  markDead(offset: number): void {
+  markDead(offset: number, successor?: Value): void {
     this.#deadBytes += this.#recordEnd(offset) - offset;
     const outOfLine = this.#outOfLineValues?.get(offset);
     if (outOfLine === undefined) return;
     this.#outOfLineValues!.delete(offset);
-    this.#outOfLineBytes -= outOfLine.bytes.length;
-    const { version } = this.#read(offset);
-    if (version <= this.#sharedVersion) this.#releasedBytes += outOfLine.bytes.length;
+    this.#outOfLineBytes -= heldBytesOf(outOfLine);
+    this.#outOfLineContentBytes -= contentBytesOf(outOfLine);
+    const sequence = outOfLine.tree?.sequence;
+    const nextVersion = successor?.tree?.sequence;
+    if (nextVersion !== undefined && nextVersion.lineage === sequence?.lineage)
+      this.#releasedBytes += nextVersion.takeReleasedBytes();
+    else if (this.#read(offset).version <= this.#sharedVersion)
+      this.#releasedBytes += heldBytesOf(outOfLine);
+    else this.#releasedBytes += sequence?.sharedBytes ?? 0;
   }
 
   /** Compacts the log if more than half of it is dead, and updates the offsets in `keys`. */
@@ -175,30 +183,23 @@ export class RecordLog {
   item(offset: number): StoredValue {
     const reader = this.#read(offset);
     const { version, expiresAt } = reader;
-    if (reader.start === reader.end) {
-      const outOfLine = this.#outOfLineValues!.get(offset)!;
-      return new StoredValue(
-        outOfLine,
-        outOfLine.isOutOfLine === true,
-        version,
-        expiresAt,
-        outOfLine.borrowed,
-      );
-    }
-    reader.start++; // skip the type byte
-    return new StoredValue(reader, false, version, expiresAt);
+    if (reader.start === reader.end)
+      return new StoredValue(this.#outOfLineValues!.get(offset)!, version, expiresAt);
+    reader.readType();
+    return new StoredValue(reader, version, expiresAt);
   }
 
-  /** Size of a record in a snapshot, where its value is always inline. */
+  /** Size of a record in a snapshot, where its value is always inline. Approximate for a tree. */
   sizeOf(offset: number): number {
     const size = this.#recordEnd(offset) - offset;
     const outOfLine = this.#outOfLineValues?.get(offset);
-    return outOfLine === undefined ? size : size - 1 + valueSize(outOfLine);
+    if (outOfLine === undefined) return size;
+    return size - 1 + valueSize(outOfLine) + (outOfLine.tree?.contentBytes ?? 0);
   }
 
   /**
    * Copies the record at `offset` to `target` in snapshot format, where it takes `size` bytes.
-   * Returns the end offset in `target`.
+   * Returns the end offset in `target`. The value must not be a tree.
    */
   write(offset: number, size: number, target: Uint8Array, targetOffset: number): number {
     const outOfLine = this.#outOfLineValues?.get(offset);
@@ -213,7 +214,7 @@ export class RecordLog {
   }
 
   /** The value of the record at `offset`, if it is stored out of line. */
-  outOfLineValue(offset: number): ByteSpan | undefined {
+  outOfLineValue(offset: number): Value | undefined {
     return this.#outOfLineValues?.get(offset);
   }
 
@@ -239,13 +240,15 @@ export class RecordLog {
     clone.#deadBytes = this.#deadBytes;
     clone.#outOfLineValues = this.#outOfLineValues && new Map(this.#outOfLineValues);
     clone.#outOfLineBytes = this.#outOfLineBytes;
+    clone.#outOfLineContentBytes = this.#outOfLineContentBytes;
     clone.#versionMax = this.#versionMax;
     return clone;
   }
 
   #storeOutOfLine(offset: number, value: Value): void {
     (this.#outOfLineValues ??= new Map<number, Value>()).set(offset, value);
-    this.#outOfLineBytes += value.bytes.length;
+    this.#outOfLineBytes += heldBytesOf(value);
+    this.#outOfLineContentBytes += contentBytesOf(value);
   }
 
   #read(offset: number): RecordReader {
@@ -275,6 +278,7 @@ export class RecordLog {
     const oldValues = this.#outOfLineValues;
     this.#outOfLineValues = undefined;
     this.#outOfLineBytes = 0;
+    this.#outOfLineContentBytes = 0;
     let start = 0;
     let end = 0;
     let targetOffset = 0;
@@ -305,8 +309,12 @@ function copyBytes(
   return targetOffset + end - start;
 }
 
+const heldBytesOf = ({ tree, bytes }: Value): number => tree?.heldBytes ?? bytes.length;
+const contentBytesOf = ({ tree, bytes }: Value): number => tree?.contentBytes ?? bytes.length;
+
 /** Returns the value in out-of-line form, or undefined if it is short enough to be inline. */
 function toOutOfLine(value: Value): Value | undefined {
+  if (value.tree !== undefined) return value.tree;
   if (value.isOutOfLine === true) return value.borrowed ?? value;
   const length = value.end - value.start;
   if (length < outOfLineBytesMin) return undefined;

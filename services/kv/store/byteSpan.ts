@@ -1,0 +1,31 @@
+/** Views of bytes that need no `subarray`, and their lexicographic order. */
+
+/** A temporary view of `bytes[start, end)`. The receiver must not keep a reference to it. */
+export interface ByteSpan {
+  readonly bytes: Uint8Array;
+  readonly start: number;
+  readonly end: number;
+}
+
+export const spanOf = (bytes: Uint8Array): ByteSpan => ({ bytes, start: 0, end: bytes.length });
+
+/** Compares `bytes[start, end)` with `other`. Returns a negative number, 0 or a positive number. */
+export function compareBytes(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  other: ByteSpan,
+): number {
+  const { bytes: otherBytes, start: otherStart } = other;
+  const lengthDifference = end - start - (other.end - otherStart);
+  const commonLength = lengthDifference < 0 ? end - start : other.end - otherStart;
+  for (let index = 0; index < commonLength; index++) {
+    const difference = bytes[start + index]! - otherBytes[otherStart + index]!;
+    if (difference !== 0) return difference;
+  }
+  return lengthDifference;
+}
+
+export function areSpansEqual(a: ByteSpan, b: ByteSpan): boolean {
+  return a.end - a.start === b.end - b.start && compareBytes(a.bytes, a.start, a.end, b) === 0;
+}

@@ -1,0 +1,248 @@
+/**
+ * Collections: hashes, lists, sets, sorted sets and streams.
+ *
+ * Every collection is one `Sequence` of byte strings, which are called entries. A sequence is a
+ * counted B-tree (`treeNodes.ts`), so access by rank, insertion, and the removal of any range take
+ * O(log n) time. If the entries are sorted, a search by their bytes takes O(log n) too. Each type
+ * encodes its elements so that the order of the bytes is the order that it needs:
+ *
+ * - list: the elements themselves, unsorted.
+ * - hash and set (`memberTable.ts`): by a hash of the member, which is also the cursor of a scan.
+ * - sorted set (`sortedSet.ts`): by score and member, followed by an index by member.
+ * - stream (`stream.ts`): its counters, followed by the entries by id.
+ *
+ * Storage does not know these encodings. `collection.ts` opens and saves the sequence of a key. Up
+ * to 2 KiB of entries are packed into the key's record, and need no objects. A larger tree is held
+ * beside the record. `fragments.ts` splits it into several records for snapshots and moves.
+ *
+ * Trees are copied on write by the keyspace's generation, like its leaves. The first write after a
+ * snapshot copies one path of the tree. COPY shares the whole tree in the same way.
+ *
+ * Invariants:
+ * - No reply and no snapshot byte depends on the shape of a tree, because a restored server has
+ *   another shape. Only `heldBytes` does.
+ * - A write changes a tree in place, so a command validates everything before its first change.
+ * - A key never holds an empty sequence.
+ */
+
+import { fieldEnd, MalformedDataError, varintEnd } from '../../protocol/fields.js';
+import type { ByteSpan } from '../byteSpan.js';
+import {
+  Block,
+  Branch,
+  blockBytesMax,
+  type Editor,
+  emptyBlock,
+  type TreeNode,
+} from './treeNodes.js';
+
+export class Sequence {
+  /** The keyspace generation that may modify this sequence. */
+  readonly generation: number;
+  /** An identity that all versions of one key's sequence share. */
+  readonly lineage: object;
+  #root: TreeNode;
+  #editor: Editor = { releasedBytes: 0 };
+  /** The memory that this version shared with the previous one when it was created. */
+  #inheritedBytes = 0;
+  #reportedBytes = 0;
+
+  constructor(generation: number, root: TreeNode = emptyBlock, lineage?: object) {
+    this.generation = generation;
+    this.#root = root;
+    this.lineage = lineage ?? this.#editor;
+  }
+
+  /** Returns a sequence that reads encoded entries in place. They must never change. */
+  static ofPacked(generation: number, entries: ByteSpan): Sequence {
+    const { bytes, end } = entries;
+    let size = 0;
+    for (let offset = entries.start; offset < end; offset = fieldEnd(bytes, offset)) size++;
+    return new Sequence(generation, new Block(undefined, entries, size));
+  }
+
+  /** Number of entries. */
+  get size(): number {
+    return this.#root.size;
+  }
+
+  /** The size of the entries with their length prefixes, in bytes. */
+  get contentBytes(): number {
+    return this.#root.contentBytes;
+  }
+
+  /** Memory used, in bytes. */
+  get heldBytes(): number {
+    return this.#root.heldBytes;
+  }
+
+  /** The memory that is still shared with the previous version, in bytes. */
+  get sharedBytes(): number {
+    return Math.max(0, this.#inheritedBytes - this.#editor.releasedBytes);
+  }
+
+  /** Returns the bytes that only older versions have retained since the previous call. */
+  takeReleasedBytes(): number {
+    const bytes = this.#editor.releasedBytes - this.#reportedBytes;
+    this.#reportedBytes += bytes;
+    return bytes;
+  }
+
+  /** Returns this sequence, or a new version of it if it belongs to an older generation. */
+  writable(generation: number): Sequence {
+    if (generation === this.generation) return this;
+    const version = new Sequence(generation, this.#root, this.lineage);
+    version.#inheritedBytes = this.heldBytes;
+    return version;
+  }
+
+  /** Returns an independent sequence with the same entries. Takes constant time. */
+  copy(): Sequence {
+    // Give up the nodes, which the two sequences now share.
+    this.#editor = { releasedBytes: this.#editor.releasedBytes };
+    return new Sequence(-1, this.#root);
+  }
+
+  /** Returns the entry at `rank`. The view is valid until the sequence changes. */
+  at(rank: number): ByteSpan {
+    const cursor = this.from(rank);
+    cursor.next();
+    return cursor;
+  }
+
+  /** Returns a cursor whose first entry is that at `rank`. A `step` of -1 moves backwards. */
+  from(rank: number, step: 1 | -1 = 1): Cursor {
+    return new Cursor(this.#root, rank, step);
+  }
+
+  /** In a sorted sequence, returns the number of entries that sort before `key`. */
+  countBefore(key: ByteSpan): number {
+    return this.#root.countBefore(key);
+  }
+
+  /** Inserts a copy of `entry`, which must not be a view of this sequence. */
+  insert(rank: number, entry: ByteSpan): void {
+    this.#setRoot(this.#root.insert(this.#editor, rank, entry));
+  }
+
+  replace(rank: number, entry: ByteSpan): void {
+    this.remove(rank);
+    this.insert(rank, entry);
+  }
+
+  /** Removes the entries `[from, to)`. */
+  remove(from: number, to = from + 1): void {
+    if (from >= to) return;
+    if (to - from === this.size) {
+      this.#root.release(this.#editor);
+      this.#root = emptyBlock;
+      return;
+    }
+    let root: TreeNode = this.#root.remove(this.#editor, from, to);
+    while (root instanceof Branch && root.children.length === 1) root = root.children[0]!;
+    this.#root = root;
+  }
+
+  /** Appends a copy of entries that are encoded as fields. Throws `MalformedDataError`. */
+  appendPacked({ bytes, start: first, end: last }: ByteSpan): void {
+    for (let start = first; start < last; ) {
+      let end = fieldEnd(bytes, start);
+      let size = 1;
+      for (; end < last && fieldEnd(bytes, end) - start <= blockBytesMax; size++)
+        end = fieldEnd(bytes, end);
+      if (!(end <= last)) throw new MalformedDataError('an element is truncated');
+      const block = Block.copyOf(this.#editor, { bytes, start, end }, size);
+      this.#setRoot(this.#root.append(this.#editor, block));
+      start = end;
+    }
+  }
+
+  /**
+   * Returns the entries from `rank` on, encoded as fields, up to the first one that reaches
+   * `bytesMin` bytes. The runs are views that are valid until the sequence changes.
+   */
+  packedRuns(rank: number, bytesMin: number): { runs: ByteSpan[]; nextRank: number } {
+    const runs: ByteSpan[] = [];
+    let nextRank = rank;
+    for (let missingBytes = bytesMin; missingBytes > 0 && nextRank < this.size; ) {
+      const { block, index } = locate(this.#root, nextRank);
+      const start = block.offsetOf(index);
+      let end = start;
+      if (block.end - start <= missingBytes) {
+        end = block.end;
+        nextRank += block.size - index;
+      } else {
+        for (; end - start < missingBytes; nextRank++) end = fieldEnd(block.bytes, end);
+      }
+      runs.push({ bytes: block.bytes, start, end });
+      missingBytes -= end - start;
+    }
+    return { runs, nextRank };
+  }
+
+  #setRoot(root: TreeNode | TreeNode[]): void {
+    this.#root = Array.isArray(root) ? new Branch(this.#editor, root) : root;
+  }
+}
+
+/** Returns the block that holds the entry at `rank`, and the entry's index in it. */
+function locate(root: TreeNode, rank: number): { block: Block; index: number } {
+  let node = root;
+  let index = rank;
+  while (node instanceof Branch) {
+    const { children } = node;
+    let child = 0;
+    while (index >= children[child]!.size) index -= children[child++]!.size;
+    node = children[child]!;
+  }
+  return { block: node, index };
+}
+
+/** Iterates over entries, and is a view of the current one. A change of the sequence ends it. */
+export class Cursor implements ByteSpan {
+  bytes: Uint8Array = emptyBlock.bytes;
+  start = 0;
+  end = 0;
+  /** The rank of the current entry. */
+  rank: number;
+  readonly #root: TreeNode;
+  readonly #step: 1 | -1;
+  /** Forwards: the end of the current block. */
+  #blockEnd = 0;
+  /** Backwards: the offsets of the current block's remaining entries. */
+  #offsets: number[] | undefined;
+
+  constructor(root: TreeNode, rank: number, step: 1 | -1) {
+    this.#root = root;
+    this.#step = step;
+    this.rank = rank - step;
+  }
+
+  /** Moves to the next entry. Returns false if there is none. */
+  next(): boolean {
+    this.rank += this.#step;
+    if (this.rank < 0 || this.rank >= this.#root.size) return false;
+    const offset = this.#step === 1 ? this.#nextOffset() : this.#previousOffset();
+    this.start = varintEnd(this.bytes, offset);
+    this.end = fieldEnd(this.bytes, offset);
+    return true;
+  }
+
+  #nextOffset(): number {
+    if (this.end < this.#blockEnd) return this.end;
+    const { block, index } = locate(this.#root, this.rank);
+    this.bytes = block.bytes;
+    this.#blockEnd = block.end;
+    return block.offsetOf(index);
+  }
+
+  #previousOffset(): number {
+    const offsets = (this.#offsets ??= []);
+    if (offsets.length > 0) return offsets.pop()!;
+    const { block, index } = locate(this.#root, this.rank);
+    this.bytes = block.bytes;
+    let offset = block.start;
+    for (; offsets.length < index; offset = fieldEnd(block.bytes, offset)) offsets.push(offset);
+    return offset;
+  }
+}

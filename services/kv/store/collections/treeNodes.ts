@@ -1,0 +1,298 @@
+/**
+ * The nodes of a counted B-tree of byte strings, which are called entries. A block holds entries as
+ * consecutive fields in one buffer. A branch holds nodes of equal height, and their totals.
+ *
+ * A node is modified in place only by the `Editor` that created it. Any other editor copies it
+ * first. So a method that modifies a node returns the node or nodes that take its place.
+ *
+ * No node is empty, except a root block. Two adjacent nodes are merged when both fit into three
+ * quarters of one, so memory stays proportional to the content.
+ */
+
+import { fieldEnd, fieldSize, putField, varintEnd } from '../../protocol/fields.js';
+import { type ByteSpan, compareBytes } from '../byteSpan.js';
+
+/** A block is larger than this only if it has a single entry. */
+export const blockBytesMax = 2048;
+const childrenMax = 32;
+const mergedFractionMax = 3 / 4;
+/** Approximate size of a node's objects on the JavaScript heap, in bytes. */
+const nodeOverheadBytes = 256;
+
+/** The owner of the nodes that one version of a tree has created. */
+export interface Editor {
+  /** The size of the nodes that this version has replaced or removed, but older ones retain. */
+  releasedBytes: number;
+}
+
+export type TreeNode = Block | Branch;
+
+export class Block {
+  readonly editor: Editor | undefined;
+  /** The entries are `bytes[start, end)`. `start` is 0 unless the buffer is borrowed. */
+  bytes: Uint8Array;
+  readonly start: number;
+  end: number;
+  /** Number of entries. */
+  size: number;
+
+  constructor(editor: Editor | undefined, { bytes, start, end }: ByteSpan, size: number) {
+    this.editor = editor;
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    this.size = size;
+  }
+
+  /** Returns a block with a copy of `size` encoded entries, and `spareBytes` of free capacity. */
+  static copyOf(editor: Editor, entries: ByteSpan, size: number, spareBytes = 0): Block {
+    const end = entries.end - entries.start;
+    const bytes = new Uint8Array(end + spareBytes);
+    if (end > 0) bytes.set(entries.bytes.subarray(entries.start, entries.end));
+    return new Block(editor, { bytes, start: 0, end }, size);
+  }
+
+  get contentBytes(): number {
+    return this.end - this.start;
+  }
+
+  get heldBytes(): number {
+    return this.bytes.length + nodeOverheadBytes;
+  }
+
+  /** Returns the offset of the field of the entry at `rank`. */
+  offsetOf(rank: number): number {
+    if (rank === this.size) return this.end;
+    let offset = this.start;
+    for (let index = 0; index < rank; index++) offset = fieldEnd(this.bytes, offset);
+    return offset;
+  }
+
+  startsBefore(key: ByteSpan): boolean {
+    const { bytes, start } = this;
+    return compareBytes(bytes, varintEnd(bytes, start), fieldEnd(bytes, start), key) < 0;
+  }
+
+  countBefore(key: ByteSpan): number {
+    const { bytes } = this;
+    let rank = 0;
+    for (let offset = this.start; offset < this.end; rank++) {
+      const end = fieldEnd(bytes, offset);
+      if (compareBytes(bytes, varintEnd(bytes, offset), end, key) >= 0) break;
+      offset = end;
+    }
+    return rank;
+  }
+
+  insert(editor: Editor, rank: number, entry: ByteSpan): TreeNode | TreeNode[] {
+    const length = fieldSize(entry.end - entry.start);
+    if (this.size > 0 && this.contentBytes + length > blockBytesMax)
+      return this.#splitAndInsert(editor, rank, entry);
+    const offset = this.offsetOf(rank) - this.start;
+    const block = this.#writable(editor, length);
+    if (offset < block.end) block.bytes.copyWithin(offset + length, offset, block.end);
+    putField(block.bytes, offset, entry.bytes, entry.start, entry.end);
+    block.end += length;
+    block.size++;
+    return block;
+  }
+
+  /** Removes the entries `[from, to)`. */
+  remove(editor: Editor, from: number, to: number): Block {
+    const begin = this.offsetOf(from) - this.start;
+    const end = this.offsetOf(to) - this.start;
+    const block = this.#writable(editor, 0);
+    block.bytes.copyWithin(begin, end, block.end);
+    block.end -= end - begin;
+    block.size -= to - from;
+    return block;
+  }
+
+  append(_editor: Editor, block: Block): TreeNode | TreeNode[] {
+    return this.size === 0 ? block : [this, block];
+  }
+
+  /** Returns one block for this block and its right neighbour, if they are small enough. */
+  merge(editor: Editor, node: TreeNode): Block | undefined {
+    const right = node as Block;
+    if (this.contentBytes + right.contentBytes > blockBytesMax * mergedFractionMax)
+      return undefined;
+    const block = this.#writable(editor, right.contentBytes);
+    block.bytes.set(right.bytes.subarray(right.start, right.end), block.end);
+    block.end += right.contentBytes;
+    block.size += right.size;
+    right.release(editor);
+    return block;
+  }
+
+  /** Notes that `editor`'s version of the tree no longer contains this node. */
+  release(editor: Editor): void {
+    if (this.editor !== editor && this.editor !== undefined) editor.releasedBytes += this.heldBytes;
+  }
+
+  /** An entry at either end starts a new block, so that a queue fills its blocks completely. */
+  #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
+    if (rank === 0) return [emptyBlock.insert(editor, 0, entry) as Block, this];
+    if (rank === this.size) return [this, emptyBlock.insert(editor, 0, entry) as Block];
+    const isLong = entry.end - entry.start > blockBytesMax / 2;
+    const cut = isLong ? rank : this.size >>> 1;
+    const { bytes, start, end } = this;
+    const middle = this.offsetOf(cut);
+    const left = Block.copyOf(editor, { bytes, start, end: middle }, cut);
+    const right = Block.copyOf(editor, { bytes, start: middle, end }, this.size - cut);
+    this.release(editor);
+    if (rank <= cut) return [left.insert(editor, rank, entry), right].flat();
+    return [left, right.insert(editor, rank - cut, entry)].flat();
+  }
+
+  /** Returns this block or a copy, which `editor` owns and which can grow by `addedBytes`. */
+  #writable(editor: Editor, addedBytes: number): Block {
+    if (this.editor === editor && this.end + addedBytes <= this.bytes.length) return this;
+    this.release(editor);
+    const neededBytes = this.contentBytes + addedBytes;
+    const spareBytes = Math.max(0, Math.min(neededBytes >>> 1, blockBytesMax - neededBytes));
+    return Block.copyOf(editor, this, this.size, addedBytes + spareBytes);
+  }
+}
+
+export const emptyBlock = new Block(undefined, { bytes: new Uint8Array(0), start: 0, end: 0 }, 0);
+
+export class Branch {
+  readonly editor: Editor;
+  children: TreeNode[];
+  /** Number of entries below this node. */
+  size = 0;
+  contentBytes = 0;
+  heldBytes = 0;
+
+  constructor(editor: Editor, children: TreeNode[]) {
+    this.editor = editor;
+    this.children = children;
+    this.#recount();
+  }
+
+  startsBefore(key: ByteSpan): boolean {
+    return this.children[0]!.startsBefore(key);
+  }
+
+  countBefore(key: ByteSpan): number {
+    const { children } = this;
+    let low = 0;
+    for (let high = children.length - 1; low < high; ) {
+      const middle = (low + high + 1) >>> 1;
+      if (children[middle]!.startsBefore(key)) low = middle;
+      else high = middle - 1;
+    }
+    let rank = children[low]!.countBefore(key);
+    for (let index = 0; index < low; index++) rank += children[index]!.size;
+    return rank;
+  }
+
+  insert(editor: Editor, rank: number, entry: ByteSpan): TreeNode | TreeNode[] {
+    const branch = this.#writable(editor);
+    const { children } = branch;
+    let index = 0;
+    let childRank = rank;
+    while (childRank > children[index]!.size) childRank -= children[index++]!.size;
+    const child = children[index]!;
+    branch.#count(child, -1);
+    return branch.#replaceChild(index, child.insert(editor, childRank, entry));
+  }
+
+  /** Adds a block after the last entry. */
+  append(editor: Editor, block: Block): TreeNode | TreeNode[] {
+    const branch = this.#writable(editor);
+    const index = branch.children.length - 1;
+    const child = branch.children[index]!;
+    branch.#count(child, -1);
+    return branch.#replaceChild(index, child.append(editor, block));
+  }
+
+  /** Removes the entries `[from, to)`, which must not be all. Visits two children at most. */
+  remove(editor: Editor, from: number, to: number): Branch {
+    const branch = this.#writable(editor);
+    const { children } = branch;
+    let index = 0;
+    let first = 0;
+    while (first + children[index]!.size <= from) first += children[index++]!.size;
+    const firstIndex = index;
+    while (first < to) {
+      const child = children[index]!;
+      const { size } = child;
+      branch.#count(child, -1);
+      if (from <= first && first + size <= to) {
+        child.release(editor);
+        children.splice(index, 1);
+      } else {
+        const rest = child.remove(editor, Math.max(0, from - first), Math.min(size, to - first));
+        children[index++] = rest;
+        branch.#count(rest, 1);
+      }
+      first += size;
+    }
+    branch.#mergeChildren(firstIndex, index);
+    return branch;
+  }
+
+  merge(editor: Editor, node: TreeNode): Branch | undefined {
+    const right = node as Branch;
+    const { length } = this.children;
+    if (length + right.children.length > childrenMax * mergedFractionMax) return undefined;
+    const branch = new Branch(editor, this.children.concat(right.children));
+    branch.#mergeChildren(length, length);
+    return branch;
+  }
+
+  release(editor: Editor): void {
+    if (this.editor !== editor) editor.releasedBytes += this.heldBytes;
+    else for (const child of this.children) child.release(editor);
+  }
+
+  /** Replaces the child at `index`, which is not counted at present, and splits if necessary. */
+  #replaceChild(index: number, replacement: TreeNode | TreeNode[]): TreeNode | TreeNode[] {
+    if (!Array.isArray(replacement)) {
+      this.children[index] = replacement;
+      this.#count(replacement, 1);
+      return this;
+    }
+    this.children = this.children
+      .slice(0, index)
+      .concat(replacement, this.children.slice(index + 1));
+    this.#recount();
+    this.#mergeChildren(index, index + replacement.length);
+    if (this.children.length <= childrenMax) return this;
+    const right = new Branch(this.editor, this.children.splice(this.children.length >>> 1));
+    this.#recount();
+    return [this, right];
+  }
+
+  /** Merges each of the children from `first` to `last` into its left neighbour, if they fit. */
+  #mergeChildren(first: number, last: number): void {
+    const { children } = this;
+    for (let index = Math.min(last, children.length - 1); index >= Math.max(1, first); index--) {
+      const merged = children[index - 1]!.merge(this.editor, children[index]!);
+      if (merged === undefined) continue;
+      children.splice(index - 1, 2, merged);
+      this.#recount();
+    }
+  }
+
+  #writable(editor: Editor): Branch {
+    if (this.editor === editor) return this;
+    editor.releasedBytes += nodeOverheadBytes;
+    return new Branch(editor, this.children.slice());
+  }
+
+  #count(child: TreeNode, sign: 1 | -1): void {
+    this.size += sign * child.size;
+    this.contentBytes += sign * child.contentBytes;
+    this.heldBytes += sign * child.heldBytes;
+  }
+
+  #recount(): void {
+    this.size = 0;
+    this.contentBytes = 0;
+    this.heldBytes = nodeOverheadBytes;
+    for (const child of this.children) this.#count(child, 1);
+  }
+}
