@@ -1,10 +1,14 @@
 /**
  * Runs commands on the whole keyspace by sending a request to each group and merging the replies.
  * Each slot is covered exactly once, even during migrations. A group rejects a request unless the
- * group owns every slot in that request. A rejected request is split in half and retried.
+ * group owns every slot in that request. Its redirect names one slot, and the request is split
+ * there. The part that begins with that slot follows the slot, and backs off while the slot moves.
+ * So the number of requests grows with the number of ranges, and not with the number of slots.
  */
+import type { ShardObjection } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
+import type { ShardRequest } from '../../shards/routing/shardRequest.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
@@ -30,6 +34,8 @@ export interface ScatterPlan {
   readonly merge: (replies: readonly Reply[]) => Reply;
 }
 
+type Routing = Pick<ShardRequest<Uint8Array, PortOutcome>, 'shards' | 'shouldSplit' | 'onRedirect'>;
+
 const scatteredOpcodes = new Set<number>([
   operation.clear,
   operation.clearSlots,
@@ -40,6 +46,12 @@ const scatteredOpcodes = new Set<number>([
 ]);
 
 const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
+
+/**
+ * The number of slots that wait together for a move, at first. The slots after them are tried at
+ * once, in spans that double. Otherwise a request would wait for each move of a rebalance in turn.
+ */
+const waitingSpanMin = 16;
 
 export class ScatterGather {
   readonly #router: SlotRouter;
@@ -83,22 +95,32 @@ export class ScatterGather {
       mayHaveTakenEffect ||= isDone || outcome.type === 'unknown';
       finishPart();
     };
-    const scatter = (slots: readonly number[]): void => {
-      for (const groupSlots of this.#partitionByGroup(slots)) {
-        pendingCount++;
-        const halfLength = groupSlots.length >> 1;
-        const retryInHalves = () => {
-          wasSplit = true;
-          scatter(groupSlots.slice(0, halfLength));
-          scatter(groupSlots.slice(halfLength));
-          finishPart();
-        };
-        const onRedirect = halfLength === 0 ? undefined : retryInHalves;
-        const message = encodeFor(rangesOf(groupSlots));
-        this.#router.route({ kind, message, shards: groupSlots, done: onPartOutcome, onRedirect });
-      }
+    // The first slot selects the group, which checks the other slots itself.
+    const sendPart = (slots: readonly number[], waitingSpan = waitingSpanMin): void => {
+      const shouldSplit = ({ why, shard }: ShardObjection) =>
+        slots.indexOf(shard) > 0 || (why === 'busy' && slots.length > waitingSpan);
+      const onRedirect = (redirect?: ShardObjection) => {
+        const position = slots.indexOf(redirect!.shard);
+        const length = position > 0 ? position : waitingSpan;
+        sendPart(slots.slice(0, length), position > 0 ? waitingSpanMin : waitingSpan);
+        sendPart(slots.slice(length), position > 0 ? waitingSpanMin : 2 * waitingSpan);
+        finishPart();
+      };
+      send(slots, { shards: [slots[0]!], shouldSplit, onRedirect });
     };
-    scatter(requestedSlots);
+    const send = (slots: readonly number[], routing: Routing): void => {
+      pendingCount++;
+      const message = encodeFor(rangesOf(slots));
+      this.#router.route({ kind, message, done: onPartOutcome, ...routing });
+    };
+    for (const slots of this.#partitionByGroup(requestedSlots)) {
+      const onRedirect = () => {
+        wasSplit = true;
+        sendPart(slots);
+        finishPart();
+      };
+      send(slots, { shards: slots, onRedirect });
+    }
     finishPart();
   }
 

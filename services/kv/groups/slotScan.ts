@@ -54,22 +54,34 @@ export class SlotScan {
     const cursor = Math.max(from, hashRangeOf(range).begin);
     const first = slotOfHash(cursor);
     const slots = this.#slotsWithSameOwner(first, Math.min(span, range.last - first + 1));
-    const last = first + slots.length - 1;
-    const message = pageQueryOf(scan, cursor, last);
-    const retryWithHalf = () => {
-      scan.wasSplit = true;
-      this.#scanFrom(scan, cursor, slots.length >> 1);
-    };
-    const onRedirect = last === first ? undefined : retryWithHalf;
-    const done = (outcome: PortOutcome) => this.#onPage(scan, { first, last }, outcome);
-    this.#router.route({ kind: 'query', message, shards: slots, done, onRedirect });
+    const page = { first, last: first + slots.length - 1 };
+    this.#router.route({
+      ...this.#pageRequest(scan, cursor, page),
+      shards: slots,
+      onRedirect: () => {
+        scan.wasSplit = true;
+        this.#followFirstSlot(scan, cursor, page);
+      },
+    });
   }
 
-  #onPage(
-    scan: Scan,
-    { first, last }: { readonly first: number; readonly last: number },
-    outcome: PortOutcome,
-  ): void {
+  /** Queries the owner of a page's first slot. The page ends before a slot that this group rejects. */
+  #followFirstSlot(scan: Scan, cursor: number, { first, last }: Shards): void {
+    this.#router.route({
+      ...this.#pageRequest(scan, cursor, { first, last }),
+      shards: [first],
+      shouldSplit: ({ shard }) => first < shard && shard <= last,
+      onRedirect: (redirect) =>
+        this.#followFirstSlot(scan, cursor, { first, last: redirect!.shard - 1 }),
+    });
+  }
+
+  #pageRequest(scan: Scan, cursor: number, page: Shards) {
+    const done = (outcome: PortOutcome) => this.#onPage(scan, page, outcome);
+    return { kind: 'query', message: pageQueryOf(scan, cursor, page.last), done } as const;
+  }
+
+  #onPage(scan: Scan, { first, last }: Shards, outcome: PortOutcome): void {
     if (outcome.type !== 'done' || outcome.value[0] === replyType.error) return scan.done(outcome);
     scan.pages.push(outcome);
     const nextCursor = readPage(outcome.value, scan.matches);

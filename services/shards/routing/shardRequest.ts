@@ -1,3 +1,5 @@
+import type { ShardObjection } from '../../shardable/shardable.js';
+
 /** The request that a shard router carries. `M` is a command or query, and `O` is its outcome. */
 export interface ShardRequest<M, O> {
   readonly kind: 'execute' | 'query' | 'watch';
@@ -9,9 +11,12 @@ export interface ShardRequest<M, O> {
   readonly whenRoom?: ((run: () => void) => void) | undefined;
   /**
    * If set, a redirect calls this function instead of `done`, and the request is not retried. The
-   * caller can then split the request.
+   * caller can then split the request. The argument is absent if the routing table has caused the
+   * redirect.
    */
-  readonly onRedirect?: (() => void) | undefined;
+  readonly onRedirect?: ((redirect?: ShardObjection) => void) | undefined;
+  /** Limits `onRedirect` to the redirects that it accepts. The router retries after the others. */
+  readonly shouldSplit?: ((redirect: ShardObjection) => boolean) | undefined;
   /** Overrides the router's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }

@@ -181,7 +181,8 @@ export class ShardRouter<M, O> {
     }
     routed.firstRedirectMs ??= clock.monotonicMs();
     routingTable.learnRedirect(redirect);
-    if (request.onRedirect !== undefined) return request.onRedirect();
+    if (request.onRedirect !== undefined && request.shouldSplit?.(redirect) !== false)
+      return request.onRedirect(redirect);
     if (redirect.why === 'busy') {
       if (!this.#tryDestination(routed)) this.#retryLater(routed, redirect, outcome);
     } else if (redirect.to !== '' && ++routed.hops % redirectsBeforeBackoff !== 0) {
