@@ -35,15 +35,10 @@ import {
   withId,
   withSite,
 } from './identity/groupIdentity.js';
+import { adopts } from './identity/provisionalPlan.js';
 import type { Reconciliation } from './identity/reconcileOwners.js';
 import { type PackedArrivals, ShardArrivals } from './moves/incomingMoves.js';
-import {
-  isGroupLost,
-  isMember,
-  type ShardConfiguration,
-  supersedes,
-  unplanned,
-} from './shardConfiguration.js';
+import { isGroupLost, isMember, type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { OpenMove, ShardStatus } from './shardStatus.js';
 
 /**
@@ -226,9 +221,9 @@ export class ShardTable {
     this.#identity ??= {};
   }
 
-  /** Adopts a plan if it supersedes the current one. */
+  /** Adopts a plan if it supersedes the current one, or refutes a provisional one. */
   adoptPlanIfNewer(plan: ShardConfiguration): void {
-    if (!supersedes(plan, this.#plan)) return;
+    if (!adopts(this.#group, { plan: this.#plan, recovery: this.#recovery }, plan)) return;
     const previousPlan = this.#plan;
     this.#plan = plan;
     this.#isExcluded = isExcludedBy(plan, this.#group);

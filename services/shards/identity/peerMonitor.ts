@@ -10,13 +10,14 @@
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { clipRanges, type Shards, subtractRange } from '../../shardable/shardRanges.js';
-import { isMember, type ShardConfiguration, supersedes } from '../shardConfiguration.js';
+import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 import { upgradeAdvice } from '../shardTable.js';
 import { describeLosses } from './describeLosses.js';
 import { isRecovering, memberNames } from './groupIdentity.js';
 import { askGroups, type GroupPeers } from './groupPeers.js';
 import { finishOrphans, locksInvolving, type PlacedLock } from './orphanedTransactions.js';
+import { adopts, hasProvisionalPlan } from './provisionalPlan.js';
 
 export interface PeerMonitorOptions {
   readonly group: string;
@@ -115,9 +116,9 @@ export class PeerMonitor {
         peers.control(follower, { order: 'follow', configuration }, () => {
           if (!this.#isStopped) done(theirs);
         });
-      const { plan } = status();
-      if (supersedes(theirs.plan, plan)) follow(group, theirs.plan);
-      else if (supersedes(plan, theirs.plan)) follow(peer, plan);
+      const ours = status();
+      if (mustAdopt([group, ours], [peer, theirs])) follow(group, theirs.plan);
+      else if (mustAdopt([peer, theirs], [group, ours])) follow(peer, ours.plan);
       else done(theirs);
     });
   }
@@ -171,12 +172,12 @@ export class PeerMonitor {
       return done();
     }
     const statuses = responses as ReadonlyMap<string, ShardStatus>;
-    if ([...statuses.values()].some((status) => supersedes(status.plan, plan))) return done();
     const { recovery } = statuses.get(group)!;
+    if ([...statuses].some((peer) => mustAdopt([group, { plan, recovery }], peer))) return done();
     if (recovery?.id !== id) return done();
     if (recovery.isSettled !== true) return this.#settle(id, plan, statuses, done);
     const planner = statuses.get(plan.planner!);
-    if (planner === undefined) return done();
+    if (planner === undefined || hasProvisionalPlan(plan.planner!, planner)) return done();
     const mustTakeOver = isRecovering(planner) && planner.recovery!.hasTakenOver !== true;
     if (plan.seeking !== undefined && !mustTakeOver) return done();
     const amendment = { type: 'reconcile', plan: plan.number } as const;
@@ -195,6 +196,12 @@ export class PeerMonitor {
     if (this.#knownLocks.length === 0) peers.control(group, { order: 'settle', id }, done);
     else finishOrphans({ peers, plan, statuses, earlierLocks, log }, done);
   }
+}
+
+type NamedStatus = readonly [group: string, status: Pick<ShardStatus, 'plan' | 'recovery'>];
+
+function mustAdopt([group, status]: NamedStatus, [peer, theirs]: NamedStatus): boolean {
+  return !hasProvisionalPlan(peer, theirs) && adopts(group, status, theirs.plan);
 }
 
 /** The shards that a group owns and is not moving. */

@@ -3,6 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { triesAll } from '../../../properties/support/sampling.js';
 import { ownerOf } from '../../shardable/shardRanges.js';
+import type { ShardsEvent } from '../planning/nextConfiguration.js';
 import { isRecovering } from './groupIdentity.js';
 import { ownershipProblems } from './ownershipProblems.js';
 import { allShards, RollbackGroups } from './rollbackGroups.fixture.js';
@@ -82,6 +83,32 @@ describe('a recovered group', () => {
     expectSettled(cluster);
     expect([cluster.serversOf(0), cluster.serversOf(4)]).toEqual([['b'], ['c']]);
     moveAndWait(cluster, 1, 'c');
+    expect(sumsOf(cluster)).toEqual(allShards.map(() => 1));
+  });
+
+  const move = { type: 'move', first: 1, last: 1, group: 'b' } as const;
+  it.each<[string, readonly ShardsEvent[]]>([
+    ['a move', [move]],
+    ['three moves', [move, { ...move, group: 'c' }, move]],
+    ['its own departure', [{ type: 'leave', groups: ['a'] }]],
+  ])('gives up %s that it had planned without a commit', (_, uncommitted) => {
+    const cluster = new RollbackGroups(['a', 'b', 'c', 'd']);
+    const a = cluster.group('a');
+    cluster.plan({ type: 'leave', groups: ['d'] });
+    cluster.run(3_000);
+    for (const shard of allShards) cluster.add(shard, 1);
+    const length = a.logLength;
+    cluster.plan({ type: 'join', groups: { d: [] } });
+    cluster.run(2_000);
+    const committed = a.status.plan;
+    a.restoreTo(length);
+    a.stop();
+    for (const event of uncommitted)
+      expect(a.control({ order: 'plan', event }).verdict).toBe('planned');
+    a.recoverTo(a.logLength);
+    cluster.run(3_000);
+    expectSettled(cluster);
+    for (const { status } of cluster.groups) expect(status.plan.ranges).toEqual(committed.ranges);
     expect(sumsOf(cluster)).toEqual(allShards.map(() => 1));
   });
 

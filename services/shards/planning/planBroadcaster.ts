@@ -8,6 +8,7 @@ import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { isRecovering } from '../identity/groupIdentity.js';
+import { hasProvisionalPlan } from '../identity/provisionalPlan.js';
 import type { ShardCodec } from '../shardCodec.js';
 import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
@@ -69,11 +70,14 @@ export class PlanBroadcaster<C> {
 
   /** Broadcasts the plan if it has changed. Call after applying a control command or a snapshot. */
   reconcile(): void {
-    const { plan } = this.#options.status();
-    if (plan === this.#plan) return;
-    this.#cancelTimers();
     const { group } = this.#options;
-    this.#plan = plan.planner === group || plan.passedOnBy === group ? plan : undefined;
+    const status = this.#options.status();
+    const { plan } = status;
+    const isAuthor = plan.planner === group || plan.passedOnBy === group;
+    const planToSend = isAuthor && !hasProvisionalPlan(group, status) ? plan : undefined;
+    if (planToSend !== undefined && planToSend === this.#plan) return;
+    this.#cancelTimers();
+    this.#plan = planToSend;
     this.#statusByGroup.clear();
     this.#pollMs = pollMinMs;
     this.#isAwaitingResponses = this.#plan !== undefined;
