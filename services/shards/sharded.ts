@@ -238,7 +238,7 @@ class Sharded<C, R, Q, A> {
       redirectFor: (query) => this.#moveRedirect(machine.shardsOf(query)),
     });
     machine.whenAged?.((shards) => this.#shardChanges?.markRangeChanged(shards));
-    machine.whenServing?.(this.#serves);
+    machine.whenServing?.(this.#serves, () => this.#servesAllShards);
   }
 
   readonly #serves = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
@@ -485,7 +485,7 @@ class Sharded<C, R, Q, A> {
     const { plan } = this.#metadata.table;
     this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
     this.#updateFastPath();
-    this.#machine.whenServing?.(this.#serves);
+    this.#machine.whenServing?.(this.#serves, () => this.#servesAllShards);
     this.#leader?.reconcile();
   }
 
