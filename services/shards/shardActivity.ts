@@ -1,0 +1,19 @@
+/** What one server of a group reports about moves and transactions, for monitoring. */
+import type { LockHolder } from '../transactions/lockTable.js';
+import type { BlockedMoves } from './shardStatus.js';
+
+/** How many moves or transactions ended. Only a leader counts, so a sum over servers is right. */
+export interface OutcomeCounts {
+  readonly committed: number;
+  readonly aborted: number;
+}
+
+export interface ShardActivity {
+  /** The moves whose source is this group. */
+  readonly moves: OutcomeCounts;
+  /** The cross-group transactions whose first participant is this group. */
+  readonly transactions: OutcomeCounts;
+  readonly lockHolders: readonly LockHolder[];
+  /** Empty unless this server leads. */
+  readonly blocked: readonly BlockedMoves[];
+}
