@@ -274,12 +274,14 @@ class EntryView implements AppliedEntry {
   readonly index: number;
   readonly term: number;
   readonly at: number;
+  readonly featureLevel: number;
   #drawCount = 0;
 
   constructor(entry: Entry) {
     this.index = entry.index;
     this.term = entry.term;
     this.at = entry.stampMs;
+    this.featureLevel = entry.kind === 'command' ? 1 : entry.kind === 'newerCommand' ? 2 : 4;
   }
 
   random(): number {

@@ -21,6 +21,9 @@ export function toBytesStateMachine<C, R, Q, A>(
     ...(machine.isNewer === undefined
       ? {}
       : { isNewer: (bytes) => machine.isNewer!(codec.decode(bytes) as C) }),
+    ...(machine.needsLevel4 === undefined
+      ? {}
+      : { needsLevel4: (bytes) => machine.needsLevel4!(codec.decode(bytes) as C) }),
     tick: (at, index) => machine.tick?.(at, index),
     dueMs: () => machine.dueMs?.(),
     snapshot: () => machine.snapshot(),

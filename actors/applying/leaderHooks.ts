@@ -4,6 +4,7 @@ import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { LeaveOffice } from './leaderContext.js';
+import { commandKindOf } from './stateMachine.js';
 
 export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;
@@ -52,7 +53,7 @@ export class LeaderHooks {
 
   #propose(command: Uint8Array, onSettled: (isApplied: boolean) => void): void {
     const { clock, propose, stateMachine } = this.#options;
-    const kind = stateMachine.isNewer?.(command) === true ? 'newerCommand' : 'command';
+    const kind = commandKindOf(stateMachine, command);
     const isAppended =
       this.#isLeading &&
       propose(proposal(kind, command), ({ type }) =>

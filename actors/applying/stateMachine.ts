@@ -10,6 +10,8 @@ export interface AppliedEntry {
   readonly term: number;
   /** Log time: the timestamp that the leader gave the entry, in ms since 1970. */
   readonly at: number;
+  /** @internal The feature level of the oldest release that reads the entry. */
+  readonly featureLevel?: number;
   /** Returns a deterministic pseudo-random number in [0, 1), seeded by the entry. */
   random(): number;
 }
@@ -36,6 +38,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.
    */
   isNewer?(command: C): boolean;
+  /** @internal Like `isNewer`, for a `level4Command` entry and releases below feature level 4. */
+  needsLevel4?(command: C): boolean;
   /**
    * Advances log time to `at` (ms). Called instead of `apply` for an entry that has no command to
    * apply; `index` is that entry's index.
@@ -82,6 +86,15 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * leadership or stops.
    */
   lead?(office: Office<C>): LeaveOffice;
+}
+
+/** Returns the kind of entry that keeps the releases out that would apply a command differently. */
+export function commandKindOf<C>(
+  machine: Pick<StateMachine<C, unknown>, 'isNewer' | 'needsLevel4'>,
+  command: C,
+): 'command' | 'newerCommand' | 'level4Command' {
+  if (machine.needsLevel4?.(command) === true) return 'level4Command';
+  return machine.isNewer?.(command) === true ? 'newerCommand' : 'command';
 }
 
 /** A state machine throws this to stop its server when applying an entry would make it diverge. */

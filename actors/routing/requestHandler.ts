@@ -6,6 +6,7 @@ import type { Subscription } from 'rxjs';
 import type { Entry, EntryKind, ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
+import { commandKindOf } from '../applying/stateMachine.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
 import { decodeChange, encodeReport } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
@@ -117,8 +118,8 @@ function omitLargeResult(
   return isTagged && isLarge ? omittedResultAt(response.index) : response;
 }
 
-function isCommand({ kind }: ForwardRequest): boolean {
-  return kind === 'command' || kind === 'newerCommand';
+function isCommand({ kind }: { readonly kind: string }): boolean {
+  return kind === 'command' || kind === 'newerCommand' || kind === 'level4Command';
 }
 
 export interface RequestHandlerOptions {
@@ -220,9 +221,8 @@ export class RequestHandler {
     const { sessionId, sequence, firstUnacknowledged, bytes } = request;
     // Pick the entry kind here, not in the client: only the state machine knows whether earlier
     // releases would apply the command differently (`isNewer`).
-    const isNewer =
-      requestedKind === 'command' && this.#options.actor.stateMachine.isNewer?.(bytes) === true;
-    const kind = isNewer ? 'newerCommand' : requestedKind;
+    const { stateMachine } = this.#options.actor;
+    const kind = requestedKind === 'command' ? commandKindOf(stateMachine, bytes) : requestedKind;
     const proposed = { kind, sessionId, sequence, firstUnacknowledged, bytes };
     const rejection = checkFeatureLevels(this.#options.transport.featureLevels, kind);
     if (rejection !== undefined) return respond(rejection);
@@ -237,8 +237,7 @@ export class RequestHandler {
   #toResponse(kind: EntryKind, outcome: EntryOutcome): ForwardAnswer {
     switch (outcome.type) {
       case 'done':
-        if (kind === 'command' || kind === 'newerCommand')
-          return this.#encodeResult(outcome.index, outcome.value);
+        if (isCommand({ kind })) return this.#encodeResult(outcome.index, outcome.value);
         return { type: 'done', index: outcome.index, bytes: noBytes };
       case 'threw':
         return { type: 'threw', message: errorMessageOf(outcome.error) };

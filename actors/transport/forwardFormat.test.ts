@@ -20,6 +20,7 @@ const request: fc.Arbitrary<ForwardRequest> = fc.oneof(
     kind: fc.constantFrom(
       'command',
       'newerCommand',
+      'level4Command',
       'openSession',
       'closeSession',
       'watch',

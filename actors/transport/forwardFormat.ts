@@ -29,6 +29,7 @@ const requestCodes: Readonly<Record<ForwardRequest['kind'], number>> = {
   newerCommand: 17,
   members: 18,
   changeMembers: 19,
+  level4Command: 20,
 };
 const requestKinds = new Map(
   Object.entries(requestCodes).map(([kind, code]) => [code, kind as ForwardRequest['kind']]),

@@ -5,12 +5,13 @@
  */
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
-import { newerCommandLevel } from './handshake.js';
+import { creationTrackingLevel, newerCommandLevel } from './handshake.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 /** Minimum feature level by request kind. All releases support the kinds that are not listed. */
 const levelByKind: Partial<Record<string, number>> = {
   newerCommand: newerCommandLevel,
+  level4Command: creationTrackingLevel,
   members: membersLevel,
   changeMembers: membersLevel,
 } satisfies Partial<Record<ForwardRequest['kind'], number>>;

@@ -113,6 +113,7 @@ export interface ForwardRequest {
   readonly kind:
     | 'command'
     | 'newerCommand'
+    | 'level4Command'
     | 'query'
     | 'openSession'
     | 'closeSession'
