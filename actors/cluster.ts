@@ -124,10 +124,7 @@ function memoryServerFactory<C, R, Q, A>(
   };
 }
 
-/**
- * Wraps a state machine factory so that returning the same instance twice is an error. If servers
- * shared an instance, each of them would apply every command to it.
- */
+/** Rejects a factory that returns one instance twice: each server would apply every command. */
 function requireDistinctInstances<C, R, Q, A>(
   factory: MakeStateMachine<C, R, Q, A>,
 ): MakeStateMachine<C, R, Q, A> {

@@ -1,7 +1,4 @@
-/**
- * The injectable source of randomness. Each call names its purpose, so that in the simulator its
- * result does not depend on the order of unrelated calls.
- */
+/** Injectable randomness. Each call names its purpose, so unrelated calls do not affect it. */
 
 export interface Random {
   /** Returns an integer in [0, `below`). `purpose` names the use, such as `timer.election`. */

@@ -310,10 +310,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     return this.stop();
   }
 
-  /**
-   * Starts an operation, and waits for the event that ends it. If the operation's result is a
-   * string, rejects with a RaftError that has this message and `code`.
-   */
+  /** Starts an operation and awaits its end. A string result rejects as a RaftError of `code`. */
   #awaitOperation(
     code: RaftErrorCode,
     startOperation: () => OperationResult,

@@ -573,10 +573,7 @@ export class ServerActor {
     }
   }
 
-  /**
-   * Applies committed entries, a limited batch per event-loop tick. Does nothing while the next
-   * batch is already scheduled or a snapshot is being restored.
-   */
+  /** Applies a limited batch per tick, unless one is scheduled or a snapshot is restoring. */
   #applyCommitted(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
@@ -670,10 +667,7 @@ export class ServerActor {
   }
 }
 
-/**
- * Whether `effect` writes the term, and a later effect of the same step writes the vote. The vote
- * write includes the term, so skipping the first write saves an fsync.
- */
+/** Whether a later vote write of the step includes this term write, which saves an fsync. */
 function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;
   return effects.some(

@@ -1,7 +1,4 @@
-/**
- * Replacements for spreading an array into a call. Each spread element takes stack space, so
- * spreading more than about 100,000 elements throws a RangeError.
- */
+/** Replacements for spreading an array into a call, which overflows at about 100,000 elements. */
 
 /** Appends all `items` to `target`. */
 export function pushAll<T>(target: T[], items: Iterable<T>): void {

@@ -78,10 +78,7 @@ export function settledConfiguration(config: Configuration): Configuration {
   return nextConfiguration(config, config.members, [], { wanted: [] });
 }
 
-/**
- * Returns a single-server configuration for disaster recovery after the loss of a majority. This
- * configuration is written offline and bypasses consensus.
- */
+/** Returns a one-server configuration for disaster recovery, written offline without consensus. */
 export function singleServerConfiguration(
   config: Configuration,
   id: ServerId,

@@ -1,7 +1,4 @@
-/**
- * The context of the server statechart, and its input events. The context holds the state from
- * Figure 2 of the Raft paper, and the state of the protocol extensions.
- */
+/** The server chart's input events and context: the state of Figure 2 and of the extensions. */
 
 import {
   type Configuration,

@@ -6,10 +6,7 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 /** The two timers of a server. */
 export type TimerName = 'election' | 'heartbeat';
 
-/**
- * Sends `message` to the server `to` as soon as the disk write with the sequence number `awaits` is
- * durable. If `awaits` is 0, the message is sent immediately.
- */
+/** Sends `message` once the disk write numbered `awaits` is durable, or at once if that is 0. */
 export interface Send {
   readonly type: 'send';
   readonly to: ServerId;

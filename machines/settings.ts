@@ -4,10 +4,7 @@
 export interface Settings {
   /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
-  /**
-   * How long the leader waits for new entries that could carry a new commit index to the followers.
-   * After this time, the leader sends the index in a heartbeat.
-   */
+  /** How long a new commit index waits for entries to carry it, before a heartbeat does. */
   readonly commitNoticeMs: number;
   /** Bounds of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;

@@ -1,7 +1,4 @@
-/**
- * Makes vitest run the compiled modules in `dist` instead of the sources. That is the code that
- * ships, and Node loads and runs it faster than Vite's output.
- */
+/** Makes vitest run the compiled modules in `dist`, which ship and also load faster. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 

@@ -33,10 +33,7 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
   return [introduction(verdicts, budget), ...topics, removalSection()].join('\n');
 }
 
-/**
- * Returns the Markdown section on redundant statechart parts, which can be removed without failing
- * a test. The section explains why each part is redundant.
- */
+/** Returns the Markdown section that explains the redundant parts of the statecharts. */
 export function removalSection(): string {
   const rows = Object.entries(redundantParts).flatMap(([role, parts]) =>
     Object.entries(parts).map(([part, reason]) => `| ${role} | ${part} | ${reason} |`),

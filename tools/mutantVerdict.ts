@@ -50,10 +50,7 @@ const shrinkTimeMs = 120_000;
 const slowdownMax = 4;
 const testTimeoutMs = 600_000;
 
-/**
- * Applies a mutant's text changes to the built files, and returns the results by URL. Each change
- * must match its file exactly once, or this function throws.
- */
+/** Returns the mutated built files by URL. Throws unless each change matches exactly once. */
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};
   for (const change of text) {
@@ -127,10 +124,7 @@ function summarizeCatches(mutant: Mutant, found: Detection[], seeds: number): Mu
   };
 }
 
-/**
- * Replays the failing case without the mutation. If it still fails, the failure is not due to the
- * mutation, so the returned verdict is that the mutant survived.
- */
+/** Replays the case without the mutation. If it still fails, the mutant counts as surviving. */
 function checkBaseline(mutant: Mutant, found: Found): MutantVerdict | undefined {
   const [violation] = (mutant.searchSpace ?? singleClusterSpace).play(found.case).violations;
   if (violation === undefined) return undefined;

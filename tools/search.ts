@@ -34,10 +34,7 @@ interface SearchOptions {
 
 const counterexamplesFolder = join('properties', 'counterexamples');
 
-/**
- * From this number of runs on, a search fails if any required event never occurred. Shorter
- * searches may miss some events by chance.
- */
+/** From this many runs on, a search fails if a required event never occurred. */
 const coverageRunsMin = 3_000;
 
 const failuresMax = 3;

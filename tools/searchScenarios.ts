@@ -10,10 +10,7 @@ import { scenarios } from '../sim/scenarios/scenarios.js';
 const laws = [...raftLaws, ...clientLaws];
 const testCommand = 'npx vitest run --project properties properties';
 
-/**
- * A scenario from one of the two scenario tables, with the function that runs it and the name of
- * its test file.
- */
+/** A scenario, with the function that runs it and the name of its test file. */
 interface ScenarioRow {
   readonly row: string;
   readonly name: string;

@@ -6,10 +6,7 @@ export interface Office<C> {
   readonly term: number;
   /** The server's clock. */
   readonly clock: Clock;
-  /**
-   * Returns the lowest feature level in the cluster, as reported in the latest handshakes. Returns
-   * 0 until every server has completed a handshake with this one.
-   */
+  /** Returns the cluster's lowest feature level; 0 before all handshakes are complete. */
   level?(): number;
   /**
    * Appends a command to the log. `onSettled` is called once, asynchronously: with true when the

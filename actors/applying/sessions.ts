@@ -173,10 +173,7 @@ export class SessionTable {
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
-  /**
-   * Returns a point-in-time view of the sessions. The view and the table share each session's
-   * cached results. The table copies a session's results before changing them.
-   */
+  /** Returns a point-in-time view. The table copies a session's results before a change. */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];

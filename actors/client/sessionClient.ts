@@ -67,17 +67,12 @@ export class SessionClient {
     return requestId;
   }
 
-  /**
-   * Cancels a request. Its outcome is `notDone` if it can never take effect, otherwise `unknown`.
-   */
+  /** Cancels a request, as `notDone` if it can never take effect and otherwise `unknown`. */
   abort(requestId: number): void {
     this.#dispatch({ type: 'abort', number: requestId, atMs: this.#nowMs() });
   }
 
-  /**
-   * Fails all pending requests and closes the session. Calls `done` within the client's
-   * `patienceMs` setting. Idempotent.
-   */
+  /** Fails pending requests and closes the session, within `patienceMs`. Idempotent. */
   stop(done: () => void): void {
     if (this.#isStopped) return done();
     this.#stopCallbacks?.push(done);
@@ -90,10 +85,7 @@ export class SessionClient {
     return this.#clock.monotonicMs();
   }
 
-  /**
-   * Passes an event to the statechart. Events are queued to avoid re-entrancy, because a port may
-   * respond synchronously, and a callback may submit a new request.
-   */
+  /** Queues an event for the chart, since ports and callbacks may re-enter synchronously. */
   #dispatch(event: ClientEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;
@@ -130,10 +122,7 @@ export class SessionClient {
     }
   }
 
-  /**
-   * Makes sure that the statechart gets a `wake` event no later than `atMs`. The client's only
-   * timer is set to the earliest time requested.
-   */
+  /** Ensures a `wake` event by `atMs`. The one timer is set to the earliest requested time. */
   #wakeBy(atMs: number): void {
     if (atMs >= this.#nextWakeMs) return;
     this.#cancelWake?.();

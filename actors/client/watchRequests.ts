@@ -1,7 +1,4 @@
-/**
- * Sends a client's watches (long-polling queries). A watch is idempotent, so it can simply be
- * retried, and it needs no leader or session.
- */
+/** Sends watches (long polls). They are idempotent, and need neither a leader nor a session. */
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';

@@ -115,10 +115,7 @@ export class DiskMonitor {
     return Math.max(stallMs, allowanceMs) + this.#largestWrite.bytes / worstCaseBytesPerMs;
   }
 
-  /**
-   * Schedules a stall check. The check runs one event-loop tick after its timer fires, so that it
-   * sees the writes that completed while the process was paused.
-   */
+  /** The check runs a tick after its timer, to see writes that completed during a pause. */
   #scheduleCheck(ms: number): void {
     const { clock } = this.#options;
     this.#cancelCheck = clock.schedule(ms, () =>

@@ -36,9 +36,7 @@ export interface PendingChangeOptions {
   readonly clock: Clock;
   /** How long to wait for the change to start, in ms. */
   readonly timeoutMs: number;
-  /**
-   * The id of the server that waits for the change, if any. The wait ends when that server stops.
-   */
+  /** The waiting server, if any. The wait ends when that server stops. */
   readonly id?: string | undefined;
 }
 
@@ -203,10 +201,7 @@ export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLo
   };
 }
 
-/**
- * Whether a configuration already includes the requested change, or will include it once the
- * membership change in progress completes.
- */
+/** Whether a configuration includes the change, or will after the change in progress. */
 function satisfiesChange({ members, wanted }: MembershipView, change: MembersChange): boolean {
   const { add = {}, remove = [], move = {} } = change;
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);

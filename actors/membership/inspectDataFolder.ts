@@ -1,7 +1,4 @@
-/**
- * Inspects a stopped server's data folder without modifying it. Reports the server's identity, the
- * membership, the last log entry and the commit index.
- */
+/** Reads a stopped server's identity, members, last entry and commit index, changing nothing. */
 import type { Configuration } from '../../machines/configuration.js';
 import { noSnapshot, type Snapshot } from '../../machines/context.js';
 import type { EntryKind } from '../../machines/entry.js';
@@ -32,19 +29,13 @@ export interface FolderSurvey {
   readonly founding: string;
 }
 
-/**
- * A state machine that discards what it restores, so that a snapshot file can be verified without
- * keeping its state in memory.
- */
+/** Discards what it restores, so that a snapshot can be verified in constant memory. */
 const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
   beginRestore: () => ({ push() {}, finish() {} }),
   restore() {},
 };
 
-/**
- * Inspects an existing data folder. Calls back with undefined if the folder was never initialized,
- * and with an error if it is damaged or in use.
- */
+/** Calls back with undefined for an uninitialized folder, and an error if damaged or in use. */
 export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
   disk.prepare((lockError, release) => {
     if (lockError !== undefined) return done(lockError, undefined);

@@ -14,17 +14,11 @@ export const handshakeTimeoutMs = 3_000;
 export interface LearnerHandshakeOptions {
   readonly transport: Transport;
   readonly clock: Clock;
-  /**
-   * The server addresses given at startup. A transport that does not support handshakes can reach
-   * only these servers.
-   */
+  /** The addresses given at startup: all that a transport without handshakes can reach. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
-/**
- * Performs a handshake with each joining server. Calls `done` once, either with all of them as
- * learners, or with the reason why one of them cannot be added.
- */
+/** Calls `done` once: with all joining servers as learners, or with why one cannot be added. */
 export function handshakeWithLearners(
   { transport, clock, servers }: LearnerHandshakeOptions,
   addresses: Readonly<Record<ServerId, string>>,

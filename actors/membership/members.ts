@@ -66,10 +66,7 @@ export interface MembershipManagerOptions {
   readonly cluster: string;
   /** The address of this process's Redis front end, if any. */
   readonly front?: string | undefined;
-  /**
-   * The server addresses given at startup. They take precedence over the addresses in the log until
-   * the first membership change.
-   */
+  /** The addresses given at startup. They override the log's until the first change. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -78,10 +75,7 @@ export interface MembershipManagerOptions {
   /** Returns the statechart's context; undefined before the server has started. */
   readonly context: () => ServerContext | undefined;
   readonly post: (event: EventOf<'ChangeMembers'>) => void;
-  /**
-   * Called when this server learns that a configuration from a membership change is committed. This
-   * can also happen at startup.
-   */
+  /** Called when a membership change is known to be committed, also at startup. */
   readonly onMembersChanged: () => void;
   /** Called once for each newly committed configuration, in order. */
   readonly onCommitted: (configuration: Configuration) => void;
@@ -97,10 +91,7 @@ export class MembershipManager {
   #leaderId: ServerId | undefined;
   /** The addresses of the transport's current peers, by server id. */
   #peerAddresses: Readonly<Record<ServerId, string>>;
-  /**
-   * Log index of the last configuration passed to `onCommitted`. It is initialized to the commit
-   * index at startup.
-   */
+  /** The last configuration passed to `onCommitted`; initially the commit index. */
   #reportedIndex = 0;
 
   constructor(options: MembershipManagerOptions) {
@@ -180,10 +171,7 @@ export class MembershipManager {
     return leadership !== undefined && config.retired.includes(id);
   }
 
-  /**
-   * Whether this server is a removed leader that must keep running, because it has not yet sent
-   * TimeoutNow to its successor.
-   */
+  /** Whether this is a removed leader that has yet to send TimeoutNow to its successor. */
   mustKeepRunning(context: ServerContext): boolean {
     return this.isHandingOver(context) && !context.leadership!.hasToldTimeoutNow;
   }
@@ -252,10 +240,7 @@ export class MembershipManager {
     );
   }
 
-  /**
-   * Returns the statechart's context if this server is a leader that can start a change. Otherwise
-   * calls `done` with the reason why it cannot.
-   */
+  /** Returns the context if this leader can start a change. Otherwise gives `done` the reason. */
   #requireLeader(done: ChangeStartCallback): ServerContext | undefined {
     const { id, context } = this.#options;
     const current = context();
@@ -292,18 +277,12 @@ export class MembershipManager {
     };
   }
 
-  /**
-   * Returns the bootstrap fingerprint. A server that joined after bootstrap knows it only from
-   * `config`.
-   */
+  /** Returns the bootstrap fingerprint, which a later member knows only from `config`. */
   #fingerprintOf(config: Configuration): string {
     return config.founding || this.#options.fingerprint();
   }
 
-  /**
-   * Returns an error message if a server that stays in the cluster may be running a release that
-   * does not support membership changes.
-   */
+  /** Returns an error if a remaining server's release may not support membership changes. */
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;

@@ -11,15 +11,9 @@ import { hasRecentContact } from '../../machines/rules/membership.js';
 import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHandshake.js';
 
 export interface MoveResults {
-  /**
-   * The handshake error of each server whose address changes. The value is undefined for a server
-   * that answered at its new address.
-   */
+  /** The handshake result of each server whose address changes: undefined if it responded. */
   readonly errors: ReadonlyMap<ServerId, Error | undefined>;
-  /**
-   * Servers that keep their address count towards the quorum only if they have responded since this
-   * time, in ms.
-   */
+  /** A server that keeps its address counts only if it has responded since this time. */
   readonly sinceMs: number;
 }
 

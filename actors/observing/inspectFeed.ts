@@ -114,10 +114,7 @@ export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect):
   });
 }
 
-/**
- * Returns a server's XState session id: its id with a prefix. The prefix is needed because
- * inspectors display an actor's id only if it differs from the session id.
- */
+/** Prefixes a server's id, since inspectors show an id only if it differs from the session id. */
 function sessionIdOf(id: ServerId): string {
   return `raft:${id}`;
 }

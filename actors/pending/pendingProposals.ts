@@ -15,10 +15,7 @@ interface PendingProposal {
   readonly term: number;
   readonly settle: SettleCallback;
   readonly deadlineMs: number;
-  /**
-   * A proposal from an earlier term at the same index. Its entry was truncated from this log, but
-   * may still be committed through another server.
-   */
+  /** An earlier term's proposal at this index: truncated here, but it may still commit. */
   readonly earlier: PendingProposal | undefined;
 }
 
@@ -45,10 +42,7 @@ export class PendingProposals {
     return this.#byIndex.all().flatMap(oldestFirst).length;
   }
 
-  /**
-   * Settles the proposals that were made at an applied entry's index. Only the proposal from the
-   * entry's own term gets `outcome`; the others were not applied.
-   */
+  /** Settles the proposals at an applied index. Only that of the entry's term gets `outcome`. */
   onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#byIndex.take(index);
     for (; pending !== undefined; pending = pending.earlier) {

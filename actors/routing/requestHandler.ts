@@ -159,10 +159,7 @@ export class RequestHandler {
     else this.#propose(kind, request, respond);
   }
 
-  /**
-   * Serves a forwarded request. Rejects a request that is addressed to the leader of another term,
-   * because serving that request could reorder the sender's requests.
-   */
+  /** Serves a forwarded request, unless it is for another term, which could reorder requests. */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
     if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);

@@ -61,10 +61,7 @@ export const sectionCodes = { head: 1, configuration: 2, sessions: 3, state: 4, 
 
 const { magic, version, prologueBytes, frameHeaderBytes, bodyBytesMax } = snapshotFormat;
 
-/**
- * Encodes a snapshot lazily, one frame (at most 64 KiB plus its header) at a time. The state is
- * pulled only as needed, and each frame has its own buffer.
- */
+/** Encodes a snapshot lazily, in frames of at most 64 KiB of state, each in its own buffer. */
 export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array> {
   const frames = new FrameWriter();
   yield frames.prologue();

@@ -1,7 +1,4 @@
-/**
- * Takes a snapshot of the local state (§7). Writes a point-in-time view of the state, one frame per
- * event-loop tick, while the server continues to apply entries.
- */
+/** Takes a snapshot (§7): writes a point-in-time view, one frame per tick, while applying. */
 import type { Snapshot } from '../../machines/context.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';

@@ -189,10 +189,7 @@ export interface SnapshotReceiverOptions {
   readonly chunkStored: (base: LogBase, offset: number) => void;
   /** Called when the whole snapshot is durable. */
   readonly snapshotStored: (snapshot: Snapshot) => void;
-  /**
-   * Called when the partial snapshot has been discarded. A `SnapshotDamaged` error means that the
-   * sender sent bad data; any other error comes from the local disk.
-   */
+  /** The partial snapshot was discarded. `SnapshotDamaged` blames the sender, others the disk. */
   readonly failed: (base: LogBase, error: Error) => void;
 }
 

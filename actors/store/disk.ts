@@ -49,10 +49,7 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
-/**
- * Returns whether preallocation is far enough ahead of the writes that it may slow down.
- * `allocatedBytes` is how much of the file has been preallocated so far.
- */
+/** Whether preallocation, at `allocatedBytes`, is far enough ahead of the writes to slow down. */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**

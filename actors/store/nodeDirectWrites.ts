@@ -22,10 +22,7 @@ const ResizableArrayBuffer = ArrayBuffer as unknown as new (
   options: { readonly maxByteLength: number },
 ) => ArrayBuffer;
 
-/**
- * Opens a second descriptor of the file for direct I/O; calls back with undefined if that is
- * unsupported. `isBlank` states that the file contains only zeros.
- */
+/** Opens a descriptor for direct I/O, if supported. `isBlank` means the file holds only zeros. */
 export function openDirectWrites(
   path: string,
   isBlank: boolean,

@@ -25,10 +25,7 @@ const isLockSocket = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name
 const probeTimeoutMs = 2_000;
 const retryIntervalMs = 20;
 
-/**
- * Locks the folder at `path`. Resolves to undefined if another process holds the lock, and rejects
- * if the file system does not support sockets.
- */
+/** Locks a folder. Resolves to undefined if it is locked; rejects if sockets are unsupported. */
 export async function createLockSocket(path: string): Promise<RemoveLockSocket | undefined> {
   const ownName = socketPrefix + randomBytes(8).toString('hex');
   // Node truncates socket paths over 107 bytes, so reach the folder through its descriptor.

@@ -70,10 +70,7 @@ export function encodeForwardRequest(
   if (includesPayload) writer.bytes(request.bytes);
 }
 
-/**
- * Whether the encoded request may stay pending for a long time. Keeping a view of such a request,
- * rather than a copy, would keep its whole socket buffer alive.
- */
+/** Whether a request may stay pending. A view of it would then retain its socket buffer. */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }
@@ -132,10 +129,7 @@ export function decodeForwardResponse(body: Uint8Array): { id: number; answer: F
   });
 }
 
-/**
- * Returns a `done` response that omits the result. Any server that has applied `index` can compute
- * the result itself.
- */
+/** Returns a `done` response without the result, which any server at `index` can compute. */
 export function omittedResultAt(index: number): ForwardAnswer {
   return { type: 'done', index, bytes: noBytes, isLeftOut: true };
 }

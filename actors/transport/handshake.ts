@@ -39,10 +39,7 @@ export const newerCommandLevel = 2;
  */
 export const creationTrackingLevel = 4;
 
-/**
- * The fields that this release sends in every handshake frame: its feature level, and the number of
- * manual recoveries from a lost quorum (always 0).
- */
+/** Sent in every handshake: the feature level, and the count of manual recoveries (always 0). */
 export const releaseFields = { recoveryEpoch: 0, featureLevel: creationTrackingLevel } as const;
 
 const addressRemedy = 'check the addresses of the servers';
@@ -69,10 +66,7 @@ export class Handshake {
   readonly #notify: (notify: TransportNotice) => void;
   readonly #isClientAllowed: ClientTokenCheck;
 
-  /**
-   * `notify` is called when a peer's store id is first seen, when a peer sends its time, and when a
-   * peer reports that this server was removed.
-   */
+  /** `notify` reports a peer's new store id, a peer's time, and this server's removal. */
   constructor(
     options: TransportOptions,
     notify: (notify: TransportNotice) => void,
@@ -138,10 +132,7 @@ export class Handshake {
     };
   }
 
-  /**
-   * Like `dialerHandshake`, but with a server that is about to be added to the cluster. `onReply`
-   * receives that server's store id and feature level.
-   */
+  /** Like `dialerHandshake`, for a joining server. `onReply` gets its store id and level. */
   joinHandshake(receiverId: ServerId, onReply: (joiningServer: Newcomer) => void): DialerHandshake {
     return {
       ...this.dialerHandshake('forward', receiverId),
@@ -158,9 +149,7 @@ export class Handshake {
     };
   }
 
-  /**
-   * Checks the reply of `receiverId` and records its store id. Returns a rejection reason, if any.
-   */
+  /** Checks the reply and records its store id. Returns a rejection reason, if any. */
   validateReply(reply: HandshakeReply, receiverId: ServerId): string | undefined {
     if (reply.type === 'refused' && reply.cause === 'removed')
       this.#notify({ type: 'removed', peer: receiverId });
@@ -270,10 +259,7 @@ function validateResponder(reply: HandshakeReply, receiverId: ServerId): string 
   return `the server at its address is ${quoted(reply.serverId)}; ${addressRemedy}`;
 }
 
-/**
- * Checks that the reply is an acceptance and names a supported wire version. Returns a rejection
- * reason, if any.
- */
+/** Returns a rejection reason unless the reply accepts, with a supported wire version. */
 export function validateAcceptance(reply: HandshakeReply): string | undefined {
   if (reply.type === 'refused') return `${peerRejectionPrefix}${oneLine(reply.reason)}`;
   if (reply.version >= wireVersions.lowest && reply.version <= wireVersions.highest)
@@ -281,10 +267,7 @@ export function validateAcceptance(reply: HandshakeReply): string | undefined {
   return `it chose wire version ${reply.version}, which this release does not support`;
 }
 
-/**
- * A native client's side of one handshake. It accepts any server of its cluster. With TLS, it sends
- * its token only after the server's certificate has been verified.
- */
+/** A client's handshake with any server. With TLS, the token follows certificate verification. */
 export class ClientHandshake implements DialerHandshake {
   readonly #clusterId: string;
   readonly #token: string;

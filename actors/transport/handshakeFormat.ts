@@ -68,10 +68,7 @@ export type HandshakeReply =
   | {
       readonly type: 'refused';
       readonly reason: string;
-      /**
-       * Set to `removed` if the server that sent the hello was permanently removed from this
-       * cluster.
-       */
+      /** Set if the server that sent the hello was permanently removed from this cluster. */
       readonly cause?: 'removed' | undefined;
     };
 
@@ -87,10 +84,7 @@ const magic = 0x54_46_41_52;
 const refusedCode = 0;
 const acceptedCode = 1;
 
-/**
- * The code that follows a rejection's reason text if the connecting server was removed and must
- * stop.
- */
+/** Follows a rejection's reason if the connecting server was removed and must stop. */
 const removedCode = 1;
 
 /** Appends a hello as a frame body. */

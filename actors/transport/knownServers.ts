@@ -22,10 +22,7 @@ export interface PeerInfo {
   readonly configurationIndex: number;
 }
 
-/**
- * Maximum number of unknown servers that are admitted. The limit exceeds the size of any cluster,
- * but is small enough that every admitted server can be dialed.
- */
+/** The limit on admitted unknown servers: more than any cluster has, but few enough to dial. */
 const unknownServersMax = 64;
 
 /** One server's peer table: addresses, store ids and feature levels. */
@@ -139,9 +136,7 @@ export class KnownServers {
     return this.validateStoreId(id, info.storeId);
   }
 
-  /**
-   * Checks that a server presents the same store id as before. Returns a rejection reason, if any.
-   */
+  /** Returns a rejection reason if a server presents a different store id than before. */
   validateStoreId(id: ServerId, storeId: string): string | undefined {
     const knownStoreId = this.#storeIds.get(id);
     // A joining server has no log yet, so it cannot know which store id is right.
@@ -164,10 +159,7 @@ export class KnownServers {
     return true;
   }
 
-  /**
-   * Builds a peer's info from its handshake reply. A reply has no address or configuration index,
-   * so these keep the values that were last recorded for the peer.
-   */
+  /** Builds a peer's info from a reply, keeping its last address and configuration index. */
   infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
     const { storeId, featureLevel } = reply;
     const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};

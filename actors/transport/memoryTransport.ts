@@ -38,9 +38,7 @@ import type {
 export interface MemoryNetwork {
   /** Creates a transport for `serverId`. Only one transport per id can be open at a time. */
   transport(serverId: ServerId): Transport;
-  /**
-   * Drops all further messages from `from` to `to`, and closes the forward streams between them.
-   */
+  /** Drops all further messages from `from` to `to`, and closes their forward streams. */
   cut(from: ServerId, to: ServerId): void;
   /** Restores the delivery of messages from `from` to `to` after a call of `cut`. */
   heal(from: ServerId, to: ServerId): void;
@@ -113,9 +111,7 @@ class MemoryTransport implements Transport {
   readonly messages$ = new Subject<Message>();
   readonly notices$ = new Subject<TransportNotice>();
   readonly forwarded$ = new Subject<Forwarded>();
-  /**
-   * Requests from native clients. Never emits, because in-process clients call the server directly.
-   */
+  /** Never emits, because in-process clients call the server directly. */
   readonly clients$ = new Subject<Forwarded>();
   readonly serverId: ServerId;
   readonly #network: Network;
@@ -295,10 +291,7 @@ interface Receiver {
 /** Delivers the messages and tasks of all links in order, once per tick, never synchronously. */
 class DeliveryQueue {
   readonly #defer: Clock['defer'];
-  /**
-   * The queued messages and their receivers are kept in parallel arrays, which avoids allocating an
-   * object per message.
-   */
+  /** Messages and receivers are in parallel arrays, to avoid an allocation per message. */
   #receivers: Receiver[] = [];
   #messages: Message[] = [];
   #tasks: (() => void)[] = [];
@@ -315,9 +308,7 @@ class DeliveryQueue {
     if (!this.#isDeliveryScheduled) this.#scheduleDelivery();
   }
 
-  /**
-   * Runs `task` in a later tick, after earlier tasks and after the messages queued in this tick.
-   */
+  /** Runs `task` in a later tick, after earlier tasks and this tick's messages. */
   run(task: () => void): void {
     this.#tasks.push(task);
     if (!this.#isDeliveryScheduled) this.#scheduleDelivery();

@@ -1,7 +1,4 @@
-/**
- * Deduplicates connection errors. An unreachable server is redialed every second, but the operator
- * needs to see each problem only once.
- */
+/** Deduplicates connection errors, since an unreachable server is redialed every second. */
 
 /** Prefix for a rejection reason that is quoted from the peer. */
 export const peerRejectionPrefix = 'it refuses us: ';

@@ -2,15 +2,9 @@
 import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../sanitizeText.js';
 
-/**
- * What the connection itself proves about a peer. The identity is never based on data that the peer
- * sends over the connection.
- */
+/** What the connection itself proves about a peer, as opposed to what the peer claims. */
 export interface PeerIdentity {
-  /**
-   * The URIs in the peer's certificate. Empty unless the server CA signed the certificate, and
-   * undefined without TLS.
-   */
+  /** The certificate's URIs: empty unless the server CA signed it, undefined without TLS. */
   readonly names: ReadonlySet<string> | undefined;
   /** Why the certificate is invalid. Undefined if it is valid or if TLS is not used. */
   readonly certificateError: string | undefined;
@@ -20,10 +14,7 @@ export interface PeerIdentity {
   readonly isLocal?: boolean;
 }
 
-/**
- * The identity of a peer that connects without TLS. The server id that it claims is trusted without
- * proof.
- */
+/** A peer without TLS. The server id that it claims is trusted without proof. */
 export const plainTextIdentity: PeerIdentity = {
   names: undefined,
   certificateError: undefined,

@@ -2,10 +2,7 @@
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { ForwardAnswer } from './transport.js';
 
-/**
- * Default limit on the pending requests of a stream. Further requests get a `notDone` response at
- * once.
- */
+/** A stream's default limit on pending requests. Further ones get `notDone` at once. */
 export const requestsMaxDefault = 65_536;
 
 /** Responses that the transport generates itself. */

@@ -21,10 +21,7 @@ export function requiredFeatureLevel(kind: string): number {
   return levelByKind[kind] ?? 0;
 }
 
-/**
- * Returns an error response if a server that would receive the request runs a release that is too
- * old for this kind of request.
- */
+/** Returns an error response if a receiving server's release is too old for the request. */
 export function checkFeatureLevels(
   featureLevels: ReadonlyMap<ServerId, number> | undefined,
   kind: string,

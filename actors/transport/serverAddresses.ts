@@ -11,10 +11,7 @@ import type { Address } from './address.js';
 
 export class ServerAddresses {
   readonly #seeds: readonly Address[];
-  /**
-   * A random number in [0, 1) by which the address lists are rotated, so that different clients
-   * start with different servers.
-   */
+  /** A random number in [0, 1) that rotates the lists, to spread clients over the servers. */
   readonly #rotation: number;
   #advertisedAddresses: readonly Address[] = [];
   #isAdvertisedVerified = false;
@@ -45,10 +42,7 @@ export class ServerAddresses {
     return address;
   }
 
-  /**
-   * Whether the address is known only from a server's member list, and may be unreachable from
-   * here.
-   */
+  /** Whether the address comes only from a member list, and may be unreachable from here. */
   isUnverified(address: Address): boolean {
     return !this.#isAdvertisedVerified && !includesAddress(this.#seeds, address);
   }

@@ -45,10 +45,7 @@ export interface TransportOptions {
   readonly serverId: ServerId;
   /** The id of this server's store, which peers learn in the handshake. */
   readonly storeId: string;
-  /**
-   * A fingerprint of the cluster's initial members, if they are known. Peers with a different
-   * fingerprint are rejected.
-   */
+  /** A fingerprint of the initial members, if known. Peers with another are rejected. */
   readonly founding?: string | undefined;
   /** Addresses by server id, including this server's, in the format of the transport. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -65,10 +62,7 @@ export interface TransportOptions {
   readonly listensAtOwnAddress?: boolean | undefined;
 }
 
-/**
- * The cluster membership as recorded in a server's log. After the first membership change, it
- * determines the peers of the transport.
- */
+/** The membership in a server's log. After the first change it determines the peers. */
 export interface Reach {
   /** Addresses by server id, including this server's. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -93,9 +87,7 @@ export interface Newcomer {
 
 /** An event that the transport reports to the server or its operator. */
 export type TransportNotice =
-  /**
-   * This server completed its first handshake with a peer, and should persist that peer's store id.
-   */
+  /** The first handshake with a peer is complete. The server should persist its store id. */
   | { readonly type: 'metStore'; readonly serverId: ServerId; readonly storeId: string }
   /** A connection was rejected or failed. `reason` is one line, and includes any remedy. */
   | { readonly type: 'refused'; readonly peer: string; readonly reason: string }
@@ -147,9 +139,7 @@ export interface ForwardRequest {
 export interface Forwarded extends ForwardRequest {
   /** Only the leader of this term may process the request. Undefined means any leader. */
   readonly term: number | undefined;
-  /**
-   * Sends the response. Later calls are ignored. The response is dropped if the requester is gone.
-   */
+  /** Sends the response, unless one was sent already or the requester is gone. */
   answer(answer: ForwardAnswer): void;
   /** Calls `run` once if the connection has ended, or ends, before the response is sent. */
   whenGone(run: () => void): void;
@@ -217,10 +207,7 @@ export interface TransportStatistics {
  * Test an implementation with `transportContract` from `raftchart/testing`.
  */
 export interface Transport {
-  /**
-   * Starts listening. Calls back once. On failure, such as a port in use, the error has a one-line
-   * message with a remedy.
-   */
+  /** Listens, and calls back once. An error has a one-line message with a remedy. */
   open(options: TransportOptions, done: (error: Error | undefined) => void): void;
   /** Incoming messages, in order of arrival. Never emits synchronously from `send`. */
   readonly messages$: Observable<Message>;
@@ -234,19 +221,13 @@ export interface Transport {
   readonly endings$?: Observable<ServerId>;
   /** Notices for the server and its operator. */
   readonly notices$: Observable<TransportNotice>;
-  /**
-   * The feature level of each peer, from its latest handshake. Undefined means that all servers run
-   * the same release.
-   */
+  /** Each peer's level at its latest handshake. Undefined if all run the same release. */
   readonly featureLevels?: ReadonlyMap<ServerId, number> | undefined;
   /** Returns undefined unless the transport has been opened. */
   statistics?(): TransportStatistics | undefined;
   /** Requests that other servers forward to this one. */
   readonly forwarded$: Observable<Forwarded>;
-  /**
-   * Requests from native clients, which may need forwarding to the leader. Never emits if the
-   * transport does not accept clients.
-   */
+  /** Native clients' requests, which may need forwarding. Silent if clients are not accepted. */
   readonly clients$: Observable<Forwarded>;
   /**
    * Sends a message, best effort; never throws or blocks. The message is dropped if the transport
@@ -285,9 +266,6 @@ export interface Transport {
     address: string,
     done: (error: Error | undefined, newcomer?: Newcomer) => void,
   ): void;
-  /**
-   * Closes all connections. Idempotent. Each call invokes its `done`. No messages are delivered
-   * after that.
-   */
+  /** Closes all connections; no message is delivered after `done`. May be called repeatedly. */
   close(done: () => void): void;
 }

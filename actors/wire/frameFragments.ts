@@ -82,10 +82,7 @@ export class FragmentAssembler {
 
 /** Size in bytes of a forwarded request's header. The header is everything except the command. */
 const requestHeaderBytes = 42;
-/**
- * The byte offsets of two fields in a forwarded request: the session id and the command length. The
- * command length is present only if the session id is 0.
- */
+/** Offsets in a forwarded request: the session id, and the command length if that id is 0. */
 const sessionOffset = 18;
 const commandLengthOffset = 34;
 

@@ -47,10 +47,7 @@ export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boo
   return isNext && freeWindowSlots(client) > 0;
 }
 
-/**
- * Whether a response is stale. A response that carries the result of a pending request is never
- * stale, even if the response belongs to an earlier attempt.
- */
+/** Whether a response is stale. A pending request's result never is, whatever its attempt. */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isForCurrentAttempt(client, event);
 }
@@ -150,10 +147,7 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   ]);
 }
 
-/**
- * Returns a timeout outcome that quotes the last rejection. If the request was never sent, the
- * outcome quotes the reason why the session could not be opened.
- */
+/** Returns a timeout that quotes the last rejection, or why the session did not open. */
 function timeoutOutcome(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';
   const lastReasonText = reason === '' ? '' : `; the last answer was: ${reason}`;

@@ -13,10 +13,7 @@ import {
 } from '../progress.js';
 import { send } from './persistence.js';
 
-/**
- * Sends entries from `nextIndex` until the follower's in-flight window is full. Starts a snapshot
- * transfer instead if those entries were compacted (§7).
- */
+/** Fills the follower's window from `nextIndex`, or sends a snapshot if compacted (§7). */
 export function sendEntries(
   context: ServerContext,
   to: ServerId,

@@ -26,10 +26,7 @@ type SnapshotResponse = EventOf<'InstallSnapshotResponse'>;
 
 // ---- compaction
 
-/**
- * Compacts the log after a local snapshot, keeping some trailing entries for slow followers. A
- * leader sends the snapshot to followers that are further behind.
- */
+/** Compacts the log after a snapshot, keeping some trailing entries for slow followers. */
 export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken'>): RuleResult {
   const { snapshot } = event;
   if (snapshot.base.index <= context.snapshot.base.index) return noChange;

@@ -7,10 +7,7 @@
 import { type Reply, replyType } from './protocol/reply.js';
 import { commandFromFields, encodeCommand, operation } from './store/kvCommand.js';
 
-/**
- * The connection through which a `Clerk` reaches the store: a Raft client with a session, or a
- * server. Commands and replies are bytes.
- */
+/** How a `Clerk` reaches the store: a Raft client or a server. Commands and replies are bytes. */
 export interface ClerkConnection {
   execute(command: Uint8Array): Promise<Reply>;
   query(query: Uint8Array): Promise<Reply>;

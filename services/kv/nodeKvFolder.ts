@@ -20,10 +20,7 @@ export type FolderContent =
       readonly membersChanged?: boolean;
     };
 
-/**
- * Reads what a folder holds. Nothing is modified, so this is safe while the server runs. A folder
- * whose bootstrap was interrupted counts as empty.
- */
+/** Reads a folder, safely while its server runs. An interrupted bootstrap counts as empty. */
 export function inspectFolder(
   folder: string,
   done: (error: Error | undefined, content: FolderContent) => void,
@@ -52,10 +49,7 @@ function contentOf(file: string, bytes: Uint8Array): FolderContent | Error {
   }
 }
 
-/**
- * The data folder of one of a process's additional groups (any group except the first). This folder
- * lies inside the first group's folder.
- */
+/** The data folder of an additional group, which lies inside the first group's folder. */
 export interface GroupFolder {
   /** The number in the group's name: 2 for `main/2`. */
   readonly number: number;
@@ -68,10 +62,7 @@ export function groupFolder(folder: string, groupNumber: number): string {
   return groupNumber === 1 ? folder : join(folder, 'groups', String(groupNumber));
 }
 
-/**
- * Lists the additional groups that have a server in `folder`, ordered by group number. The first
- * group is not listed. Changes nothing on disk.
- */
+/** Lists the additional groups in `folder` by number, without changing anything. */
 export function inspectGroups(
   folder: string,
   done: (error: Error | undefined, groups: readonly GroupFolder[]) => void,

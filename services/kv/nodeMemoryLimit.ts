@@ -19,10 +19,7 @@ export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
   return Math.floor(Math.max((bytesPerServer - processOverheadBytes) / 3, bytesPerServer / 8));
 }
 
-/**
- * Returns the total memory of the container or machine, in bytes. `root` is the root of the file
- * system.
- */
+/** Returns the memory of the container or machine, under the file system root `root`. */
 export function memoryBytes(root?: string): number {
   return Math.min(
     totalmem(),
@@ -30,10 +27,7 @@ export function memoryBytes(root?: string): number {
   );
 }
 
-/**
- * Reads a cgroup's memory limit. If there is no limit, cgroup v2 reports "max", and v1 reports
- * about 2^63.
- */
+/** Reads a cgroup's memory limit. No limit is "max" in cgroup v2, and about 2^63 in v1. */
 function readMemoryLimit(readFile: CgroupFileReader): number | undefined {
   const text = readFile('memory.max') || readFile('memory.limit_in_bytes');
   return /^\d+\s*$/u.test(text) ? Number(text) : undefined;

@@ -1,10 +1,7 @@
 /** The Node flags for a server process, used by the CLI's `start` command and by the benchmarks. */
 import { availableParallelism } from 'node:os';
 
-/**
- * The number of V8 helper threads, chosen to leave one CPU to the server. By default V8 uses four,
- * regardless of the CPU count.
- */
+/** Leaves one CPU to the server. By default V8 uses four threads, whatever the CPU count. */
 const helperThreadCount = Math.max(1, Math.min(4, availableParallelism() - 1));
 
 /**

@@ -1,7 +1,4 @@
-/**
- * Notifies workers when their job has ended, so that they can stop a task that is still running.
- * Each job is watched once, however many listeners it has.
- */
+/** Notifies workers that their job has ended, so they can stop. Each job is watched once. */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ActorConnection } from '../replicated/changes/followChanges.js';
 import { jobAt } from './mapReduceMachines.js';

@@ -16,10 +16,7 @@ interface MoveIdentity {
   readonly from: string;
   /** The move id: the index of its `begin` entry in the source's log. */
   readonly move: number;
-  /**
-   * The source group's incarnation number: how many times it has left the plan and been drained of
-   * shards. Default: 0.
-   */
+  /** How often the source group has left the plan and been drained. Default: 0. */
   readonly life?: number;
   /** Low watermark: all of the source's moves with lower ids have ended. */
   readonly floor: number;
@@ -36,32 +33,17 @@ interface MoveIdentity {
  */
 export type ShardOrder =
   | (Shards & { readonly order: 'begin'; readonly to: string })
-  /**
-   * Stores a chunk at the destination until the move is decided. `place` is the chunk's index,
-   * counted from 0. Every chunk except the last is sent this way.
-   */
+  /** Stages a chunk, except the last, until the decision. `place` is its index, from 0. */
   | (MoveIdentity & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
-  /**
-   * Carries the last chunk, and asks the destination to accept or reject the move. `pieces` is the
-   * total number of chunks.
-   */
+  /** Carries the last of `pieces` chunks, and asks the destination to accept or reject. */
   | (MoveIdentity &
       Shards & { readonly order: 'decide'; readonly pieces: number; readonly bytes: Uint8Array })
   | { readonly order: 'end'; readonly move: number; readonly isTaken: boolean }
-  /**
-   * Changes the plan. Only the planner group accepts this command. The cluster's first group is the
-   * planner until that group leaves or is lost.
-   */
+  /** Changes the plan. Only the planner, initially the first group, accepts it. */
   | { readonly order: 'plan'; readonly event: ShardsEvent }
-  /**
-   * Distributes a configuration. The receiving group adopts it if it supersedes the group's current
-   * configuration.
-   */
+  /** Distributes a configuration. A group adopts it if it supersedes the current one. */
   | { readonly order: 'follow'; readonly configuration: ShardConfiguration }
-  /**
-   * Publishes the address (`host:port`) of a server's Redis front end. An empty `front` withdraws
-   * the address.
-   */
+  /** Publishes a server's Redis address (`host:port`). An empty `front` withdraws it. */
   | {
       readonly order: 'announce';
       readonly server: ServerId;
@@ -76,10 +58,7 @@ export type IdentityCommand =
   /** Gives the group its id, unless it has one. Servers below level 4 must not apply this. */
   | { readonly order: 'identify'; readonly id: string }
   | (SiteReport & { readonly order: 'site' })
-  /**
-   * Starts a recovery in a running group. With `disputed`, it starts only if the group still serves
-   * those shards.
-   */
+  /** Starts a recovery. With `disputed`, only if the group still serves those shards. */
   | { readonly order: 'recover'; readonly id: string; readonly disputed?: Shards }
   /** Starts a recovery. Stands for the entry that `raftchart recover` has appended. */
   | { readonly order: 'recovered'; readonly id: string }
@@ -94,10 +73,7 @@ export type MoveCommand = ShardOrderOf<'begin' | 'stage' | 'decide' | 'end'>;
 export type ShardVerdict =
   | { readonly verdict: 'begun'; readonly move: number }
   | { readonly verdict: 'staged' | 'ended' }
-  /**
-   * The destination's decision. The first decision is final, and repeated requests get the same
-   * answer.
-   */
+  /** The destination's decision. The first is final, and repeated requests return it. */
   | { readonly verdict: 'taken' | 'refused' }
   /** The destination lacks some chunks, so it has neither accepted nor rejected the move. */
   | { readonly verdict: 'incomplete' }

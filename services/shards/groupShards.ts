@@ -1,7 +1,4 @@
-/**
- * Holds a group's replicated sharding metadata: its shard table, the shard plan, and the addresses
- * of its Redis front ends.
- */
+/** A group's replicated sharding metadata: shard table, plan and Redis addresses. */
 import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
@@ -113,20 +110,14 @@ function rejected(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
 }
 
-/**
- * Builds the controller statechart's state from the latest configuration. Earlier configurations
- * are not needed here.
- */
+/** Builds the controller chart's state from the latest configuration alone. */
 function stateOf(latest: ShardConfiguration): PackedState {
   const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
   const value = latest.seeking === undefined ? 'divided' : 'seeking';
   return { status: 'active', value, context };
 }
 
-/**
- * Removes the initial planner group from the first `join` event, because that group is already a
- * member.
- */
+/** Removes the initial planner, already a member, from the first `join` event. */
 function withoutFirstGroup(
   event: ShardsEvent,
   { number, planner }: ShardConfiguration,

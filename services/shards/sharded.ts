@@ -86,10 +86,7 @@ export interface ShardLeaderOptions<C> {
   readonly isLocked: (shards: Shards) => boolean;
 }
 
-/**
- * Contacts the groups in turn until one of them confirms the plan. A new leader makes this check
- * because its own group may have been declared lost during an outage.
- */
+/** A new leader has a group confirm the plan, since its own may have been declared lost. */
 function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;
   exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
@@ -102,10 +99,7 @@ function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): re
   return planner === undefined ? names : [planner, ...names];
 }
 
-/**
- * Runs the sharding tasks of a group's leader: it moves shards, rebalances them, and broadcasts the
- * plan.
- */
+/** A group leader's sharding tasks: moving and rebalancing shards, and broadcasting the plan. */
 export class ShardLeader<C> {
   readonly destinations: Destinations;
   readonly #mover: ShardMover<C>;
@@ -131,10 +125,7 @@ export class ShardLeader<C> {
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
-  /**
-   * Starts and stops moves and broadcasts to match the replicated state. Call after applying a
-   * control command or a snapshot.
-   */
+  /** Matches moves and broadcasts to the state. Call after a control command or snapshot. */
   reconcile(): void {
     this.#mover.reconcile();
     this.#broadcaster.reconcile();
@@ -165,10 +156,7 @@ export interface ShardedOptions<C, R> {
 
 /** A state machine that owns a subset of the shards. */
 export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMachine<C, R, Q, A> {
-  /**
-   * Returns the group's shard status as this server knows it, which may be stale. Returns the same
-   * object until the status changes.
-   */
+  /** Returns the local, possibly stale shard status: the same object until it changes. */
   shardStatus(): ShardStatus;
 }
 
@@ -201,16 +189,10 @@ class Sharded<C, R, Q, A> {
   #metadata: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
   readonly #watches: ShardedWatches<Q, A>;
-  /**
-   * True if the group owns every shard and none is migrating or locked. Requests then take a fast
-   * path that skips all checks.
-   */
+  /** Whether the group owns every shard and none is moving or locked, so checks are skipped. */
   #servesAllShards: boolean;
   #leader: ShardLeader<C> | undefined;
-  /**
-   * Tracks when each shard last changed. Undefined while `#servesAllShards` is true, because no
-   * read spans several groups then.
-   */
+  /** When each shard last changed. Undefined if no read can span groups (`#servesAllShards`). */
   #shardChanges: ShardChanges | undefined;
 
   constructor(machine: Shardable<C, R, Q, A>, options: ShardedOptions<C, R>) {
@@ -243,10 +225,7 @@ class Sharded<C, R, Q, A> {
 
   readonly #serves = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
 
-  /**
-   * Returns the sharded state machine. Members that sharding does not affect come from the inner
-   * machine.
-   */
+  /** Returns the sharded machine. Members that sharding does not affect are the inner one's. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
     return {
@@ -363,10 +342,7 @@ class Sharded<C, R, Q, A> {
     return transactions.length === 0 ? status : { ...status, transactions };
   }
 
-  /**
-   * Rejects the start of a move if a transaction has locked one of its shards for so long that the
-   * transaction seems to be stuck.
-   */
+  /** Rejects a move of shards that a seemingly stuck transaction has locked. */
   #rejectLockedMove(command: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
     if (command.order !== 'begin') return undefined;
     const shard = this.#transactions.findLongLockedShard(command, at);
@@ -410,10 +386,7 @@ class Sharded<C, R, Q, A> {
     ) as unknown as A;
   }
 
-  /**
-   * Starts a watch if this group serves its shards. Locks do not delay a watch: it reports a
-   * transaction's changes when they are applied.
-   */
+  /** Starts a watch on served shards. Locks do not delay it: it reports applied changes. */
   #watch(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void {
     const machine = this.#machine;
     const redirect = this.#moveRedirect(machine.shardsOf(query));

@@ -53,10 +53,7 @@ export class ShardedRestore implements IncrementalRestore {
   readonly #machineRestore: IncrementalRestore;
   readonly #buffers = this.#readMetadata();
   #metadata: PackedGroupShards | undefined;
-  /**
-   * The metadata buffer that is being filled. Undefined once all remaining bytes belong to the
-   * state machine's own snapshot.
-   */
+  /** The metadata buffer being filled. Undefined once the machine's own snapshot begins. */
   #buffer = this.#buffers.next().value;
   #filledBytes = 0;
 
@@ -89,10 +86,7 @@ export class ShardedRestore implements IncrementalRestore {
     this.#onRestored(this.#metadata);
   }
 
-  /**
-   * Parses the metadata by yielding empty buffers. The caller fills each one with snapshot bytes
-   * before it requests the next.
-   */
+  /** Parses the metadata by yielding empty buffers, which the caller fills in turn. */
   *#readMetadata(): Generator<Uint8Array, undefined> {
     const header = new Uint8Array(headerBytes);
     yield header;

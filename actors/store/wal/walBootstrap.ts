@@ -126,10 +126,7 @@ function writeFirstBatch(
   });
 }
 
-/**
- * Whether segments without an identity file could be left over from an interrupted bootstrap. A
- * bootstrap writes only one batch before it writes the identity file.
- */
+/** Whether segments without an identity file hold only the one batch that a bootstrap writes. */
 export function isInterruptedBootstrap(folder: string, segments: readonly SegmentImage[]): boolean {
   return segments.every(({ number, bytes }) => {
     const header = decodeSegmentHeader(`${folder}/${segmentName(number)}`, bytes);

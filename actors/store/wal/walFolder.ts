@@ -176,10 +176,7 @@ function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
   });
 }
 
-/**
- * Opens the preallocated spare segment, and overwrites any partly written batch in the segment with
- * zeros. If the segment has no header, removes the segment instead.
- */
+/** Opens the spare segment and zeroes any torn batch. Removes a segment without a header. */
 function repairSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
   const { spare, tornRange } = folder.log;
   if (spare === undefined) return done(undefined, undefined);

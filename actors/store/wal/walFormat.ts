@@ -169,10 +169,7 @@ export function readBatchHeader(
   };
 }
 
-/**
- * Returns the offset of the first intact batch header at or after `startOffset` whose batch number
- * is at least `numberMin`, or undefined if there is none.
- */
+/** Finds the first intact batch header from `startOffset` numbered `numberMin` or higher. */
 export function findBatch(
   bytes: Uint8Array,
   startOffset: number,

@@ -24,10 +24,7 @@ export const smallRecordBytesMax = 512;
 /** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
 
-/**
- * The state of a log, excluding its entries. Every segment but the first starts with a checkpoint,
- * so that older segments can be deleted.
- */
+/** A log's state without entries. It starts each later segment, so older ones can be deleted. */
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;

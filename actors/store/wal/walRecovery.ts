@@ -41,10 +41,7 @@ export interface SegmentImage {
   readonly bytes: Uint8Array;
 }
 
-/**
- * The byte range of a torn batch, meaning a batch that a crash left partly written. The range must
- * be overwritten with zeros before anything is appended to the log.
- */
+/** A batch that a crash left partly written. It must be zeroed before the log is appended to. */
 export interface TornRange {
   readonly segment: number;
   readonly from: number;
@@ -139,10 +136,7 @@ class Recovery {
     };
   }
 
-  /**
-   * Checks that segment numbers are consecutive, and that the previous segment has a batch. A
-   * segment is created only after the previous segment has received a batch.
-   */
+  /** Checks that segment numbers are consecutive, and that the previous segment has a batch. */
   #checkSegmentOrder(segment: SegmentImage, position: number): void {
     const expectedNumber = this.#firstSegment + position;
     if (segment.number !== expectedNumber)

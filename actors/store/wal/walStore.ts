@@ -280,10 +280,7 @@ class WalStore implements LogStore {
     this.#writeAndReport();
   }
 
-  /**
-   * Starts the next disk operations, and then reports the durable writes to the listener. Doing it
-   * in this order keeps the disk busy while the listener runs.
-   */
+  /** Starts the next disk operations before reporting, so the disk works during the report. */
   #writeAndReport(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#writeNextBatch();

@@ -1,7 +1,4 @@
-/**
- * The receiving end of a TCP request stream. It decodes the requests of a forwarding server or a
- * client, sends responses, and applies backpressure.
- */
+/** The receiving end of a TCP request stream: decodes, responds and applies backpressure. */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/entry.js';
 import { WireError } from '../../wire/wireError.js';
@@ -36,9 +33,7 @@ export class TcpForwardSource implements ConnectionHandler {
   readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
   /** For each pending request, the callback to run if the connection ends before its response. */
   readonly #disconnectCallbacks = new Map<TcpForwarded, () => void>();
-  /**
-   * Callbacks that wait for room in the send buffer, which frees up as the peer reads responses.
-   */
+  /** Callbacks that wait for the peer to read responses and so free the send buffer. */
   #capacityCallbacks: (() => void)[] = [];
 
   constructor(
@@ -80,10 +75,7 @@ export class TcpForwardSource implements ConnectionHandler {
     this.#applyBackpressure();
   }
 
-  /**
-   * Calls `run` once the send buffer has capacity. If the connection ends first, `run` is never
-   * called.
-   */
+  /** Calls `run` once the send buffer has capacity, and never if the connection ends first. */
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
     if (this.#hasCapacity && this.#capacityCallbacks.length === 0) run();
@@ -152,10 +144,7 @@ export class TcpForwardSource implements ConnectionHandler {
     return isOverLimit ? tooManyWatches(limits) : undefined;
   }
 
-  /**
-   * Pauses reading while the peer is not reading its responses, or while its pending requests take
-   * up too many bytes.
-   */
+  /** Pauses reading while the peer's unread responses or pending requests are too large. */
   #applyBackpressure(): void {
     const connection = this.#connection;
     if (connection.isEnded) return;

@@ -21,9 +21,7 @@ type OnResolved = (resolution: Resolution) => void;
 
 /** The name services that a {@link HostResolver} uses. Both call back once, asynchronously. */
 export interface NameServices {
-  /**
-   * Looks up a name with the system's resolver (`getaddrinfo`). Occupies a thread of libuv's pool.
-   */
+  /** Looks up a name with `getaddrinfo`, which occupies a thread of libuv's pool. */
   lookup(host: string, done: OnResolved): void;
   /** Calls back when DNS responds for the name, or after `lateMs`. Occupies no thread. */
   probe(host: string, done: () => void): void;
@@ -34,9 +32,7 @@ export const lateMs = 200;
 
 /** The lookup state and the last result of one host name. */
 interface HostEntry {
-  /**
-   * The result that callers get if the next lookup is late. Undefined until the first lookup ends.
-   */
+  /** The result for callers if the next lookup is late. Undefined before the first. */
   fallback: Resolution | undefined;
   /** Whether the last lookup was late and failed. */
   hasTimedOut: boolean;

@@ -1,7 +1,4 @@
-/**
- * Reads tokens and PEM files, and normalizes their text so that it does not depend on how an editor
- * saved them.
- */
+/** Reads tokens and PEM files, and normalizes the differences between editors. */
 import { readFileSync } from 'node:fs';
 import { bomEncoding } from '../../textEncoding.js';
 

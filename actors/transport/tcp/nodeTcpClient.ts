@@ -75,9 +75,7 @@ export interface TcpClientOptions {
 
 /** Sends a client's requests to a cluster. */
 export interface TcpClientPort {
-  /**
-   * Sends a request as soon as there is a connection. Calls `done` exactly once, asynchronously.
-   */
+  /** Sends a request once connected. Calls `done` exactly once, asynchronously. */
   request(request: ForwardRequest, done: ResponseCallback): void;
   /** Emits connection errors, reporting each distinct reason only once. */
   readonly notices$: Observable<TransportNotice>;
@@ -284,10 +282,7 @@ class TcpClient implements TcpClientPort {
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 
-  /**
-   * Closes the connection if the server has stopped responding. This check is needed because a
-   * machine that loses power does not close its sockets.
-   */
+  /** Disconnects from a silent server, since a machine that loses power closes no socket. */
   #checkSilence(): void {
     this.#silenceTimer = undefined;
     const stream = this.#stream;
@@ -319,10 +314,7 @@ export function advertisedAddresses(report: Uint8Array, options: TcpClientOption
   });
 }
 
-/**
- * Parses the members in a report. Returns none if the report is malformed, so that the known
- * addresses stay in use.
- */
+/** Parses a report's members. A malformed report gives none, so the known addresses stay. */
 function membersIn(report: Uint8Array): readonly MemberStatus[] {
   try {
     return decodeReport(report).members;

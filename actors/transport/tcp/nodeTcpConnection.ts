@@ -30,19 +30,14 @@ export interface ConnectionHandler {
   onFragment?(): void;
   /** All written data has been handed to the operating system. */
   onDrain?(): void;
-  /**
-   * The connection ended. `isProtocolError` is true if the cause was invalid data from the peer.
-   */
+  /** The connection ended. `isProtocolError` means that the peer sent invalid data. */
   onEnd(reason: string, isProtocolError: boolean): void;
 }
 
 /** Idle time before TCP keepalive probes start, in ms. */
 const keepAliveMs = 10_000;
 
-/**
- * Once the socket buffers this many bytes, further frames are queued. Urgent frames bypass that
- * queue.
- */
+/** Beyond this many buffered bytes, frames are queued. Urgent frames bypass the queue. */
 const socketBytesMax = 512 * 1024;
 /** Limit on queued bytes written per event-loop tick, so that other connections get served. */
 const tickBytesMax = 512 * 1024;
@@ -70,10 +65,7 @@ export class TcpConnection {
   #isEnded = false;
   #lastError: string | undefined;
 
-  /**
-   * `messageBytesMax` limits the size of outgoing messages, and of incoming messages once the
-   * handshake is complete.
-   */
+  /** `messageBytesMax` limits outgoing messages, and incoming ones after the handshake. */
   constructor(socket: Socket, messageBytesMax: number) {
     this.#socket = socket;
     this.#messageBytesMax = messageBytesMax;
@@ -107,10 +99,7 @@ export class TcpConnection {
     return this.#writer.length + this.#socket.writableLength;
   }
 
-  /**
-   * The tag that was passed to `beginFrame` for the oldest queued frame; Infinity if no frame is
-   * queued.
-   */
+  /** The `beginFrame` tag of the oldest queued frame; Infinity if there is none. */
   get oldestQueuedTag(): number {
     return this.#queue.oldestTag;
   }
@@ -150,10 +139,7 @@ export class TcpConnection {
     return bodyBytes <= bytesMax;
   }
 
-  /**
-   * Like `endFrame`, for a message that ends with a large `payload`. The payload is sent without a
-   * copy, and must not be modified afterwards.
-   */
+  /** Like `endFrame`, but sends `payload` without a copy. It must not be modified later. */
   endLongFrame(payload: Uint8Array): boolean {
     if (!this.#isQueueing) this.#moveToQueue();
     const frameBytes = this.#queue.frameBytes + payload.length;
@@ -194,9 +180,7 @@ export class TcpConnection {
     else this.#socket.pause();
   }
 
-  /**
-   * Closes the connection at once, after handing as much unsent data to the socket as it accepts.
-   */
+  /** Closes at once, after handing the socket as much unsent data as it accepts. */
   close(reason: string): void {
     this.#flush();
     this.#drainQueue(Number.POSITIVE_INFINITY);
@@ -286,10 +270,7 @@ export class TcpConnection {
     } else this.handler.onMessage(assembler.end(body));
   };
 
-  /**
-   * Removes an oversized frame from `#writer`, and queues it for fragmentation unless it exceeds
-   * the maximum message size. This is rare, so the copy is acceptable.
-   */
+  /** Copies an oversized frame out of `#writer` for fragmentation, unless it is too large. */
   #extractLongFrame(bodyBytes: number): void {
     const buffered = this.#writer.finish();
     this.#writer = new ByteWriter();

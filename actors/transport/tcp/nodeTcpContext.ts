@@ -1,6 +1,4 @@
-/**
- * State shared by all connections of one TCP transport: limits, handshake, credentials, sockets.
- */
+/** State shared by a TCP transport's connections: limits, handshake, credentials, sockets. */
 import type { Socket } from 'node:net';
 import type { ServerId } from '../../../machines/entry.js';
 import { MemoryBudget } from '../../wire/frameFragments.js';
@@ -21,10 +19,7 @@ export interface TcpContextOptions {
   readonly credentials: TlsCredentials | undefined;
 }
 
-/**
- * Holds the shared state of an open transport, and tracks all of its sockets. A new context is
- * created each time that the transport is opened.
- */
+/** The shared state and the sockets of a transport, created each time that it is opened. */
 export class TcpContext implements TcpContextOptions {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;

@@ -1,23 +1,14 @@
-/**
- * Detects two processes that run under one server id, for example from a copied folder. They reveal
- * themselves by repeatedly replacing each other's connection.
- */
+/** Detects two processes with one server id, which keep replacing each other's connection. */
 import type { ServerId } from '../../../machines/entry.js';
 
-/**
- * If a server's connection is replaced this many times within `windowMs`, two processes probably
- * share its id. A flaky network causes fewer replacements.
- */
+/** This many replacements within `windowMs` indicate a duplicate id, not a flaky network. */
 const replacementsMax = 4;
 const windowMs = 30_000;
 
 export class DuplicateIdDetector {
   readonly #replacementTimes = new Map<ServerId, number[]>();
 
-  /**
-   * Records that a connection from `host` replaced an open one from `previousHost`. Returns a
-   * warning if that has happened too often.
-   */
+  /** Records that `host` replaced an open connection. Returns a warning if that is frequent. */
   recordReplacement(
     server: ServerId,
     previousHost: string,

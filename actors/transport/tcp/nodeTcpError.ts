@@ -14,10 +14,7 @@ export function loopbackNameMessage({ host, port }: Address, bound: Address): st
   );
 }
 
-/**
- * Returns an explanation of a TLS or DNS error. For other socket errors, returns the error code, or
- * the message if there is no code.
- */
+/** Explains a TLS or DNS error. For other errors, returns the code or else the message. */
 export function describeSocketError({ code = '', message }: NodeJS.ErrnoException): string {
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH|HTTP_REQUEST|UNSUPPORTED_PROTOCOL/u.test(code))
     return `it does not speak TLS 1.3, which this side requires: give it tls too (${code})`;

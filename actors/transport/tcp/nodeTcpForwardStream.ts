@@ -1,7 +1,4 @@
-/**
- * The sending end of a TCP request stream, for forwarding servers and for clients. Each stream has
- * its own connection, so a large command never delays a heartbeat.
- */
+/** Sends requests over a connection of their own, so a large command never delays a heartbeat. */
 
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
@@ -15,9 +12,7 @@ import type { OutgoingConnection } from './nodeTcpDial.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 import type { ConnectionLimits } from './nodeTcpLimits.js';
 
-/**
- * A stream that fails every request. Used for unknown servers and when the transport is not open.
- */
+/** Fails every request. Used for unknown servers and while the transport is not open. */
 export const unopenedStream: ForwardStream = {
   request: (_request, onResponse) => respondAsync(onResponse, transportResponses.notConnected),
   close: () => {},
@@ -54,20 +49,14 @@ export class TcpForwardStream implements ForwardStream {
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
-  /**
-   * Requests that only newer servers support. They wait here until the handshake reveals the peer's
-   * feature level.
-   */
+  /** Requests for newer servers, held until the handshake reveals the peer's feature level. */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
   #watchCount = 0;
   #backgroundCount = 0;
   #isEstablished = false;
   #isEnded = false;
 
-  /**
-   * Requests are buffered until the handshake succeeds. They are addressed to the leader of `term`,
-   * or to any leader if `term` is 0.
-   */
+  /** Requests go to the leader of `term` (0 for any), and are buffered until the handshake. */
   constructor(
     outgoing: OutgoingConnection,
     handshake: DialerHandshake,
@@ -100,10 +89,7 @@ export class TcpForwardStream implements ForwardStream {
     return this.#watchCount;
   }
 
-  /**
-   * Sends a request. If `isBackground` is true, the request may stay pending forever and is not
-   * included in `pendingCount`.
-   */
+  /** Sends a request. A background request may stay pending, and is not in `pendingCount`. */
   request(
     request: ForwardRequest,
     onResponse: ResponseCallback,

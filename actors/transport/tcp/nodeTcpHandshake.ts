@@ -57,10 +57,7 @@ export interface IncomingHandshake {
   readonly rejection: string | undefined;
 }
 
-/**
- * Runs the handshake on an incoming connection, and calls `done` once. The connection is rejected
- * if `checkCapacity` returns a reason.
- */
+/** Runs an incoming handshake and calls `done` once. `checkCapacity` may reject it. */
 export function runListenerHandshake(
   connection: TcpConnection,
   context: TcpContext,
@@ -99,10 +96,7 @@ function startHandshakeTimeout(connection: TcpConnection, handshakeMs: number): 
   return setTimeout(() => connection.close(`no handshake within ${handshakeMs} ms`), handshakeMs);
 }
 
-/**
- * Returns a handler that gives a rejected peer time to read the reason and disconnect. It waits at
- * most until the handshake timeout expires.
- */
+/** Gives a rejected peer until the handshake timeout to read the reason and disconnect. */
 function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
   return {
     onMessage: () => {},
@@ -113,10 +107,7 @@ function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
 /** Receives the result of probing a joining server (`Transport.meet`). */
 export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
-/**
- * Connects to a server that is about to be added, runs the handshake, and disconnects. Calls back
- * once.
- */
+/** Connects to a joining server, runs the handshake, and disconnects. Calls back once. */
 export function probeJoiningServer(
   context: TcpContext,
   serverId: ServerId,

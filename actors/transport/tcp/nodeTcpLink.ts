@@ -14,10 +14,7 @@ import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
-/**
- * The longest pause in sending that does not restart the timeout for an unresponsive peer, as a
- * fraction of `silenceMs`.
- */
+/** A shorter pause in sending, as a fraction of `silenceMs`, does not restart the timeout. */
 const sendGapFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
@@ -54,10 +51,7 @@ export class TcpLink {
     return this.#addresses[this.#addressIndex]!;
   }
 
-  /**
-   * Sends a message at the end of this tick. Drops it if the link is down or too many bytes are
-   * queued.
-   */
+  /** Sends a message at the end of this tick, or drops it if the link is down or full. */
   send(message: Message): void {
     const connection = this.#connection;
     if (connection === undefined || this.#closeIfSilent(connection)) return;
@@ -88,10 +82,7 @@ export class TcpLink {
     this.#context.errorReporter.forget(this.#peerId);
   }
 
-  /**
-   * Updates the addresses. Redials, dropping unsent data, if the preferred address has changed or
-   * the current one was removed.
-   */
+  /** Redials, dropping unsent data, if the preferred address changed or the current one left. */
   setAddresses(addresses: CandidateAddresses): void {
     const addressIndex = addresses.findIndex((candidate) => isSameAddress(candidate, this.address));
     const isPreferredUnchanged = isSameAddress(addresses[0], this.#addresses[0]);
@@ -103,10 +94,7 @@ export class TcpLink {
     this.#dial();
   }
 
-  /**
-   * Redials without waiting for the backoff. Called when the peer has just connected to this
-   * server.
-   */
+  /** Redials without the backoff, because the peer has just connected to this server. */
   redialNow(): void {
     if (this.#retryTimer === undefined) return;
     clearTimeout(this.#retryTimer);
@@ -228,10 +216,7 @@ export class TcpLinks {
     return this.#links.get(id);
   }
 
-  /**
-   * Disconnects servers that are no longer allowed, and dials new members and changed addresses.
-   * Other links are untouched.
-   */
+  /** Disconnects removed servers, and dials new members and changed addresses. */
   reconcile(): void {
     const { knownServers } = this.#context.handshake;
     for (const id of new Set([...this.#links.keys(), ...this.#context.connectedPeers()])) {
@@ -243,10 +228,7 @@ export class TcpLinks {
     for (const id of knownServers.servers) this.#ensureLink(id);
   }
 
-  /**
-   * Handles a connection from server `id`: updates the address of the outgoing link to that server,
-   * and lets the link skip any backoff.
-   */
+  /** After a connection from `id`: updates the outgoing link's address and skips its backoff. */
   onIncomingConnection(id: ServerId): TcpLink | undefined {
     this.#ensureLink(id);
     const link = this.#links.get(id);

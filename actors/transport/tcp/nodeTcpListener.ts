@@ -1,7 +1,4 @@
-/**
- * The listening socket of a TCP transport: accepts connections, limits their number, and runs their
- * handshakes.
- */
+/** A TCP transport's listening socket: accepts and limits connections, and runs handshakes. */
 import { createServer, type Server, type Socket } from 'node:net';
 import {
   createServer as createTlsServer,
@@ -46,10 +43,7 @@ export class TcpListener {
       context.credentials === undefined ? this.#createPlainServer() : this.#createTlsServer();
   }
 
-  /**
-   * Starts listening. Calls back once, with a one-line error on failure. `peers` are the addresses
-   * of the other servers.
-   */
+  /** Listens, and calls back once, with a one-line error on failure. `peers` are addresses. */
   open(
     address: Address,
     peers: readonly Address[],
@@ -81,9 +75,7 @@ export class TcpListener {
     else done();
   }
 
-  /**
-   * Warns if the listen host name resolves to loopback, unless all peers are on this machine too.
-   */
+  /** Warns if the host name resolves to loopback while a peer is on another machine. */
   #warnOfLoopback(address: Address, bound: Address, peers: readonly Address[]): void {
     const warn = (): void => this.#reportError(loopbackNameMessage(address, bound));
     if (peers.length === 0) warn();
@@ -167,10 +159,7 @@ export class TcpListener {
     this.#acceptors[kind](connection, serverId);
   }
 
-  /**
-   * Returns a rejection reason if there are too many connections of this kind. Raft connections are
-   * not limited, since a server's new connection replaces its old one.
-   */
+  /** Limits connections by kind. Raft connections replace each other, so they need no limit. */
   #checkCapacity({ kind }: Hello): string | undefined {
     if (kind === 'raft') return undefined;
     const { connectionsMax } = this.#context.limits[kind];
@@ -184,17 +173,11 @@ export class TcpListener {
   }
 }
 
-/**
- * Connections that have not completed their handshake. At the limit the oldest is evicted, so that
- * many slow connections cannot lock servers out.
- */
+/** Incomplete handshakes. The oldest is evicted, so slow connections cannot lock servers out. */
 class UnauthenticatedSockets {
   readonly #countMax: number;
   readonly #onEvict: () => void;
-  /**
-   * The sockets, oldest first. They are keyed by remote address and port, since a TLS connection
-   * has two socket objects.
-   */
+  /** Oldest first, keyed by remote address and port: a TLS connection has two socket objects. */
   readonly #sockets = new Map<string, Socket>();
 
   /** `onEvict` is called for each evicted connection. */

@@ -1,7 +1,4 @@
-/**
- * Security checks of the TCP transport: plain text is restricted to loopback unless explicitly
- * allowed, and clients must present the configured token.
- */
+/** Restricts plain text to loopback unless allowed, and checks the clients' tokens. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Address, isLoopback } from '../address.js';
 import type { ClientTokenCheck } from '../handshake.js';
@@ -14,10 +11,7 @@ type SecurityOptions = Pick<
   'tls' | 'plainTextBeyondLoopback' | 'clientToken' | 'remoteClientToken'
 >;
 
-/**
- * Returns an error message if an address is not a loopback address and the options neither
- * configure TLS nor allow plain text.
- */
+/** Returns an error for a non-loopback address without TLS, unless plain text is allowed. */
 export function validatePlainText(
   { tls, plainTextBeyondLoopback = false }: SecurityOptions,
   addresses: Iterable<readonly [string, Address]>,
@@ -34,10 +28,7 @@ export function validatePlainText(
   return undefined;
 }
 
-/**
- * Returns a function that checks the token of a client without a certificate, and decides whether
- * to admit that client.
- */
+/** Returns a function that admits or rejects a client without a certificate by its token. */
 export function createTokenCheck({
   tls,
   clientToken,

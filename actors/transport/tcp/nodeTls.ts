@@ -20,10 +20,7 @@ import {
 
 export { type TlsOptions, tlsFiles } from './nodeTlsFiles.js';
 
-/**
- * TLS options, or a function that returns them. The function is polled so that certificates can
- * rotate.
- */
+/** TLS options, or a function that is polled for them so that certificates can rotate. */
 export type TlsSource = TlsOptions | (() => TlsOptions);
 
 /** Minimum interval, in ms, between two reloads of the certificates from a `TlsSource` function. */
@@ -87,9 +84,7 @@ export class TlsCredentials {
     };
   }
 
-  /**
-   * Options for the listener. Peers without a valid certificate may still attempt the handshake.
-   */
+  /** The listener's options. Peers without a valid certificate may attempt the handshake. */
   listenOptions() {
     const { ca, clientCa } = this.#material.options;
     return {
@@ -102,10 +97,7 @@ export class TlsCredentials {
     } as const;
   }
 
-  /**
-   * Returns the TLS options for an outgoing connection. With them, a server without a valid
-   * certificate is disconnected before any handshake frame is sent to it.
-   */
+  /** With these options, a server without a valid certificate is sent no handshake frame. */
   dialOptions(): ConnectionOptions {
     this.reloadIfDue();
     return {
@@ -140,10 +132,7 @@ export class TlsCredentials {
     };
   }
 
-  /**
-   * Returns an error message if this side's certificate is unusable for the given server. Reloaded
-   * certificates must pass the same check.
-   */
+  /** Returns an error if this side's certificate, also a reloaded one, is unusable. */
   validateOwnCertificate(clusterId: string, serverId: ServerId): string | undefined {
     this.#owner = [clusterId, serverId];
     return validateOwner(this.#material, clusterId, serverId);

@@ -10,10 +10,7 @@ export interface TlsOptions {
   /** This side's certificate, followed by any intermediates. Optional for a client. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
-  /**
-   * The CA that signs client certificates. A certificate that it signs cannot identify a server.
-   * Default: `ca`.
-   */
+  /** The CA of client certificates, which cannot identify a server. Default: `ca`. */
   readonly clientCa?: string | undefined;
 }
 
@@ -182,10 +179,7 @@ export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyM
   return defects;
 }
 
-/**
- * The object ids of the key usages serverAuth and clientAuth. A server needs both, because it
- * listens and dials.
- */
+/** The key usages serverAuth and clientAuth. A server listens and dials, so it needs both. */
 const tlsUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 
 function validateDates({ validFrom, validTo }: X509Certificate): string | undefined {
@@ -208,9 +202,7 @@ function isTrusted(
   });
 }
 
-/**
- * Whether one of `cas` signed the certificate directly. Intermediates must be included in `cas`.
- */
+/** Whether one of `cas`, which must include intermediates, signed the certificate directly. */
 export function isSignedBy(certificate: X509Certificate, cas: readonly X509Certificate[]): boolean {
   return cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
 }

@@ -64,10 +64,7 @@ function parseGlob(pattern: string): Token[] {
   return tokens;
 }
 
-/**
- * Returns the index of the `]` that closes the `[` at index `open`, or the pattern's length if
- * there is none.
- */
+/** Returns the index of the `]` that closes the `[` at `open`, or the pattern's length. */
 function findClosingBracket(pattern: string, open: number): number {
   for (let index = open + 1; index < pattern.length; index++) {
     if (pattern[index] === '\\') index++;

@@ -11,10 +11,7 @@ const emptyBuffer = new Uint8Array(0);
 const trailingBytes = 64 * 1024;
 
 export class IncomingBytes {
-  /**
-   * The buffered bytes, valid up to `end`. This is either the caller's chunk itself or a buffer
-   * that this object allocated.
-   */
+  /** Valid up to `end`. This is either the caller's chunk or this object's own buffer. */
   bytes: Uint8Array = emptyBuffer;
   end = 0;
   #ownsBuffer = false;

@@ -1,7 +1,4 @@
-/**
- * The query for a group's health. The leader's process answers it from what it currently knows, so
- * the answer is not replicated state (`../server/healthQuery.ts`).
- */
+/** The health query. The leader answers it from local knowledge (`../server/healthQuery.ts`). */
 import type { ServerId } from '../../../machines/entry.js';
 import type { DestinationReport } from '../../shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';

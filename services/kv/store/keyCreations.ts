@@ -20,10 +20,7 @@ import type { ByteSpan } from './record.js';
 const keyCellCount = 2 ** 18;
 const cellsPerKey = 3;
 
-/**
- * The total number of cells in the filter. The cells for keys come first, followed by one cell for
- * each slot.
- */
+/** The filter's cells: first those for keys, then one for each slot. */
 export const creationCellCount = keyCellCount + slotCount;
 
 export class KeyCreations {
@@ -31,10 +28,7 @@ export class KeyCreations {
   readonly firstVersion: number;
   /** The current time of the logical clock, which counts key creations. */
   time: number;
-  /**
-   * For each cell of the Bloom filter, the logical time of the latest write to it, or 0 if there
-   * was none.
-   */
+  /** The logical time of the latest write to each cell of the Bloom filter, or 0. */
   readonly cells: Float64Array;
 
   constructor(firstVersion: number, time = 0, cells = new Float64Array(creationCellCount)) {
@@ -54,18 +48,12 @@ export class KeyCreations {
     for (let probe = 0; probe < cellsPerKey; probe++) this.cells[cellOf(hash, probe)] = this.time;
   }
 
-  /**
-   * Treats all keys of these slots as just created, because another group may create them without
-   * this group noticing.
-   */
+  /** Treats these slots' keys as just created, since another group may create them unseen. */
   recordSlots({ first, last }: Shards): void {
     this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);
   }
 
-  /**
-   * Whether `version` came from this group, and the key has certainly not been created since that
-   * version was read.
-   */
+  /** Whether `version` is this group's, and the key has certainly not been created since. */
   isUnchangedSince(key: ByteSpan, version: number): boolean {
     const time = version - this.firstVersion;
     if (time < 0 || time > this.time) return false;
@@ -82,10 +70,7 @@ export class KeyCreations {
   }
 }
 
-/**
- * Hashes a key with FNV-1a. `keyHash` is unsuitable here, because only 16 of its bits differ
- * between keys that share a hash tag.
- */
+/** FNV-1a. `keyHash` is unsuitable: only 16 bits differ between keys with one hash tag. */
 function hashOf({ bytes, start, end }: ByteSpan): number {
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)
@@ -93,10 +78,7 @@ function hashOf({ bytes, start, end }: ByteSpan): number {
   return hash;
 }
 
-/**
- * Returns the cell for a key's hash and a probe number. The finalizer of MurmurHash3 makes the
- * probes independent of each other.
- */
+/** Returns the cell for a hash and a probe. MurmurHash3's finalizer decorrelates the probes. */
 function cellOf(hash: number, probe: number): number {
   let mixed = hash ^ Math.imul(probe, 0x9e3779b9);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);

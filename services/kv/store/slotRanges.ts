@@ -22,9 +22,7 @@ export const slotOfHash = (hash: number) => Math.floor(hash / hashesPerSlot);
 export const rangeArguments = (ranges: readonly Shards[]): readonly Uint8Array[] =>
   ranges.flatMap(({ first, last }) => [latin1Bytes(String(first)), latin1Bytes(String(last))]);
 
-/**
- * Reads the remaining arguments as ranges. Returns undefined, meaning all slots, if none remain.
- */
+/** Reads the remaining arguments as ranges. Undefined, if there are none, means all slots. */
 export function readRanges(command: CommandReader): readonly Shards[] | undefined {
   if (!command.hasMore) return undefined;
   const ranges: Shards[] = [];

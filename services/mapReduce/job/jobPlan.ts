@@ -44,10 +44,7 @@ export interface JobPlan {
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
-  /**
-   * Whether to skip input on which the map function fails. If the failing record is known, only
-   * that record is skipped. Otherwise the whole split is skipped.
-   */
+  /** Whether to skip input on which `map` fails: the record if known, else the whole split. */
   readonly isSkipping: boolean;
   /** The encoding of input without a byte-order mark. Default: UTF-8. */
   readonly encoding?: string | undefined;

@@ -1,7 +1,4 @@
-/**
- * Kills a worker process when its parent dies. A separate watchdog thread polls the parent, because
- * a map function that never returns blocks the main thread.
- */
+/** Kills a worker whose parent has died. It polls from a thread, since `map` may never return. */
 import { Worker } from 'node:worker_threads';
 
 /** The watchdog's poll interval, in ms. */

@@ -22,10 +22,7 @@ export interface TaskRequest {
 export type TaskReport =
   /** The process is ready for tasks. */
   | { readonly type: 'ready' }
-  /**
-   * The task has succeeded and its output is durable. The attempt's token distinguishes this report
-   * from messages that the app itself sends to the parent.
-   */
+  /** The task's output is durable. The token distinguishes this from the app's own messages. */
   | { readonly type: 'done'; readonly token: number }
   | {
       readonly type: 'failed';

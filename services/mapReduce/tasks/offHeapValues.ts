@@ -25,10 +25,7 @@ interface Chunk {
   readonly bytes: Uint8Array;
 }
 
-/**
- * A pool of free chunks. Without it, old and new chunks would coexist for a while, because the
- * garbage collector frees such memory on a background thread.
- */
+/** Reusing chunks keeps memory low, since the collector frees them late, in the background. */
 const freeChunks: Chunk[] = [];
 
 export class ValueChains {

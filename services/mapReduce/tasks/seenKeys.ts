@@ -1,7 +1,4 @@
-/**
- * Detects ungrouped input to a streaming reducer. Keys may come in any order, but the lines of a
- * key must be adjacent, or the key would get two results.
- */
+/** Detects ungrouped input to a streaming reducer: a key's lines must be adjacent. */
 
 /** The default limit, in characters, of each of the two key sets (current and previous). */
 const lengthMaxDefault = 8 * 1024 * 1024;

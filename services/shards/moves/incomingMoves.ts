@@ -6,10 +6,7 @@
 import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 
 interface SourceState {
-  /**
-   * The source group's incarnation number: how many times it has left the plan and been drained of
-   * shards. A later incarnation may be a new group with the same name.
-   */
+  /** The source's incarnation. A later one may be a new group of the same name. */
   life: number;
   /** The source's low watermark: all of its moves with lower ids have ended. */
   floor: number;
@@ -78,10 +75,7 @@ export class ShardArrivals {
     return { verdict: 'staged' };
   }
 
-  /**
-   * Accepts or rejects a move, at most once. `tryInstall` tries to install the chunks, and returns
-   * whether the shards were accepted.
-   */
+  /** Accepts or rejects a move, at most once. `tryInstall` returns whether it accepted. */
   decide(
     command: ShardOrderOf<'decide'>,
     tryInstall: (pieces: Iterable<Uint8Array>) => boolean,
@@ -105,10 +99,7 @@ export class ShardArrivals {
     this.#sources.delete(group);
   }
 
-  /**
-   * Returns the state for the source group, after advancing its low watermark. Returns undefined if
-   * the move has ended or is from an earlier incarnation.
-   */
+  /** Advances the source's low watermark. Returns undefined for an ended or outdated move. */
   #sourceOf({
     from,
     life = 0,

@@ -13,10 +13,7 @@ import type { Shards } from '../../shardable/shardRanges.js';
  * quarters.
  */
 const targetMs = 12;
-/**
- * The minimum time budget for transferring data, as a fraction of a move's fixed latency. It
- * applies when that latency alone uses up most or all of `targetMs`.
- */
+/** The minimum transfer time, as a fraction of a fixed latency that uses up `targetMs`. */
 const latencyFraction = 0.5;
 
 /** Approximate size of a chunk, which is one entry in the destination's log, in bytes. */
@@ -29,10 +26,7 @@ interface SizeLimits {
   readonly max: number;
 }
 
-/**
- * The size of a move in bytes, which is just under one chunk. A second chunk would cost another
- * round trip, and a smaller move would save little time.
- */
+/** Just under one chunk: a second would cost a round trip, and less would save little time. */
 const moveBytes = chunkBytesMax * (7 / 8);
 const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
 const countLimits: SizeLimits = { initial: 16, min: 1, max: 1_024 };
@@ -48,10 +42,7 @@ export type FitShards = (shards: Shards, bytesMax: number) => number;
 export class MoveWindow {
   readonly #fitShards: FitShards | undefined;
   readonly #limits: SizeLimits;
-  /**
-   * The allowed total size of all moves in flight: in bytes, or in shards if their sizes are
-   * unknown.
-   */
+  /** The allowed size of all moves in flight: in bytes, or in shards if sizes are unknown. */
   #window: number;
   /**
    * The lowest latencies observed so far for a local commit and for a response from the
@@ -89,10 +80,7 @@ export class MoveWindow {
     this.#minResponseMs = Math.min(this.#minResponseMs, ms);
   }
 
-  /**
-   * Adapts the window after a move. `decisionMs` is how long the destination took to decide, and
-   * `commitMs` is how long a commit in the source's log took.
-   */
+  /** Adapts the window to the time of the destination's decision and of a source's commit. */
   recordMove(decisionMs: number, commitMs: number): void {
     this.recordResponse(decisionMs);
     this.#minCommitMs = Math.min(this.#minCommitMs, commitMs);

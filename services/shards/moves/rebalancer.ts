@@ -31,9 +31,7 @@ export interface RebalancerOptions<C> {
   readonly destinations: Pick<Destinations, 'reserve' | 'unblock'>;
   /** Returns this group's shards and its newest plan. */
   readonly status: () => ShardStatus;
-  /**
-   * Returns true once the other groups have been sent the current plan, so that moves may start.
-   */
+  /** Whether the other groups have been sent the current plan, so that moves may start. */
   readonly mayBegin: () => boolean;
 }
 
@@ -67,9 +65,7 @@ export class Rebalancer<C> {
     if (this.#streams.size === 0) this.#windows.clear();
   }
 
-  /**
-   * Starts as many parallel streams of moves to a destination as its flow-control window allows.
-   */
+  /** Starts as many streams of moves to a destination as its flow-control window allows. */
   #startStreams(destination: string): void {
     const { machine } = this.#options;
     const moveWindow = this.#windows.get(destination) ?? new MoveWindow(machine.fit?.bind(machine));
@@ -91,10 +87,7 @@ export class Rebalancer<C> {
     }
   }
 
-  /**
-   * Tells the streams whether the destination accepted the shards. Called before the entry that
-   * ends the move is committed.
-   */
+  /** Reports the destination's decision, before the entry that ends the move commits. */
   onDecided(shards: Shards, isTaken: boolean, sentBytes: number): void {
     if (this.#options.machine.bytesOf === undefined) this.#rateLimit.record(sentBytes);
     for (const stream of this.#streams.values()) stream.onDecided(shards, isTaken);
@@ -116,9 +109,7 @@ export class Rebalancer<C> {
     this.#streams.clear();
   }
 
-  /**
-   * Returns this group's shards that the plan assigns to other groups and that are not moving yet.
-   */
+  /** Returns the shards that the plan assigns to other groups and that are not moving yet. */
   #shardsToMove(): readonly ShardRange[] {
     const { group, status, mayBegin } = this.#options;
     const { owned, open, plan } = status();
@@ -138,10 +129,7 @@ interface MoveStreamOptions<C> extends RebalancerOptions<C> {
   readonly destination: string;
   readonly moveWindow: MoveWindow;
   readonly rateLimit: MoveRateLimit;
-  /**
-   * Returns the next shards to move to the destination. Returns undefined if there are none, or if
-   * no move may start now.
-   */
+  /** Returns the next shards to move, or undefined if none may move now. */
   readonly nextShards: () => ShardRange | undefined;
   readonly proposed: Set<Shards>;
   readonly onEnded: () => void;
@@ -195,10 +183,7 @@ class MoveStream<C> {
     this.#finishMove(inFlight, !owned.some((ownedRange) => overlap(ownedRange, inFlight.shards)));
   }
 
-  /**
-   * Receives the destination's decision. The next move can then start while the entry that ends
-   * this move is still being committed.
-   */
+  /** Receives the decision, so the next move can start while this one's end commits. */
   onDecided(shards: Shards, isTaken: boolean): void {
     const inFlight = this.#moveInFlight;
     if (inFlight === undefined || !overlap(inFlight.shards, shards)) return;

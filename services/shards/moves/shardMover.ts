@@ -40,10 +40,7 @@ const retryDelayMs = 100;
 const lockPollMs = 2;
 const lockTimeoutMs = 500;
 
-/**
- * An attempt number is `term * attemptsPerTerm` plus a counter, so the attempts of a later leader
- * always have higher numbers.
- */
+/** Attempts are numbered from `term * attemptsPerTerm`, so a later leader's are higher. */
 const attemptsPerTerm = 2 ** 20;
 
 const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) as Transfer<any>;
@@ -135,9 +132,7 @@ class Transfer<C> {
     );
   }
 
-  /**
-   * Defers `run`, so that nothing is sent while a log entry or a statechart step is in progress.
-   */
+  /** Defers `run`, so that nothing is sent during a log entry or a statechart step. */
   #defer(run: () => void): void {
     this.#options.office.clock.defer(() => this.#isStopped || run());
   }

@@ -56,15 +56,9 @@ export type ShardsEvent =
       readonly seeking: number;
       readonly has: Readonly<Record<string, Pick<ShardStatus, 'owned' | 'open'>>>;
     }
-  /**
-   * Reports that these leaving groups are drained: they own no shards, and no shard is on its way
-   * to them.
-   */
+  /** These leaving groups are drained: they own no shards, and none is migrating to them. */
   | { readonly type: 'emptied'; readonly groups: readonly string[] }
-  /**
-   * Merges in a configuration that the previous planner broadcast before it was lost, and that the
-   * new planner never received.
-   */
+  /** Merges a lost planner's configuration that the new planner never received. */
   | { readonly type: 'learn'; readonly configuration: ShardConfiguration };
 
 /** The maximum number of groups. */

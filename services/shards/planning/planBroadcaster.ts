@@ -110,10 +110,7 @@ export class PlanBroadcaster<C> {
     return names.filter((name) => name !== this.#options.group);
   }
 
-  /**
-   * Returns the groups to send the plan to. Lost groups are included, so that a returning group
-   * learns that it was declared lost.
-   */
+  /** Includes lost groups, so that a returning group learns that it was declared lost. */
   #recipients(): readonly string[] {
     return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];
   }

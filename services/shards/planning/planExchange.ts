@@ -1,7 +1,4 @@
-/**
- * Exchanges shard plans between the leaders of groups. A group that is sent a plan responds with
- * its status and with the newest plan that it knows.
- */
+/** Exchanges plans between leaders. The receiver responds with its status and newest plan. */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardCodec } from '../shardCodec.js';
@@ -10,10 +7,7 @@ import type { ShardStatus } from '../shardStatus.js';
 
 /** Connects a group to the other groups. */
 export interface ShardNeighbours<C> {
-  /**
-   * Executes a command in the named group, at least once, and resolves with its result. Rejects if
-   * the outcome is unknown; the command is then retried.
-   */
+  /** Executes a command in a group, at least once. A rejection (unknown outcome) is retried. */
   execute(group: string, command: C): Promise<unknown>;
 }
 

@@ -17,10 +17,7 @@ export interface ShardsContext {
 export const earlierConfigurationsMax = 100;
 
 function setupFor(count: number) {
-  /**
-   * Computes the next configuration. An invalid event makes this action throw, so the event is
-   * rejected and the state stays unchanged.
-   */
+  /** Computes the next configuration. An invalid event throws, and so changes nothing. */
   const assignNextPlan = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(
     ({ context: { latest, earlier }, event }) => ({
       latest: nextConfiguration(latest, event, count),
@@ -49,10 +46,7 @@ function setupFor(count: number) {
   });
 }
 
-/**
- * Creates the shard controller's statechart. `count` is the number of shards, from 1 to 16,384 (the
- * number of Redis hash slots).
- */
+/** Creates the shard controller's statechart, for 1 to 16,384 shards (Redis's hash slots). */
 export function shards(count = 16_384) {
   if (!(Number.isSafeInteger(count) && count >= 1 && count <= 16_384)) {
     throw new RangeError(`count: ${count} is not an integer from 1 to 16384`);
@@ -83,10 +77,7 @@ export function shards(count = 16_384) {
           { guard: not('hasGroups'), target: 'empty' },
         ],
       },
-      /**
-       * The plan is recovering from lost groups. No shard moves until the surviving groups have
-       * reported which shards they own.
-       */
+      /** Recovering from lost groups: nothing moves until the survivors report their shards. */
       seeking: { on: { found: { target: 'divided', actions: 'found' } } },
     },
   });

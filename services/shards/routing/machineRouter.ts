@@ -374,10 +374,7 @@ function redirectOf(outcome: CallOutcome): ShardObjection | undefined {
   return 'error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined;
 }
 
-/**
- * Estimates a command's size. A command that cannot be encoded or checked would fail its whole
- * batch, so its size is infinite.
- */
+/** Estimates a command's size: infinite if it is invalid and would fail its whole batch. */
 function batchedSizeOf<C>(command: C, machine: Pick<Shardable<C, unknown>, 'refuses'>): number {
   try {
     machine.refuses?.(command);

@@ -20,10 +20,7 @@ export interface LocalGroup {
   readonly name: string;
   /** The id of the group's server in this process. */
   readonly serverId: ServerId;
-  /**
-   * Returns the group's shard status as of the last entry that this server has applied. The same
-   * object is returned until the status changes.
-   */
+  /** Returns the locally applied shard status: the same object until the status changes. */
   shardStatus(): ShardStatus;
   /** The group's leader, as far as this server knows. */
   leaderId(): ServerId | undefined;
@@ -36,10 +33,7 @@ export interface RoutingTableOptions {
   readonly shardCount?: number;
   /** Returns the group to try for a shard whose owner is unknown. */
   readonly defaultGroup: () => string;
-  /**
-   * Called when a redirect shows the table to be stale. `to` is empty if the group does not know
-   * the shard's owner.
-   */
+  /** Called when a redirect shows the table to be stale. An empty `to` means unknown. */
   readonly onMoved?: (shard: number, to: string) => void;
 }
 
@@ -52,10 +46,7 @@ export class RoutingTable {
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
   #hasMoves = false;
-  /**
-   * The cached owner of each shard. An entry is valid only if it was written in the current
-   * generation of the cache.
-   */
+  /** Each shard's cached owner, valid only if written in the cache's current generation. */
   readonly #owners: string[];
   readonly #generations: Uint32Array;
   #generation = 1;

@@ -110,10 +110,7 @@ export class ShardRouter<M, O> {
     });
   }
 
-  /**
-   * Runs a command after the earlier commands on its shards. `shards` must be non-empty and free of
-   * duplicates.
-   */
+  /** Runs a command after the earlier ones on its `shards`, which are distinct and not empty. */
   execute(command: M, shards: readonly number[], done: (outcome: O) => void): void {
     this.#sequencer.submit(command, shards, done);
   }
@@ -144,9 +141,7 @@ export class ShardRouter<M, O> {
     send(group, request, (outcome) => this.#onOutcome(routed, group, outcome));
   }
 
-  /**
-   * Sends the request to the destination of a migration that just began. Returns whether it did.
-   */
+  /** Tries the destination of a migration that just began. Returns whether it did. */
   #tryDestination(routed: RoutedRequest<M, O>): boolean {
     const destination = this.#destinationOf(routed.request);
     if (destination === undefined) return false;

@@ -14,17 +14,11 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { pushAll } from '../../../machines/arrays.js';
 import type { ShardRequest } from './shardRequest.js';
 
-/**
- * Maximum size of a batch, in bytes. The size is limited because a server applies a whole batch
- * without interruption.
- */
+/** Limits a batch, because a server applies it without interruption. */
 const batchBytesMax = 256 * 1024;
 /** Maximum number of commands in a batch. */
 const batchLengthMax = 1000;
-/**
- * Maximum size, in bytes, of a command that shares a batch with commands on other shards. Copying a
- * longer command into a batch costs more than batching saves.
- */
+/** A longer command does not share a batch with other shards: copying it would cost more. */
 const shortCommandBytesMax = 4 * 1024;
 
 /** Describes how several commands become one. Only commands on a single shard are batched. */
@@ -67,10 +61,7 @@ interface QueuedCommand<M, O> {
   isCompleted: boolean;
 }
 
-/**
- * The commands that will form one log entry. They are taken from the front of one or more per-shard
- * queues, and are grouped by shard.
- */
+/** The commands of one log entry, from the heads of per-shard queues, grouped by shard. */
 interface Batch<M, O> {
   readonly commands: QueuedCommand<M, O>[];
   readonly shards: number[];
@@ -122,10 +113,7 @@ export class ShardSequencer<M, O> {
     this.#options.flush?.();
   };
 
-  /**
-   * Sends commands that are first in all of their shards' queues. Commands queued behind them may
-   * join the same batch.
-   */
+  /** Sends commands that head all their queues. Those behind them may join the batch. */
   #sendHeads(heads: readonly QueuedCommand<M, O>[]): void {
     this.#isSending = true;
     const batches = new Map<string | undefined, Batch<M, O>>();
@@ -208,10 +196,7 @@ export class ShardSequencer<M, O> {
     this.#options.route({ kind: 'execute', message, shards, done, onRedirect });
   }
 
-  /**
-   * Dequeues the completed commands of a log entry, and sends the next ones. Any commands that the
-   * completion callbacks submitted are already at the back of the queues.
-   */
+  /** Dequeues an entry's commands and sends the next. Callbacks' commands are queued by now. */
   #advance(shards: readonly number[]): void {
     const nextHeads: QueuedCommand<M, O>[] = [];
     for (const shard of shards) {

@@ -46,7 +46,9 @@ export class Page {
     this.viewport.scrollTo(event.at);
     this.lanes.setAttribute('aria-valuenow', String(this.cursor + 1));
     const serverId = this.model.run.lanes[event.lane]?.id ?? '';
-    const label = [formatTime(event.at), serverId, event.title, event.summary ?? ''].filter(Boolean);
+    const label = [formatTime(event.at), serverId, event.title, event.summary ?? ''].filter(
+      Boolean,
+    );
     this.lanes.setAttribute('aria-valuetext', label.join(', '));
     showPanel(this.model, this.cursor, (other) => this.goTo(other));
     this.draw();
