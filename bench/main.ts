@@ -4,7 +4,7 @@
  */
 import { run as appendEntries } from './appendEntries.js';
 import { run as cluster } from './cluster/cluster.js';
-import { run as ladder } from './ladder.js';
+import { run as ladder } from './concurrencyLevels.js';
 import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
@@ -12,8 +12,8 @@ import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
 import { run as instances } from './size/instances.js';
 import { run as kvSize } from './size/kvSize.js';
+import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';
-import { run as stackSize } from './size/stackSize.js';
 import { run as transactions } from './transactions/transactions.js';
 
 /** Prints its tables and returns whether every target was met. Throws if it cannot measure. */

@@ -6,7 +6,7 @@
  *
  * Parts:
  * - This file reads a chart from a machine. `names.ts` formats events, guards and actions.
- * - `partOf.ts`, `subtree.ts` and the `with...` files transform a chart: they cut it down, or mark
+ * - `topLevelState.ts`, `subtree.ts` and the `with...` files cut a chart down, or mark
  *   active states, transition counts and instance counts.
  * - `formats/` writes Mermaid, DOT, PlantUML, SCXML and JSON. `descriptions.ts` has the text that
  *   the formats share.

@@ -11,7 +11,7 @@ import { chartOf } from '../diagram/chart.js';
 import { besideSource } from '../diagram/drawing/chartWithSource.js';
 import { layeredLayout } from '../diagram/drawing/layeredLayout.js';
 import { svgOf } from '../diagram/drawing/svg.js';
-import { partOf } from '../diagram/partOf.js';
+import { partOf } from '../diagram/topLevelState.js';
 import { roleMachine } from '../machines/server.js';
 
 /** The path of the picture, relative to the project folder. */

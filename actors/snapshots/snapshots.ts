@@ -9,7 +9,7 @@
  * Parts:
  * - `snapshotFormat.ts`, `snapshotDecoder.ts`: the checksummed stream of base, configuration,
  *   client sessions and state. The same bytes are stored on disk and sent over the wire.
- * - `snapshotTaker.ts`: writes a frozen view of the state while entries continue to be applied.
+ * - `localSnapshot.ts`: writes a frozen view of the state while entries continue to be applied.
  * - `snapshotTransfer.ts`: reads chunks on the leader, writes them on the follower; both verify.
  * - `restoreSnapshot.ts`: loads a stored snapshot into the state machine.
  *
@@ -49,9 +49,9 @@ import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/recoveryAdvice.js';
 import type { Clock } from '../time/clock.js';
 import type { TurnLimits } from '../turnLimits.js';
+import { LocalSnapshots } from './localSnapshot.js';
 import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
-import { SnapshotTaker } from './snapshotTaker.js';
 import { SnapshotReceiver, SnapshotSender } from './snapshotTransfer.js';
 
 export interface SnapshotsOptions {
@@ -77,7 +77,7 @@ const retryMs = 1_000;
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  readonly #snapshotTaker: SnapshotTaker;
+  readonly #localSnapshots: LocalSnapshots;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   /** Size of the newest snapshot, in bytes. */
@@ -99,7 +99,7 @@ export class Snapshots {
   constructor(options: SnapshotsOptions) {
     const { store, clock, settings, send, emit } = options;
     this.#options = options;
-    this.#snapshotTaker = new SnapshotTaker({
+    this.#localSnapshots = new LocalSnapshots({
       store,
       clock,
       taken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
@@ -124,7 +124,7 @@ export class Snapshots {
 
   /** Whether a snapshot is being taken or restored. */
   get isBusy(): boolean {
-    return this.#snapshotTaker.isInProgress || this.isRestoring;
+    return this.#localSnapshots.isInProgress || this.isRestoring;
   }
 
   // ---- taking
@@ -133,7 +133,7 @@ export class Snapshots {
   take(): void {
     const { applier } = this.#options;
     this.#appliedAtStart = applier.appliedSinceSnapshot;
-    this.#snapshotTaker.take(applier.freeze());
+    this.#localSnapshots.take(applier.freeze());
   }
 
   /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
@@ -313,7 +313,7 @@ export class Snapshots {
   stop(): void {
     this.#isStopped = true;
     this.#cancelReplacement?.();
-    this.#snapshotTaker.stop();
+    this.#localSnapshots.stop();
     this.#sender.stop();
     this.#receiver.stop();
   }

@@ -1,6 +1,6 @@
 /** The project's built-in statecharts, by their names on the command line. */
 import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
-import { partOf } from '../../diagram/partOf.js';
+import { partOf } from '../../diagram/topLevelState.js';
 import { changeMachine } from '../../machines/change.js';
 import { clientMachine } from '../../machines/client/client.js';
 import { installationMachine } from '../../machines/installation.js';

@@ -12,8 +12,8 @@ import { mermaidSizeProblem, toMermaid } from '../../diagram/formats/toMermaid.j
 import { toPlantUml } from '../../diagram/formats/toPlantUml.js';
 import { toScxml } from '../../diagram/formats/toScxml.js';
 import { toHtml } from '../../diagram/page/toHtml.js';
-import { partOf } from '../../diagram/partOf.js';
 import { subtreeOf, withDepth } from '../../diagram/subtree.js';
+import { partOf } from '../../diagram/topLevelState.js';
 import { withActive } from '../../diagram/withActive.js';
 import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCoverage.js';
 import { type InstancesByState, withInstances } from '../../diagram/withInstances.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
-import { requiredOfGroups } from '../laws/shards/requiredOfGroups.js';
+import { requiredOfGroups } from '../laws/shards/requiredSituations.js';
 import { drawn } from '../search/campaign.js';
 import { triesAll } from '../support/sampling.js';
 import { kvSchedules } from './kvSchedules.js';

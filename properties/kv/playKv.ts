@@ -23,7 +23,7 @@ import {
   clusterSituations,
   largeEntrySituations,
   snapshotSituations,
-} from '../shards/groupSightings.js';
+} from '../shards/groupSituations.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
 import type { KvSchedule, Pipeline } from './kvSchedules.js';
 import { KvWorkload, slotView } from './kvWorkload.js';

@@ -3,7 +3,7 @@
  * no run exercises an invariant, the absence of violations proves nothing. The strings are the keys
  * of the invariants' `sometimes` counters.
  */
-import { requiredOfGroups } from './shards/requiredOfGroups.js';
+import { requiredOfGroups } from './shards/requiredSituations.js';
 
 /** Situations that must occur at least once in any series of a few hundred simulated runs. */
 export const required: readonly string[] = [

@@ -57,7 +57,7 @@ export const snapshotMutants: readonly Mutant[] = [
     pinned: mutantSchedules.B56!,
     text: [
       {
-        file: 'actors/snapshots/snapshotTaker.ts',
+        file: 'actors/snapshots/localSnapshot.ts',
         find: 'if (frame.done === true) {',
         replace: 'if (frame.done === true) { taken({ base, configuration }, bytesWritten);',
       },

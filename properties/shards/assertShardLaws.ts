@@ -21,7 +21,7 @@ import { movesFinish, oneOwner, planComesTrue, statusView } from '../laws/shards
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
-import { clusterSituations, snapshotSituations } from './groupSightings.js';
+import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
 import { MachineWorkload, operator } from './machineWorkload.js';
 import { perGroupLaws } from './runShardSchedule.js';

@@ -25,7 +25,7 @@ import { type Linearization, linearizationOf } from '../../sim/page/linearizatio
 import type { Operation } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
 import { NewestStates, statusView } from '../laws/shards/moveLaws.js';
-import { withTiedParts } from './lostParts.js';
+import { withTiedParts } from './lostData.js';
 import type { MachineRequest } from './machineModel.js';
 import { planCommand } from './runShardSchedule.js';
 

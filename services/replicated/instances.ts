@@ -37,7 +37,7 @@ import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
-import { Courier, type RouteCommand } from './messages/courier.js';
+import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import { limits } from './sandbox/limits.js';
 import {
   adoptNewestRules,
@@ -79,7 +79,7 @@ export interface InstancesOptions extends InstanceStepsOptions {
 interface LeaderTasks {
   readonly leaderContext: Office<SystemCommand>;
   readonly runner: ActivityRunner;
-  readonly courier: Courier;
+  readonly outboxSender: OutboxSender;
   readonly checks: StateChecks;
 }
 
@@ -145,7 +145,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   #finishEntry(): void {
     this.#steps.messages.finishEntry();
     this.#leaderTasks?.runner.reconcile();
-    this.#leaderTasks?.courier.reconcile();
+    this.#leaderTasks?.outboxSender.reconcile();
   }
 
   query(query: InstanceQuery & { readonly watch: true }): InstanceChanges;
@@ -227,15 +227,15 @@ export class Instances implements InstancesStateMachine, Watchable {
       logicOf: (name, source) => this.#steps.release().machines.get(name)?.activityLogic(source),
       getLogTimeMs: () => this.#steps.logTimeMs,
     });
-    const courier = new Courier(leaderContext, getStore, this.#route);
+    const outboxSender = new OutboxSender(leaderContext, getStore, this.#route);
     const checks = new StateChecks(leaderContext, this.#digests, compareEveryMs);
-    this.#leaderTasks = { leaderContext, runner, courier, checks };
+    this.#leaderTasks = { leaderContext, runner, outboxSender, checks };
     const cancel = adoptNewestRules(leaderContext, getStore);
     return () => {
       cancel();
       this.#leaderTasks = undefined;
       runner.stop();
-      courier.stop();
+      outboxSender.stop();
       checks.stop();
     };
   }
@@ -263,7 +263,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     this.#steps.store.setServed(serves);
     this.#steps.upgrader.rescan();
     this.#leaderTasks?.runner.reconcile();
-    this.#leaderTasks?.courier.reconcile();
+    this.#leaderTasks?.outboxSender.reconcile();
   }
 
   whenRouting(route: RouteCommand): void {

@@ -3,7 +3,7 @@
  *
  * A message is stored by the same log entry as the step that sent it. If the receiver is in the
  * same group, that entry usually delivers it as well. Otherwise it waits in the outbox, and the
- * leader (`courier.ts`) sends it to the receiver's group until that group has confirmed it.
+ * leader (`outboxSender.ts`) sends it to the receiver's group until that group has confirmed it.
  *
  * The messages from one shard to another form a channel. Their numbers rise, and every delivery
  * starts with the channel's oldest unconfirmed message. The receiving shard remembers the highest

@@ -9,7 +9,7 @@ export type RouteCommand = (command: SystemCommand) => Promise<unknown>;
 
 const retryDelayMs = 100;
 
-export class Courier {
+export class OutboxSender {
   readonly #leaderContext: Office<SystemCommand>;
   readonly #getStore: () => InstanceStore;
   readonly #route: RouteCommand | undefined;

@@ -3,7 +3,7 @@ import { createMachine } from 'xstate';
 import { type Role, roleMachine, server } from '../machines/server.js';
 import { type Chart, chartOf } from './chart.js';
 import { edgesOf } from './drawing/edges.js';
-import { partOf } from './partOf.js';
+import { partOf } from './topLevelState.js';
 
 const roles: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
 

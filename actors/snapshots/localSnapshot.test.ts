@@ -5,19 +5,19 @@ import type { Snapshot } from '../../machines/context.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { type FailingCall, WatchedStore } from '../../properties/support/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
+import { LocalSnapshots } from './localSnapshot.js';
 import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
-import { SnapshotTaker } from './snapshotTaker.js';
 
 const sliceBytes = 64 * 1024;
 
-/** Creates a taker, and a state generator that counts the slices pulled from it. */
+/** Creates a localSnapshots, and a state generator that counts the slices pulled from it. */
 function startTaking({ isSynchronous = false } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
   const taken: [Snapshot, number][] = [];
   const failures: string[] = [];
-  const taker = new SnapshotTaker({
+  const localSnapshots = new LocalSnapshots({
     store,
     clock,
     taken: (snapshot, bytes) => taken.push([snapshot, bytes]),
@@ -37,29 +37,29 @@ function startTaking({ isSynchronous = false } = {}) {
   });
   const bytesOf = (index: number) =>
     store.readSnapshot({ index, term: 2, stampMs: 3 }, () => clock.settle());
-  return { clock, store, taker, taken, failures, pulled, contentOf, bytesOf };
+  return { clock, store, localSnapshots, taken, failures, pulled, contentOf, bytesOf };
 }
 
 describe('taking a snapshot', () => {
   it('commits the frozen state and reports its size once', () => {
-    const { clock, store, taker, taken, contentOf, bytesOf } = startTaking();
-    taker.take(contentOf(7, 3, 1_000));
-    expect(taker.isInProgress).toBe(true);
+    const { clock, store, localSnapshots, taken, contentOf, bytesOf } = startTaking();
+    localSnapshots.take(contentOf(7, 3, 1_000));
+    expect(localSnapshots.isInProgress).toBe(true);
     clock.settle();
     const frames = [...encodeSnapshot(contentOf(7, 3, 1_000))];
     const expected = Uint8Array.from(frames.flatMap((frame) => [...frame]));
     expect(bytesOf(7)).toEqual(expected);
     const base = { index: 7, term: 2, stampMs: 3 };
     expect(taken).toEqual([[{ base, configuration: noConfiguration }, expected.length]]);
-    expect([taker.isInProgress, store.openSnapshots]).toEqual([false, 0]);
+    expect([localSnapshots.isInProgress, store.openSnapshots]).toEqual([false, 0]);
   });
 
   it('pulls at most one slice of the state per tick, however fast the disk is', () => {
     for (const isSynchronous of [false, true]) {
-      const { clock, taker, taken, pulled, contentOf } = startTaking({
+      const { clock, localSnapshots, taken, pulled, contentOf } = startTaking({
         isSynchronous,
       });
-      taker.take(contentOf(7, 20));
+      localSnapshots.take(contentOf(7, 20));
       let turns = 0;
       for (; taken.length === 0 && turns < 1_000; turns++) {
         const before = pulled.slices;
@@ -73,25 +73,25 @@ describe('taking a snapshot', () => {
 
   const failing: readonly FailingCall[] = ['createSnapshot', 'write', 'commit'];
   it.each(failing)('keeps the previous snapshot if %s fails, and can be retried', (call) => {
-    const { clock, store, taker, taken, failures, contentOf, bytesOf } = startTaking();
-    taker.take(contentOf(7, 1, 1_000));
+    const { clock, store, localSnapshots, taken, failures, contentOf, bytesOf } = startTaking();
+    localSnapshots.take(contentOf(7, 1, 1_000));
     clock.settle();
     const before = bytesOf(7);
     store.failing.add(call);
-    taker.take(contentOf(7, 2, 1_000));
+    localSnapshots.take(contentOf(7, 2, 1_000));
     clock.settle();
     expect(failures).toEqual([`${call} failed`]);
-    expect([taker.isInProgress, taken.length, store.openSnapshots]).toEqual([false, 1, 0]);
+    expect([localSnapshots.isInProgress, taken.length, store.openSnapshots]).toEqual([false, 1, 0]);
     expect(bytesOf(7)).toEqual(before);
     store.failing.clear();
-    taker.take(contentOf(8, 1, 1_000));
+    localSnapshots.take(contentOf(8, 1, 1_000));
     clock.settle();
     expect(taken.map(([{ base }]) => base.index)).toEqual([7, 8]);
   });
 
   it('discards the partial snapshot if a later write fails', () => {
-    const { clock, store, taker, taken, failures, contentOf, bytesOf } = startTaking();
-    taker.take(contentOf(7, 9));
+    const { clock, store, localSnapshots, taken, failures, contentOf, bytesOf } = startTaking();
+    localSnapshots.take(contentOf(7, 9));
     while (store.chunkCount < 4) clock.turn();
     store.failing.add('write');
     clock.settle();
@@ -101,25 +101,25 @@ describe('taking a snapshot', () => {
   });
 
   it('fails and is abandoned if the state machine throws', () => {
-    const { clock, store, taker, failures, contentOf, bytesOf } = startTaking();
+    const { clock, store, localSnapshots, failures, contentOf, bytesOf } = startTaking();
     const state = (function* () {
       yield new Uint8Array(sliceBytes);
       throw new Error('the view is broken');
     })();
-    taker.take({ ...contentOf(7, 0), state });
+    localSnapshots.take({ ...contentOf(7, 0), state });
     clock.settle();
     expect(failures).toEqual(['the view is broken']);
-    expect([taker.isInProgress, store.openSnapshots]).toEqual([false, 0]);
+    expect([localSnapshots.isInProgress, store.openSnapshots]).toEqual([false, 0]);
     expect(bytesOf(7)).toBeUndefined();
   });
 
   it('can be stopped at any tick, without further writes, open files or notifications', () => {
     for (let turns = 0; turns < 14; turns++) {
-      const { clock, store, taker, taken, failures, contentOf } = startTaking();
-      taker.take(contentOf(7, 3));
+      const { clock, store, localSnapshots, taken, failures, contentOf } = startTaking();
+      localSnapshots.take(contentOf(7, 3));
       for (let turn = 0; turn < turns; turn++) clock.turn();
       const before = [taken.length, store.chunkCount, 0, 0];
-      taker.stop();
+      localSnapshots.stop();
       clock.settle();
       expect([taken.length, store.chunkCount, failures.length, store.openSnapshots]).toEqual(
         before,

@@ -4,7 +4,7 @@ import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';
 import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
 
-export interface SnapshotTakerOptions {
+export interface LocalSnapshotsOptions {
   readonly store: LogStore;
   readonly clock: Clock;
   /** Called once the snapshot is durable. `bytes` is its size. */
@@ -13,13 +13,13 @@ export interface SnapshotTakerOptions {
   readonly failed: (error: Error) => void;
 }
 
-export class SnapshotTaker {
-  readonly #options: SnapshotTakerOptions;
+export class LocalSnapshots {
+  readonly #options: LocalSnapshotsOptions;
   #writer: SnapshotWriter | undefined;
   #isInProgress = false;
   #isStopped = false;
 
-  constructor(options: SnapshotTakerOptions) {
+  constructor(options: LocalSnapshotsOptions) {
     this.#options = options;
   }
 
