@@ -2,8 +2,9 @@
  * Request routing: the `CommandPort` of a process in a sharded cluster. Each command runs in the
  * Raft group that owns its slots, whether or not this process hosts a server of that group.
  *
- * - The shard router (`services/shards/routing/shardRouter.ts`) finds the owner, follows redirects, keeps
- *   the order within each slot and batches commands. `slotRouter.ts` sets it up for the store.
+ * - The shard router (`services/shards/routing/shardRouter.ts`) finds the owner, follows redirects,
+ *   keeps the order within each slot and batches commands. `slotRouter.ts` sets it up for the
+ *   store.
  * - For keys of several groups, `splitCommand.ts` splits the command. Writes then use two-phase
  *   commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
  *   (`crossGroupReads.ts`).

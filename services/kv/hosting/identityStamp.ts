@@ -1,7 +1,8 @@
 /**
  * Identity stamps. A request to a remote group is prefixed with checksums of the id and the epoch
- * that the sender's plan has for that group (`../../shards/identity/groupIdentity.ts`). The group's state
- * machine checks the stamp in log order, so a request that reaches the wrong group has no effect.
+ * that the sender's plan has for that group (`../../shards/identity/groupIdentity.ts`). The group's
+ * state machine checks the stamp in log order, so a request that reaches the wrong group has no
+ * effect.
  *
  * Layout: opcode, CRC-32 of the id, CRC-32 of the epoch (both big-endian), then the request.
  */
