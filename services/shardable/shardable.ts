@@ -84,8 +84,9 @@ export interface Shardable<C, R, Q = never, A = never>
    * Tells the machine which shards its group serves, which are those that it owns and that are not
    * migrating. Called at construction, and after every control command and restore. A machine with
    * timers must leave the other shards unchanged, because their data may already have been sent.
+   * While `servesAll` returns true, a command may also access shards that `shardsOf` omits.
    */
-  whenServing?(serves: (shard: number) => boolean): void;
+  whenServing?(serves: (shard: number) => boolean, servesAll?: () => boolean): void;
   /**
    * Gives the machine a way to reach other groups. Called before each `lead`. `route` executes a
    * command at least once in the group that owns its shards, and rejects if the outcome is unknown
