@@ -113,7 +113,8 @@ describe('imports', () => {
   /** Packages that the tests of any folder may import. */
   const forTests = ['@xstate/test', 'vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
   const caches = ['keyv', '@keyv/redis', 'cache-manager', 'connect-redis'];
-  const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core', 'fastify'];
+  const webServers = ['fastify', 'hono', '@hono/node-server'];
+  const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core', ...webServers];
   const testFolders = [...parts, 'cli', 'tools'];
 
   function importsOf({ path, text }: File): string[] {
