@@ -5,12 +5,13 @@
 import { run as appendEntries } from './appendEntries.js';
 import { run as cluster } from './cluster/cluster.js';
 import { run as ladder } from './concurrencyLevels.js';
+import { run as instances } from './instances/instances.js';
 import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
-import { run as instances } from './size/instances.js';
+import { run as instancesSize } from './size/instancesSize.js';
 import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';
@@ -25,6 +26,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   linearizability,
   kvSize,
   instances,
+  instancesSize,
   mapReduce,
   mapReduceMemory,
   restart,

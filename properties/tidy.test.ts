@@ -105,7 +105,7 @@ describe('imports', () => {
     examples: ['raftchart', 'xstate', '@xstate/test', 'rxjs', 'fast-check', 'fastify', 'vite'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
-    bench: [...parts, 'cli', 'ioredis', 'xstate'],
+    bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate'],
     cli: [...parts, 'diagram', 'commander'],
     tools: [...parts, 'cli', 'diagram', 'commander', '@microsoft/api-extractor', 'rolldown'],
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],
@@ -114,7 +114,10 @@ describe('imports', () => {
   const forTests = ['@xstate/test', 'vitest', 'fast-check', '@fast-check/vitest', 'xstate', 'rxjs'];
   const caches = ['keyv', '@keyv/redis', 'cache-manager', 'connect-redis'];
   const webServers = ['fastify', 'hono', '@hono/node-server'];
-  const clients = ['redis', 'ioredis', ...caches, 'vite', 'playwright-core', ...webServers];
+  const sockets = ['socket.io', 'socket.io-client', '@socket.io/redis-adapter'];
+  const redisApps = ['bullmq', 'redlock', 'rate-limiter-flexible', ...sockets, ...caches];
+  const testTools = ['vite', 'playwright-core', 'axe-core', 'yaml'];
+  const clients = ['redis', 'ioredis', ...redisApps, ...testTools, ...webServers];
   const testFolders = [...parts, 'cli', 'tools'];
 
   function importsOf({ path, text }: File): string[] {
