@@ -59,19 +59,25 @@ export const snapshotFormat = {
 
 export const sectionCodes = { head: 1, configuration: 2, sessions: 3, state: 4, end: 5 } as const;
 
-const { magic, version, prologueBytes, frameHeaderBytes, bodyBytesMax } = snapshotFormat;
+const { prologueBytes, frameHeaderBytes, bodyBytesMax } = snapshotFormat;
 
 /** Encodes a snapshot lazily, in frames of at most 64 KiB of state, each in its own buffer. */
 export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array> {
   const frames = new FrameWriter();
-  yield frames.prologue();
-  yield* frames.section(sectionCodes.head, [encodeHead(content)]);
-  yield* frames.section(sectionCodes.configuration, [encodeConfiguration(content.configuration)]);
-  yield* frames.section(sectionCodes.sessions, encodeSessions(content.sessions));
+  yield* encodeSnapshotHead(frames, content);
   yield* frames.section(sectionCodes.state, content.state);
-  const endBody = new ByteWriter(8);
-  endBody.u53(frames.bytesWritten);
-  yield* frames.section(sectionCodes.end, [endBody.finish()]);
+  yield* frames.end(sectionCodes.end);
+}
+
+/** Yields the start of a snapshot, up to its state. */
+export function* encodeSnapshotHead(
+  frames: FrameWriter,
+  head: SnapshotHead,
+): Generator<Uint8Array> {
+  yield frames.prologue(snapshotFormat);
+  yield* frames.section(sectionCodes.head, [encodeHead(head)]);
+  yield* frames.section(sectionCodes.configuration, [encodeConfiguration(head.configuration)]);
+  yield* frames.section(sectionCodes.sessions, encodeSessions(head.sessions));
 }
 
 function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
@@ -84,14 +90,14 @@ function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
   return writer.finish();
 }
 
-/** Splits sections into checksummed frames. */
-class FrameWriter {
+/** Splits sections into checksummed frames. Backups use the same frames. */
+export class FrameWriter {
   readonly #frame = new Uint8Array(frameHeaderBytes + bodyBytesMax);
   #crc = 0;
   /** Total size of the output so far, in bytes. */
   bytesWritten = 0;
 
-  prologue(): Uint8Array {
+  prologue({ magic, version }: { magic: readonly number[]; version: number }): Uint8Array {
     const prologue = new Uint8Array(prologueBytes);
     prologue.set(magic);
     storeU32(prologue, magic.length, version);
@@ -116,6 +122,13 @@ class FrameWriter {
       }
     }
     if (end > frameHeaderBytes) yield this.#sealFrame(code, end);
+  }
+
+  /** Yields the last frame, which holds the number of bytes before it. */
+  *end(code: number): Generator<Uint8Array> {
+    const body = new ByteWriter(8);
+    body.u53(this.bytesWritten);
+    yield* this.section(code, [body.finish()]);
   }
 
   #sealFrame(code: number, end: number): Uint8Array {
