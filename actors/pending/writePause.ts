@@ -1,0 +1,55 @@
+/**
+ * Lets a leader keep its log unchanged for a moment, so that a backup can capture several groups at
+ * one instant. Requests wait in order meanwhile. A pause is not replicated, and no guarantee
+ * depends on it: the backup checks afterwards that the log did not grow.
+ */
+import type { Cancel, Clock } from '../time/clock.js';
+
+/** The longest pause, in ms. It is well below the timeout of a request. */
+export const pauseMsMax = 2_000;
+
+export class WritePause {
+  readonly #clock: Clock;
+  /** The backups that have paused the log. */
+  readonly #holders = new Set<string>();
+  readonly #waiting: (() => void)[] = [];
+  #cancelTimeout: Cancel | undefined;
+  #isDraining = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Whether a request must be passed to `hold` instead of running now. */
+  get isHolding(): boolean {
+    return this.#holders.size > 0 || this.#isDraining;
+  }
+
+  /** Calls `run` once the pause has ended, after the callbacks that were held before it. */
+  hold(run: () => void): void {
+    this.#waiting.push(run);
+  }
+
+  /** Starts a pause of at most `ms`, or joins the current one without prolonging it. */
+  begin(id: string, ms: number): void {
+    this.#holders.add(id);
+    this.#cancelTimeout ??= this.#clock.schedule(Math.min(ms, pauseMsMax), () => this.endAll());
+  }
+
+  end(id: string): void {
+    if (this.#holders.delete(id) && this.#holders.size === 0) this.endAll();
+  }
+
+  endAll(): void {
+    this.#holders.clear();
+    this.#cancelTimeout?.();
+    this.#cancelTimeout = undefined;
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    try {
+      while (this.#waiting.length > 0) for (const run of this.#waiting.splice(0)) run();
+    } finally {
+      this.#isDraining = false;
+    }
+  }
+}
