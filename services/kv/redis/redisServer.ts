@@ -27,6 +27,7 @@
  * scripting or eviction. CONFIG SET stores values but has no effect.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import type { RedisStatistics } from '../../monitoring/observation.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
@@ -61,6 +62,7 @@ export class RedisServer {
   readonly #requestedPort: number;
   readonly #sockets: SocketSet;
   readonly #listener: ClientListener;
+  readonly #frontEnd: FrontEnd;
 
   constructor(platform: RedisPlatform, options: RedisServerOptions) {
     this.#host = options.host ?? '127.0.0.1';
@@ -70,6 +72,7 @@ export class RedisServer {
     const frontEnd = createFrontEnd(platform, options, sockets.clients, () => this.tcpPort);
     options.port.whenUnexpected?.((error) => report(describeUnexpected(error)));
     this.#sockets = sockets;
+    this.#frontEnd = frontEnd;
     this.#listener = platform.createListener({
       onSocket(socket) {
         try {
@@ -88,6 +91,11 @@ export class RedisServer {
   /** The bound TCP port; 0 before listening. */
   get tcpPort(): number {
     return this.#listener.tcpPort();
+  }
+
+  statistics(): RedisStatistics {
+    const { totals, clients, limits } = this.#frontEnd;
+    return { ...totals, clients: clients.size, clientsMax: limits.clientsMax };
   }
 
   /**
@@ -147,7 +155,7 @@ function createFrontEnd(
     startedMs: options.port.wallMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),
-    totals: { connections: 0, commands: 0 },
+    totals: { connections: 0, commands: 0, rejectedConnections: 0, failedLogins: 0 },
   };
 }
 
@@ -186,6 +194,7 @@ class SocketSet {
     if (!this.#hasReportedFull)
       this.#report(`the limit of ${clientsMax} clients is reached; others are refused`);
     this.#hasReportedFull = true;
+    frontEnd.totals.rejectedConnections++;
     this.#reject(socket);
   }
 

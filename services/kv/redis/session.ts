@@ -107,5 +107,13 @@ export interface FrontEnd {
   /** Returns a random number in [0, 1). */
   random(): number;
   /** Counters since the start or the last CONFIG RESETSTAT. */
-  readonly totals: { connections: number; commands: number };
+  readonly totals: RedisTotals;
+}
+
+export interface RedisTotals {
+  connections: number;
+  commands: number;
+  /** The connections that were rejected at `maxclients`. */
+  rejectedConnections: number;
+  failedLogins: number;
 }

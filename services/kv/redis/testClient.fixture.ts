@@ -53,7 +53,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     startedMs: port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
-    totals: { connections: 0, commands: 0 },
+    totals: { connections: 0, commands: 0, rejectedConnections: 0, failedLogins: 0 },
   };
   const writer = new ReplyWriter();
   return { frontEnd, notices, connect: () => connect(frontEnd, clients, writer) };

@@ -50,6 +50,7 @@ export const auth: CommandHandler = (request, session) => {
   const user = request.count === 3 ? argumentText(request, 1) : defaultUser;
   const isValid = areCredentialsValid(session, user, argument(request, request.count - 1));
   if (isValid) session.client.isAuthenticated = true;
+  else session.frontEnd.totals.failedLogins++;
   session.reply(isValid ? ok : wrongPassword);
 };
 
@@ -61,8 +62,10 @@ export const hello: CommandHandler = (request, session) => {
   if ('error' in options) return session.reply(options.error);
   const { client } = session;
   if (options.user !== undefined && options.password !== undefined) {
-    if (!areCredentialsValid(session, options.user, options.password))
+    if (!areCredentialsValid(session, options.user, options.password)) {
+      session.frontEnd.totals.failedLogins++;
       return session.reply(wrongPassword);
+    }
     client.isAuthenticated = true;
   }
   if (!client.isAuthenticated) return session.reply(notAuthenticated);
