@@ -2,7 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import path from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { dataBytesMax, memoryBytes } from './nodeMemoryLimit.js';
+import { memoryBytes } from '../nodeMemory.js';
+import { dataBytesMax } from './nodeMemoryLimit.js';
 
 const root = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 afterEach(() => rmSync(root, { recursive: true, force: true }));

@@ -1,6 +1,5 @@
 /** The default memory limit for a server's data. */
-import { totalmem } from 'node:os';
-import { type CgroupFileReader, lowestCgroupLimit } from '../nodeCgroupLimits.js';
+import { memoryBytes } from '../nodeMemory.js';
 
 /** Memory reserved for Node itself, its young generation and client buffers. */
 const processOverheadBytes = 256 * 1024 * 1024;
@@ -17,18 +16,4 @@ const processOverheadBytes = 256 * 1024 * 1024;
 export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
   const bytesPerServer = bytes / servers;
   return Math.floor(Math.max((bytesPerServer - processOverheadBytes) / 3, bytesPerServer / 8));
-}
-
-/** Returns the memory of the container or machine, under the file system root `root`. */
-export function memoryBytes(root?: string): number {
-  return Math.min(
-    totalmem(),
-    lowestCgroupLimit('memory', readMemoryLimit, root) ?? Number.POSITIVE_INFINITY,
-  );
-}
-
-/** Reads a cgroup's memory limit. No limit is "max" in cgroup v2, and about 2^63 in v1. */
-function readMemoryLimit(readFile: CgroupFileReader): number | undefined {
-  const text = readFile('memory.max') || readFile('memory.limit_in_bytes');
-  return /^\d+\s*$/u.test(text) ? Number(text) : undefined;
 }

@@ -66,6 +66,7 @@ import { ShardMover } from './moves/shardMover.js';
 import { PlanBroadcaster } from './planning/planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planning/planExchange.js';
 import { leaderRouter } from './routing/leaderRouter.js';
+import type { ShardActivity } from './shardActivity.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
 import { ShardedSlicing } from './shardedSlicing.js';
@@ -158,6 +159,8 @@ export interface ShardedOptions<C, R> {
 export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMachine<C, R, Q, A> {
   /** Returns the local, possibly stale shard status: the same object until it changes. */
   shardStatus(): ShardStatus;
+  /** Returns what this server knows of moves and transactions, for monitoring. */
+  shardActivity?(): ShardActivity;
 }
 
 /**
@@ -192,6 +195,7 @@ class Sharded<C, R, Q, A> {
   /** Whether the group owns every shard and none is moving or locked, so checks are skipped. */
   #servesAllShards: boolean;
   #leader: ShardLeader<C> | undefined;
+  readonly #moveOutcomes = { committed: 0, aborted: 0 };
   /** When each shard last changed. Undefined if no read can span groups (`#servesAllShards`). */
   #shardChanges: ShardChanges | undefined;
 
@@ -267,6 +271,12 @@ class Sharded<C, R, Q, A> {
         };
       },
       shardStatus: () => this.#metadata.status,
+      shardActivity: () => ({
+        moves: { ...this.#moveOutcomes },
+        transactions: { ...this.#transactions.outcomes },
+        lockHolders: this.#transactions.lockHolders,
+        blocked: this.#leader?.destinations.blocked ?? [],
+      }),
     };
   }
 
@@ -329,7 +339,11 @@ class Sharded<C, R, Q, A> {
 
   #applyControlCommand(command: ShardOrder, entry: AppliedEntry): R {
     this.#machine.tick?.(entry.at);
+    const openBefore = this.#metadata.table.open.length;
     const result = this.#rejectLockedMove(command, entry) ?? this.#metadata.apply(command, entry);
+    const hasMoveEnded = command.order === 'end' && this.#metadata.table.open.length < openBefore;
+    if (hasMoveEnded && this.#leader !== undefined)
+      this.#moveOutcomes[command.isTaken ? 'committed' : 'aborted']++;
     this.#onMetadataChanged();
     // The planner keeps a leaving group for as long as a transaction needs it.
     if (result.verdict !== 'followed' || result.status.identity === undefined)

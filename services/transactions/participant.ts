@@ -110,6 +110,10 @@ export class Participant<C, R> {
     return this.#openTransactions.all();
   }
 
+  isOpen(transaction: number): boolean {
+    return this.#openTransactions.get(transaction) !== undefined;
+  }
+
   /** The low watermark: every transaction that this group began with a lower id has finished. */
   get lowWatermark(): number {
     return this.#openTransactions.all()[0]?.transaction ?? this.#nextId;

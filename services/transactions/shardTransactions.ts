@@ -25,6 +25,8 @@ export interface ShardTransactionsOptions<C, R> {
 }
 
 export class ShardTransactions<C, R> {
+  /** The outcomes of this group's own transactions that ended while this server led. */
+  readonly outcomes = { committed: 0, aborted: 0 };
   readonly #options: ShardTransactionsOptions<C, R>;
   #participant: Participant<C, R>;
   #recovery: RecoveryCoordinator<C, R> | undefined;
@@ -66,6 +68,10 @@ export class ShardTransactions<C, R> {
     const protocolCommand = codec?.readOrder(command);
     if (protocolCommand === undefined) return undefined;
     machine.tick?.(entry.at);
+    if (protocolCommand.order === 'close' && this.#recovery !== undefined) {
+      const { transaction, isDone } = protocolCommand;
+      if (this.#participant.isOpen(transaction)) this.outcomes[isDone ? 'committed' : 'aborted']++;
+    }
     const verdict: ParticipantResult<R> = this.#participant.apply(protocolCommand, entry);
     this.#recovery?.reconcile();
     return codec!.answer(verdict);

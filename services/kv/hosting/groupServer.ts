@@ -14,12 +14,15 @@ import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import { proposal, type ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
+import { EventNotices } from '../../monitoring/eventLogging.js';
+import type { LogLevel } from '../../monitoring/logger.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
 import { identityLevel } from '../../shards/identity/groupIdentity.js';
 import { PeerMonitor } from '../../shards/identity/peerMonitor.js';
 import type { ProbeDestination } from '../../shards/moves/destinations.js';
 import { needsLevel4 } from '../../shards/planning/nextConfiguration.js';
 import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
+import type { ShardActivity } from '../../shards/shardActivity.js';
 import { sharded } from '../../shards/sharded.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { upgradeAdvice } from '../../shards/shardTable.js';
@@ -27,7 +30,6 @@ import type { HostedGroup } from '../groups/hostedGroup.js';
 import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.js';
 import { AdminCommands } from '../server/adminCommands.js';
 import { withCreationTracking } from '../server/creationTracking.js';
-import { EventNotices } from '../server/eventLogging.js';
 import { withHealthQuery } from '../server/healthQuery.js';
 import { statusLines } from '../server/infoFields.js';
 import { type KvReport, kvReport } from '../server/kvReport.js';
@@ -66,7 +68,7 @@ export interface GroupHost {
   /** Whether this is the process's first group, which alone logs process-wide events. */
   readonly isFirst: boolean;
   /** Logs a one-line notice for the operator; `about` names its subject. */
-  readonly log: (about: string, line: string) => void;
+  readonly log: (about: string, line: string, level?: LogLevel) => void;
 }
 
 /** One group's Raft server in this process. It opens no file, socket or timer before `start`. */
@@ -118,7 +120,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.adminCommands = new AdminCommands(actor, clock, electionTimeoutMaxMs);
     const notices = new EventNotices(
       () => clock.monotonicMs(),
-      (line) => log(id, line),
+      (line, level) => log(id, line, level),
     );
     const processWideEvents = new Set<RaftEvent['type']>(['stalled', 'clockJumped', 'clockApart']);
     actor.events$.subscribe((event) => {
@@ -159,6 +161,10 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   shardStatus(): ShardStatus {
     return this.#shardedStore.shardStatus();
+  }
+
+  shardActivity(): ShardActivity {
+    return this.#shardedStore.shardActivity!();
   }
 
   transfer(to: ServerId): void {
