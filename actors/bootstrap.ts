@@ -34,15 +34,16 @@ export interface FoundOptions extends JoinOptions {
 /**
  * Bootstraps an initial member of a new cluster: writes the server's identity and the first
  * configuration to its empty store. Call it once per server, before the first start. Repeating it
- * with the same ids changes nothing; any other initialized store is rejected with
- * RAFT_WRONG_CLUSTER.
+ * with the same ids changes nothing, also in a restored store; any other initialized store is
+ * rejected with RAFT_WRONG_CLUSTER.
  */
 export function bootstrapServer(options: FoundOptions): Promise<void> {
   const { id, cluster, servers, store, random = systemRandom() } = options;
   const fingerprint = bootstrapFingerprint(Object.keys(servers));
   return initializeStore(options, {
     matchesExisting: ({ identity, currentTerm }) =>
-      currentTerm > 0 && (identity!.founding ?? fingerprint) === fingerprint,
+      currentTerm > 0 &&
+      (identity!.founding?.replace(restoredSuffix, '') ?? fingerprint) === fingerprint,
     write: (done) =>
       bootstrapStore(store, { clusterId: cluster, serverId: id, servers }, random, done),
   });
@@ -140,6 +141,13 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
   if (joinedIds.length <= fingerprintLengthMax) return joinedIds;
   const checksum = crc32(new TextEncoder().encode(joinedIds)).toString(16);
   return `${joinedIds.slice(0, fingerprintLengthMax)}... (${checksum})`;
+}
+
+const restoredSuffix = / \(restored as \w+\)$/u;
+
+/** Returns the fingerprint of a cluster that was restored from a backup, and is named by `tag`. */
+export function restoredFingerprint(servers: readonly ServerId[], tag: string): string {
+  return `${bootstrapFingerprint(servers)} (restored as ${tag})`;
 }
 
 /**

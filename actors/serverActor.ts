@@ -59,9 +59,11 @@ import { IndexWaiters } from './pending/indexWaiters.js';
 import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
 import type { ReadCallback } from './pending/readQueue.js';
+import { WritePause } from './pending/writePause.js';
 import { asError, type RaftErrorCode } from './raftError.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { createServerTime, type ServerTime } from './serverTime.js';
+import type { SnapshotContent } from './snapshots/snapshotFormat.js';
 import { Snapshots } from './snapshots/snapshots.js';
 import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
@@ -92,6 +94,8 @@ export type ProposeResult = { readonly index: number; readonly term: number } | 
 
 export class ServerActor {
   readonly id: ServerId;
+  /** Holds the requests of clients and of the state machine while a backup captures the state. */
+  readonly pause: WritePause;
   readonly #options: ServerActorOptions;
   readonly #settings: Settings;
   readonly #time: ServerTime;
@@ -133,6 +137,7 @@ export class ServerActor {
     });
     const { clock } = time;
     this.#time = time;
+    this.pause = new WritePause(clock);
     this.#rpcs = new RpcStreams(options.id, () => clock.monotonicMs());
     this.#admission = new AdmissionControl(options.id, this.#settings.uncommittedBytesMax);
     this.#proposals = new PendingProposals(clock, options.proposalTimeoutMs ?? 5_000);
@@ -140,7 +145,7 @@ export class ServerActor {
       stateMachine,
       clock,
       isLeader: () => this.isLeader,
-      propose: (proposal, settle) => 'index' in this.propose(proposal, settle),
+      propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
       runGuarded: (run) => this.#runGuarded(run),
     });
     this.#mailbox = new Mailbox({
@@ -153,7 +158,7 @@ export class ServerActor {
       stateMachine,
       clock,
       level: () => this.#lowestFeatureLevel(),
-      propose: (proposal, settle) => 'index' in this.propose(proposal, settle),
+      propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
       clock.defer(() => this.#emit({ type: 'instanceFailed', ...failed })),
@@ -316,6 +321,16 @@ export class ServerActor {
     return { index, term };
   }
 
+  /** Returns false if the proposal is rejected at once. A held one is rejected by `settle`. */
+  #proposeAfterPause(proposal: ProposedEntry, settle: SettleCallback): boolean {
+    if (!this.pause.isHolding) return 'index' in this.propose(proposal, settle);
+    this.pause.hold(() => {
+      const result = this.propose(proposal, settle);
+      if ('reason' in result) settle({ type: 'notDone', reason: result.reason });
+    });
+    return true;
+  }
+
   /** Appends the queued proposals now, for callers that do their own batching. */
   flush(): void {
     this.#mailbox.flushNow();
@@ -376,6 +391,16 @@ export class ServerActor {
     if (this.#snapshots.isBusy) return `server ${this.id} is already busy with a snapshot`;
     this.#runGuarded(() => this.#snapshots.take());
     return undefined;
+  }
+
+  /** Returns a point-in-time view of the applied state. */
+  freeze(): SnapshotContent {
+    return this.#applier.freeze();
+  }
+
+  /** The index of the last entry in the log, without the proposals of this event-loop tick. */
+  get lastIndex(): number {
+    return this.#context?.log.lastIndex ?? 0;
   }
 
   get #context(): ServerContext | undefined {
@@ -524,6 +549,7 @@ export class ServerActor {
     this.#reads.onLeadershipLost(`server ${this.id} is no longer the leader`, this.commitIndex);
     this.#leaderHooks.stopLeading();
     this.#snapshots.onLeadershipLost();
+    this.pause.endAll();
   }
 
   /** Returns the cluster's lowest feature level. Without handshakes, returns this release's. */
@@ -656,6 +682,7 @@ export class ServerActor {
     this.#members.stop(reason);
     this.#leaderHooks.stopLeading();
     this.#proposals.abandon(reason);
+    this.pause.endAll();
     this.#emitStatus();
   }
 

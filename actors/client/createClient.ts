@@ -22,6 +22,13 @@ export interface Client<C, R, Q = void, A = unknown>
 export type ClientOf<M> =
   M extends MakeStateMachine<infer C, infer R, infer Q, infer A> ? Client<C, R, Q, A> : never;
 
+const portsByClient = new WeakMap<object, RequestPort>();
+
+/** Returns the port of a client that `createClient` made, and undefined for any other object. */
+export function portOfClient(client: object): RequestPort | undefined {
+  return portsByClient.get(client);
+}
+
 /** Creates a client. Its first command opens a session; `stop` also closes the port. */
 export function createClient<C, R, Q = void, A = unknown>(
   options: ClientOptions,
@@ -33,11 +40,13 @@ export function createClient<C, R, Q = void, A = unknown>(
     stopPromise ??= client.stop().then(() => new Promise((resolve) => port.close(resolve)));
     return stopPromise;
   };
-  return {
+  const publicClient: Client<C, R, Q, A> = {
     execute: (command, callOptions) => client.execute(command, callOptions),
     query: (query, callOptions) => client.query(query, callOptions),
     watch: (query, callOptions) => client.watch(query, callOptions),
     stop,
     [Symbol.asyncDispose]: stop,
   };
+  portsByClient.set(publicClient, port);
+  return publicClient;
 }

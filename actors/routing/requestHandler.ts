@@ -1,6 +1,6 @@
 /**
  * Handles requests on this server. Commands, queries and membership changes succeed only on the
- * leader. Any server serves watches and membership reports from its local state.
+ * leader. Any server serves watches, membership reports and backups from its local state.
  */
 import type { Subscription } from 'rxjs';
 import type { Entry, EntryKind, ProposedEntry } from '../../machines/entry.js';
@@ -21,6 +21,7 @@ import type {
   ForwardRequest,
   Transport,
 } from '../transport/transport.js';
+import { BackupRequests } from './backupRequests.js';
 import {
   type ApplyWaitOptions,
   forwardedResultBytesMax,
@@ -136,6 +137,7 @@ type Respond = (response: ForwardAnswer) => void;
 export class RequestHandler {
   readonly #options: RequestHandlerOptions;
   readonly #watches: Watches;
+  readonly #backups: BackupRequests;
 
   constructor(options: RequestHandlerOptions) {
     this.#options = options;
@@ -143,18 +145,31 @@ export class RequestHandler {
     const { stateMachine } = actor;
     const lastApplied = () => actor.lastApplied;
     this.#watches = new Watches({ stateMachine, clock, lastApplied, encodeValue, limits });
+    this.#backups = new BackupRequests(actor, clock);
   }
 
   stop(): void {
     this.#watches.stop();
+    this.#backups.stop();
   }
 
   /** Handles a request. For a query, it responds with only the read index, not the result. */
   handle(request: ForwardRequest, respond: Respond): void {
     const { kind } = request;
+    const { pause } = this.#options.actor;
     if (kind === 'watch') this.#watches.add(request.bytes, respond);
-    else if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'members') this.#reportMembers(request.sequence, respond);
+    else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
+    else if (pause.isHolding) pause.hold(() => this.#handleAsLeader(kind, request, respond));
+    else this.#handleAsLeader(kind, request, respond);
+  }
+
+  #handleAsLeader(
+    kind: EntryKind | 'query' | 'changeMembers',
+    request: ForwardRequest,
+    respond: Respond,
+  ): void {
+    if (kind === 'query') this.#confirmRead(respond);
     else if (kind === 'changeMembers') this.#changeMembers(request.bytes, respond);
     else this.#propose(kind, request, respond);
   }
@@ -181,6 +196,7 @@ export class RequestHandler {
   /** Serves a long-polling request, and cancels it if the client disconnects. */
   #serveLongPoll(request: Forwarded): void {
     const respond = (response: ForwardAnswer) => request.answer(response);
+    if (request.kind === 'backup') return this.#backups.handle(request, respond);
     const cancel =
       request.kind === 'watch'
         ? this.#watches.add(request.bytes, respond)
@@ -271,7 +287,7 @@ export class RequestHandler {
 
 /** Whether any server can serve the request from its local state. */
 export function needsNoLeader({ kind }: ForwardRequest): boolean {
-  return kind === 'watch' || kind === 'members';
+  return kind === 'watch' || kind === 'members' || kind === 'backup';
 }
 
 const noBytes = new Uint8Array(0);

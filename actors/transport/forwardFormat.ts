@@ -30,6 +30,8 @@ const requestCodes: Readonly<Record<ForwardRequest['kind'], number>> = {
   members: 18,
   changeMembers: 19,
   level4Command: 20,
+  backup: 24,
+  pause: 25,
 };
 const requestKinds = new Map(
   Object.entries(requestCodes).map(([kind, code]) => [code, kind as ForwardRequest['kind']]),

@@ -8,12 +8,16 @@ import type { ServerId } from '../../machines/entry.js';
 import { creationTrackingLevel, newerCommandLevel } from './handshake.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
+const backupLevel = 4;
+
 /** Minimum feature level by request kind. All releases support the kinds that are not listed. */
 const levelByKind: Partial<Record<string, number>> = {
   newerCommand: newerCommandLevel,
   level4Command: creationTrackingLevel,
   members: membersLevel,
   changeMembers: membersLevel,
+  backup: backupLevel,
+  pause: backupLevel,
 } satisfies Partial<Record<ForwardRequest['kind'], number>>;
 
 /** Returns the feature level that a server needs for this request kind; 0 if all support it. */

@@ -99,7 +99,7 @@ export type TransportNotice =
 /**
  * A request to a server. Commands, queries, session requests and membership changes need the
  * leader. Any server can serve a `watch` (a long-poll query) and `members` (the members according
- * to its own log).
+ * to its own log). `../routing/backupRequests.ts` describes `backup` and `pause`.
  */
 export interface ForwardRequest {
   readonly kind:
@@ -111,7 +111,9 @@ export interface ForwardRequest {
     | 'closeSession'
     | 'watch'
     | 'members'
-    | 'changeMembers';
+    | 'changeMembers'
+    | 'backup'
+    | 'pause';
   /** The session id for the log entry, an integer of up to 53 bits; 0 without a session. */
   readonly sessionId: number;
   /**
