@@ -1,0 +1,69 @@
+/** The machine of the `instances` benchmark, and its closed-loop load. */
+import type * as XState from 'xstate';
+
+export const inFlight = 256;
+const instanceCount = 1_024;
+const burstLength = 2_048;
+
+export type LoadKind = 'concurrent' | 'sequential' | 'bursts';
+
+export interface LoadResult {
+  readonly events: number;
+  readonly ms: number;
+}
+
+/** Every event changes the state and the context. `xstate` is the copy that the release uses. */
+export function createTurnstile({ assign, createMachine }: typeof XState): XState.AnyStateMachine {
+  const actions = assign({ turns: ({ context }) => (context.turns as number) + 1 });
+  return createMachine({
+    context: { turns: 0 },
+    initial: 'locked',
+    states: {
+      locked: { on: { turn: { target: 'unlocked', actions } } },
+      unlocked: { on: { turn: { target: 'locked', actions } } },
+    },
+  });
+}
+
+/** Repeats `step` in several loops for `forMs`. `step` returns the number of its events. */
+export async function repeat(
+  loops: number,
+  forMs: number,
+  step: () => Promise<number> | number,
+): Promise<LoadResult> {
+  const startMs = performance.now();
+  let events = 0;
+  const loop = async () => {
+    while (performance.now() - startMs < forMs) {
+      const count = await step();
+      events += count;
+    }
+  };
+  await Promise.all(Array.from({ length: loops }, loop));
+  return { events, ms: performance.now() - startMs };
+}
+
+/** Returns a function that visits the benchmark's instances in turn. */
+export function roundRobin<T>(create: (key: string) => T): () => T {
+  const items = Array.from({ length: instanceCount }, (_, index) => create(`gate${index}`));
+  let position = 0;
+  return () => items[position++ % instanceCount]!;
+}
+
+/** Sends bursts to one actor, and waits after each until the actor shows all its events. */
+export async function sendBursts(
+  { createActor, waitFor }: typeof XState,
+  logic: XState.AnyActorLogic,
+  forMs: number,
+): Promise<LoadResult> {
+  const actor = createActor(logic).start();
+  let sent = 0;
+  const result = await repeat(1, forMs, async () => {
+    for (let count = 0; count < burstLength; count++) actor.send({ type: 'turn' });
+    sent += burstLength;
+    await waitFor(actor, ({ context }) => context.turns === sent);
+    return burstLength;
+  });
+  actor.stop();
+  return result;
+}

@@ -1,0 +1,198 @@
+/**
+ * Benchmarks replicated actors on three server processes with durable folders. The load comes from
+ * the leader's process, as in an app that embeds its server, and from a client in a fourth process.
+ *
+ * The same run measures a plain `createActor` that commits each snapshot to SQLite with full sync,
+ * on the same disk. If the environment variable BASELINE names a built checkout of release 0.2.0,
+ * it measures that release too.
+ */
+import { once } from 'node:events';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../cli/freePorts.js';
+import { ManagedProcess } from '../../cli/managedProcess.js';
+import { waitFor } from '../../cli/polling.js';
+import { nodeOptions } from '../../services/kv/nodeProcessFlags.js';
+import { processCpuSeconds } from '../cpuTime.js';
+import { makeBenchFolder } from '../harness/processes.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
+import { inFlight, type LoadKind } from './eventLoad.js';
+import type { ProcessMethods, ProcessOptions } from './instancesProcess.js';
+import { installSqlite } from './sqlite.js';
+
+const thisCheckout = fileURLToPath(new URL('../../..', import.meta.url));
+const processPath = fileURLToPath(new URL('instancesProcess.js', import.meta.url));
+
+const warmUpMs = 2_000;
+const measureMs = 4_000;
+const defaultIdleInstances = 50_000;
+const targets = { overBaseline: 2, overSqlite: 5, burstShare: 0.5, idleBytes: 2_000 } as const;
+
+const sources = ['leader', 'client'] as const;
+const loadNames: Readonly<Record<LoadKind, string>> = {
+  concurrent: `execute, ${inFlight} in flight`,
+  bursts: 'bursts of send',
+  sequential: 'execute, one at a time',
+};
+
+interface Rate {
+  readonly perSecond: number;
+  /** The CPU time of all processes for one event, in µs. */
+  readonly cpuMicros: number;
+}
+
+/** The rates of one release, by source and kind of load. */
+type Rates = Map<`${(typeof sources)[number]} ${LoadKind}`, Rate>;
+
+type Methods = Required<ProcessMethods>;
+
+/** A process of `instancesProcess.ts`. It exits when the benchmark does. */
+class BenchProcess {
+  readonly process: ManagedProcess;
+  readonly ready: Promise<unknown>;
+
+  constructor(options: ProcessOptions) {
+    const commandLine = [process.execPath, ...nodeOptions, processPath, JSON.stringify(options)];
+    const env = { ...process.env, NODE_ENV: 'production' };
+    this.process = new ManagedProcess(commandLine, { env, ipc: true });
+    this.ready = this.#response();
+  }
+
+  call<K extends keyof Methods>(name: K, ...args: Parameters<Methods[K]>) {
+    this.process.child.send([name, ...args]);
+    return this.#response() as Promise<Awaited<ReturnType<Methods[K]>>>;
+  }
+
+  async #response(): Promise<unknown> {
+    const { child, ended } = this.process;
+    const message = await Promise.race([once(child, 'message'), ended]);
+    this.process.assertRunning();
+    return (message as [{ readonly value: unknown }])[0].value;
+  }
+}
+
+/** Runs the benchmark, prints its results, and returns whether every target was met. */
+export async function run(print: Print, idleInstances = defaultIdleInstances): Promise<boolean> {
+  const { BASELINE: baselineCheckout } = process.env;
+  const sqlite = await measureSqlite(print);
+  const { rates, idleBytes } = await withCluster(thisCheckout, async (cluster) => ({
+    // Memory is measured first, while no log entries of the load can be compacted meanwhile.
+    idleBytes: await measureIdleBytes(cluster, idleInstances),
+    rates: await measureRates(cluster, ['concurrent', 'bursts', 'sequential']),
+  }));
+  const baseline = baselineCheckout
+    ? await withCluster(resolve(baselineCheckout), (one) => measureRates(one, ['concurrent']))
+    : undefined;
+
+  const rowOf = (what: string, from: string, { perSecond, cpuMicros }: Rate) => [
+    what,
+    from,
+    formatNumber(perSecond),
+    formatNumber(cpuMicros),
+  ];
+  const rowsOf = (prefix: string, measured: Rates = new Map()) =>
+    Array.from(measured, ([name, rate]) => {
+      const [from, kind] = name.split(' ');
+      return rowOf(prefix + loadNames[kind as LoadKind], from!, rate);
+    });
+  const header = ['load', 'from', 'events/s', 'µs of CPU per event, all processes'];
+  const rows = [
+    ...rowsOf('', rates),
+    ...rowsOf('0.2.0: ', baseline),
+    rowOf('createActor and SQLite', 'one process', sqlite),
+  ];
+  for (const line of tableLines(header, rows)) print(`  ${line}`);
+
+  const checks = sources.flatMap((from) => {
+    const { perSecond } = rates.get(`${from} concurrent`)!;
+    const burstShare = rates.get(`${from} bursts`)!.perSecond / perSecond;
+    const before = baseline?.get(`${from} concurrent`)!.perSecond;
+    return [
+      atLeast(`${from}, times SQLite`, perSecond / sqlite.perSecond, targets.overSqlite),
+      atLeast(`${from}, send over execute`, burstShare, targets.burstShare),
+      ...(before
+        ? [atLeast(`${from}, times 0.2.0`, perSecond / before, targets.overBaseline)]
+        : []),
+    ];
+  });
+  checks.push({
+    row: ['bytes per idle instance and server', formatNumber(idleBytes), `<${targets.idleBytes}`],
+    isMet: idleBytes <= targets.idleBytes,
+  });
+  print('');
+  const verdicts = checks.map(({ row, isMet }) => [...row, isMet ? 'met' : 'MISSED']);
+  for (const line of tableLines(['target', 'measured', 'limit', ''], verdicts)) print(`  ${line}`);
+  if (baseline === undefined)
+    print('  To compare with 0.2.0, set BASELINE to a built checkout of commit 94c68ab.');
+  return checks.every(({ isMet }) => isMet);
+}
+
+function atLeast(name: string, value: number, min: number) {
+  return { row: [name, formatNumber(value), `≥${min}`], isMet: value >= min };
+}
+
+async function measureSqlite(print: Print): Promise<Rate> {
+  const folder = makeBenchFolder();
+  installSqlite(folder, print);
+  const sqlite = new BenchProcess({ role: 'sqlite', checkout: thisCheckout, folder, servers: {} });
+  try {
+    await sqlite.ready;
+    return await measureRate(sqlite, 'sequential', [sqlite]);
+  } finally {
+    await sqlite.process.kill();
+  }
+}
+
+interface BenchCluster {
+  readonly leader: BenchProcess;
+  readonly client: BenchProcess;
+  readonly all: readonly BenchProcess[];
+}
+
+async function withCluster<T>(checkout: string, use: (cluster: BenchCluster) => Promise<T>) {
+  const folder = makeBenchFolder();
+  const ports = await freePorts(3);
+  const servers = Object.fromEntries(ports.map((port, n) => [`s${n + 1}`, `127.0.0.1:${port}`]));
+  const start = (role: string) => new BenchProcess({ role, checkout, folder, servers });
+  const [members, client] = [Object.keys(servers).map(start), start('client')];
+  const all = [...members, client];
+  try {
+    await Promise.all(all.map(({ ready }) => ready));
+    const leader = await waitFor('a leader', 30_000, async () => {
+      const leads = await Promise.all(members.map((member) => member.call('isLeader')));
+      return members[leads.indexOf(true)];
+    });
+    return await use({ leader, client, all });
+  } finally {
+    await Promise.all(all.map((one) => one.process.kill()));
+  }
+}
+
+async function measureRates(cluster: BenchCluster, kinds: readonly LoadKind[]): Promise<Rates> {
+  const rates: Rates = new Map();
+  for (const from of sources) {
+    for (const kind of kinds)
+      rates.set(`${from} ${kind}`, await measureRate(cluster[from], kind, cluster.all));
+  }
+  return rates;
+}
+
+async function measureRate(
+  source: BenchProcess,
+  kind: LoadKind,
+  all: readonly BenchProcess[],
+): Promise<Rate> {
+  const cpuSeconds = () => processCpuSeconds(all.map((one) => one.process.pid!));
+  await source.call('load', kind, kind === 'concurrent' ? warmUpMs : warmUpMs / 4);
+  const secondsBefore = cpuSeconds();
+  const { events, ms } = await source.call('load', kind, measureMs);
+  const cpuMicros = ((cpuSeconds() - secondsBefore) * 1e6) / events;
+  return { perSecond: (events * 1_000) / ms, cpuMicros };
+}
+
+/** Returns the leader's memory for each idle instance, including its entry in the log. */
+async function measureIdleBytes({ leader, client }: BenchCluster, count: number): Promise<number> {
+  const before = await leader.call('liveBytes');
+  await client.call('create', count);
+  return ((await leader.call('liveBytes')) - before) / count;
+}

@@ -1,0 +1,113 @@
+/**
+ * One process of the `instances` benchmark: a server, a client, or the SQLite baseline. It loads
+ * raftchart and XState from the checkout that its options name, and uses only the API of 0.2.0, so
+ * that it can run either release. The benchmark calls its methods over IPC.
+ */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type * as XState from 'xstate';
+import { liveBytes } from '../size/eventLoopPauses.js';
+import {
+  createTurnstile,
+  inFlight,
+  type LoadKind,
+  type LoadResult,
+  repeat,
+  roundRobin,
+  sendBursts,
+} from './eventLoad.js';
+import { openDatabase } from './sqlite.js';
+
+export interface ProcessOptions {
+  /** A server's id, `client` or `sqlite`. */
+  readonly role: string;
+  readonly checkout: string;
+  readonly folder: string;
+  readonly servers: Readonly<Record<string, string>>;
+}
+
+export interface ProcessMethods {
+  load(kind: LoadKind, forMs: number): Promise<LoadResult>;
+  /** Begins instances that stay idle. */
+  create?(count: number): Promise<void>;
+  isLeader?(): boolean;
+  /** The live memory of the process, once it has applied all committed entries. */
+  liveBytes?(): Promise<number>;
+}
+
+const options = JSON.parse(process.argv[2]!) as ProcessOptions;
+const xstate = createRequire(join(options.checkout, 'package.json'))('xstate') as typeof XState;
+const turnstile = createTurnstile(xstate);
+const turn = { type: 'turn' };
+
+function startSqlite({ folder }: ProcessOptions): ProcessMethods {
+  const database = openDatabase(folder);
+  database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+  database.exec('CREATE TABLE snapshots (key TEXT PRIMARY KEY, json TEXT) WITHOUT ROWID');
+  const save = database.prepare('INSERT OR REPLACE INTO snapshots VALUES (?, ?)');
+  const nextActor = roundRobin((key) => {
+    const actor = xstate.createActor(turnstile).start();
+    actor.subscribe(() => save.run(key, JSON.stringify(actor.getPersistedSnapshot())));
+    return actor;
+  });
+  const step = () => {
+    nextActor().send(turn);
+    return 1;
+  };
+  return { load: (_, forMs) => repeat(1, forMs, step) };
+}
+
+async function startRaftchart(settings: ProcessOptions): Promise<ProcessMethods> {
+  const { role: id, checkout, folder, servers } = settings;
+  const load = (file: string) => import(pathToFileURL(join(checkout, 'dist', file)).href);
+  const [raftchart, node] = await Promise.all([load('index.js'), load('exports/node.js')]);
+  const machines = raftchart.replicate({ turnstile });
+  const cluster = 'bench';
+  const startServer = async () => {
+    const member = { id, cluster, servers, store: node.directoryStore(join(folder, id)) };
+    await raftchart.foundServer(member);
+    const transport = node.tcpTransport();
+    const server = raftchart.createServer({ ...member, stateMachine: machines, transport });
+    await server.start();
+    return server;
+  };
+  const startClient = () => {
+    const port = node.tcpClientPort({ cluster, servers: Object.values(servers) });
+    return raftchart.createClient({ port });
+  };
+  const connection = id === 'client' ? startClient() : await startServer();
+  const logicOf = (key: string) => machines.actor(connection, 'turnstile', key);
+  const nextLogic = roundRobin(logicOf);
+  const execute = async () => {
+    await nextLogic().execute(turn);
+    return 1;
+  };
+  let burstActors = 0;
+  return {
+    load: (kind, forMs) =>
+      kind === 'bursts'
+        ? sendBursts(xstate, logicOf(`burst ${id} ${burstActors++}`), forMs)
+        : repeat(kind === 'concurrent' ? inFlight : 1, forMs, execute),
+    async create(count) {
+      let created = 0;
+      const loop = async () => {
+        while (created < count) await logicOf(`idle${created++}`).execute(turn);
+      };
+      await Promise.all(Array.from({ length: inFlight }, loop));
+    },
+    isLeader: () => connection.status().role === 'leader',
+    async liveBytes() {
+      await logicOf('gate0').execute(turn);
+      return liveBytes();
+    },
+  };
+}
+
+const methods = options.role === 'sqlite' ? startSqlite(options) : await startRaftchart(options);
+process.on('message', ([name, ...args]: [keyof ProcessMethods, ...unknown[]]) => {
+  const result: unknown = Reflect.apply(methods[name]!, methods, args);
+  void Promise.resolve(result).then((value) => process.send!({ value }));
+});
+process.on('disconnect', () => process.exit());
+process.send!({});
