@@ -5,7 +5,7 @@
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
-import type { ActorConnection } from './changes/followChanges.js';
+import { type ActorConnection, groupsOf } from './changes/followChanges.js';
 
 /** Counts the instances that are incompatible with an upgrade, a few pages per query. */
 export interface UpgradeQuery {
@@ -39,43 +39,47 @@ const keysMax = 5;
 const labelsMax = 20;
 
 /**
- * Checks all instances in small batches, so that no server blocks, and then proposes the upgrade.
- * Instances that change meanwhile are checked again when the upgrade is applied. Resolves once all
- * instances are adapted.
+ * Checks the instances of all groups in small batches, so that no server blocks, and then proposes
+ * the upgrade in one group after another. Instances that change meanwhile are checked again when
+ * the upgrade is applied. Resolves once all instances are adapted.
  */
 export async function upgrade(
   connection: ActorConnection,
   release: number,
   callOptions?: CallOptions,
 ): Promise<void> {
-  const check = async (page: number) => {
+  const groups = await groupsOf(connection);
+  const check = async (group: ActorConnection, page: number) => {
     const query: UpgradeQuery = { upgrade: release, page };
-    return (await connection.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
+    return (await group.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
   };
   const obstacles = new ObstacleList();
-  let since: number | undefined;
-  for (let page: number | undefined = 0; page !== undefined; ) {
-    const response: UpgradeCheckResult = await check(page);
-    since ??= response.version;
-    for (const [label, count] of Object.entries(response.unfit)) {
-      obstacles.add(label, count, response.keys?.[label] ?? []);
+  const checkedVersions = new Map<ActorConnection, number>();
+  for (const group of groups) {
+    for (let page: number | undefined = 0; page !== undefined; ) {
+      const response: UpgradeCheckResult = await check(group, page);
+      if (page === 0) checkedVersions.set(group, response.version);
+      for (const [label, count] of Object.entries(response.unfit)) {
+        obstacles.add(label, count, response.keys?.[label] ?? []);
+      }
+      page = response.next;
     }
-    page = response.next;
   }
   const problem = obstacles.describe(release);
   if (problem !== undefined) throw new RaftError('RAFT_VERSION', 'notDone', problem);
-  // Each repetition of the command adapts another batch of instances.
-  do {
-    try {
-      await connection.execute({ duty: 'upgrade', release, since } as never, callOptions);
-    } catch (cause) {
-      const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(
-        String(cause),
-      )?.[0];
-      if (refusal === undefined) throw cause;
-      throw new RaftError('RAFT_VERSION', 'notDone', refusal, { cause });
-    }
-  } while ((await check(0)).isAdapting === true);
+  for (const [group, since] of checkedVersions) {
+    // Each repetition of the command adapts another batch of instances.
+    do
+      await group.execute({ duty: 'upgrade', release, since } as never, callOptions).catch(explain);
+    while ((await check(group, 0)).isAdapting === true);
+  }
+}
+
+/** Rethrows an error of the upgrade's command; a refusal becomes RAFT_VERSION. */
+function explain(cause: unknown): never {
+  const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(String(cause))?.[0];
+  if (refusal === undefined) throw cause;
+  throw new RaftError('RAFT_VERSION', 'notDone', refusal, { cause });
 }
 
 export class ObstacleList implements Obstacles {
