@@ -8,7 +8,8 @@ import {
 import { type StepContext, withStepContext } from './validation/stepContext.js';
 
 /** Why a feature of rules 4 is refused under earlier rules. */
-export const olderServerReason = 'a server of the cluster may run an earlier release of raftchart';
+export const olderServerReason =
+  'a server of the cluster has not connected yet, or runs an earlier release of raftchart';
 
 export interface SandboxOptions {
   readonly context: StepContext;

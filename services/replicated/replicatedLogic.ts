@@ -65,10 +65,10 @@ import {
 import { type EventBatch, rejectionOf, SendQueue } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
 import {
-  earlierReleaseReason,
   finalMessage,
   type InstanceResult,
   isUnsupported,
+  level4Missing,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
@@ -358,7 +358,7 @@ class InstanceProxy {
     // The refusal of a step names its cause. That of a `send` command does not.
     const { message } = Object(cause) as Error;
     if (!isUnsupported(cause) || !/^send: |^invalid system command/u.test(message)) throw cause;
-    const reason = `input and ids need feature level 4: ${earlierReleaseReason}, or is down`;
+    const reason = `input and ids need feature level 4: ${level4Missing}`;
     throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
   }
 

@@ -71,6 +71,12 @@ export interface ErrorResponse {
   readonly error: WireError;
 }
 
+/** What every successful response has. */
+export interface TimedResponse {
+  /** The cluster's time when the response was sent, in ms. */
+  readonly at: number;
+}
+
 export interface ReadResponse {
   /** Absent if the instance does not exist. */
   readonly state?: VisibleState | undefined;

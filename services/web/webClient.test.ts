@@ -1,9 +1,10 @@
 /** Tests web actors against handlers and a cluster in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createActor, toPromise } from 'xstate';
+import { createActor, createMachine, toPromise } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import type { ActorConnection } from '../replicated/changes/followChanges.js';
+import { boundMembers } from '../shardable/boundMembers.js';
 import { type JournalOptions, journal, machines, openRules, write } from './journal.fixture.js';
 import { observe, VirtualWeb } from './virtualWeb.fixture.js';
 import { createWebClient } from './webClient.js';
@@ -48,6 +49,22 @@ describe('a web actor', () => {
       false,
     ]);
     expect(charted.context).toEqual({ lines: ['a'] });
+  });
+
+  it("evaluates can at the cluster's time, although the device's clock is wrong", async () => {
+    const { cluster, web } = await setUp();
+    const clock = { ...boundMembers(cluster.clock), wallMs: () => cluster.clock.wallMs() + 9e6 };
+    const closesMs = cluster.clock.wallMs() + 5_000;
+    const chart = createMachine({
+      initial: 'open',
+      states: { open: { on: { close: { guard: () => Date.now() < closesMs, target: 'open' } } } },
+    }) as unknown as typeof journal;
+    const { actor } = observe(web.client({ clock }).actor('journal', 'k', { chart }));
+    await cluster.eventually(() => actor.getSnapshot().exists === false);
+    const snapshot = actor.getSnapshot();
+    expect(snapshot.can({ type: 'close' })).toBe(true);
+    await cluster.advance(5_100);
+    expect(snapshot.can({ type: 'close' })).toBe(false);
   });
 
   it('is restored from a snapshot, also as JSON, but not from that of another key', async () => {

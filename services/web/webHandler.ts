@@ -113,6 +113,11 @@ export function createEndpoint<Ms extends MachinesByName, User>(
     if (/^[a-z][a-z\d+.-]*:\/\/[^/*\s]+$/u.test(origin)) continue;
     throw new RangeError(`origins: ${origin} is not an origin such as https://app.example.com`);
   }
-  const service = new ActorService(machines, connection, options as AccessRules<any, unknown>);
+  const service = new ActorService(
+    machines,
+    connection,
+    options as AccessRules<any, unknown>,
+    clock,
+  );
   return new HttpEndpoint({ service, clock, limits, origins, onError });
 }

@@ -76,6 +76,11 @@ export interface SendResult extends ReleaseTag {
 /** The reason for rejecting a command that some server of the cluster could not apply. */
 export const earlierReleaseReason = 'a server of the cluster runs an earlier release of raftchart';
 
+/** Tells a user why the cluster lacks feature level 4. */
+export const level4Missing =
+  'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +
+  'newer; start the servers that are down, and upgrade those with an earlier release';
+
 /** Whether a command failed, without effect, because the cluster's feature level is too low. */
 export function isUnsupported(error: unknown): boolean {
   const { message } = Object(error) as Partial<Error>;

@@ -10,6 +10,7 @@ import {
   hostHeader,
   isPermanent,
   type ResponseTo,
+  type TimedResponse,
   toRaftError,
 } from '../protocol.js';
 
@@ -37,6 +38,8 @@ export class HttpChannel {
   #onServerChange = () => {};
   readonly #calls = new Set<AbortController>();
   #closedError: RaftError | undefined;
+  /** How far the cluster's time was ahead of `clock` at the latest response, in ms. */
+  #clockOffsetMs = 0;
 
   constructor(options: ChannelOptions) {
     this.#options = options;
@@ -51,6 +54,9 @@ export class HttpChannel {
   get epoch(): number {
     return this.#epoch;
   }
+
+  /** Returns the cluster's time in ms. Before the first response, it is the device's time. */
+  readonly clusterNowMs = (): number => this.clock.wallMs() + this.#clockOffsetMs;
 
   onServerChange(listener: () => void): void {
     this.#onServerChange = listener;
@@ -147,7 +153,9 @@ export class HttpChannel {
       cancelTimer();
       unlink();
     }
-    return parseResponse(url, request, status, text) as ResponseTo<R>;
+    const response = parseResponse(url, request, status, text);
+    this.#clockOffsetMs = response.at - this.clock.wallMs();
+    return response as unknown as ResponseTo<R>;
   }
 
   close(error: RaftError): void {
@@ -199,11 +207,15 @@ function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
 }
 
 /** Returns the body of a successful response, and throws for any other. */
-function parseResponse(url: URL, { op }: ClientRequest, status: number, text: string): object {
-  const body = parseObject(text) as Partial<ErrorResponse> | undefined;
-  const field = { read: 'state', send: 'outcomes', poll: 'results' }[op];
-  const isMissingInstance = op === 'read' && text === '{}';
-  if (status === 200 && body !== undefined && (field in body || isMissingInstance)) return body;
+function parseResponse(
+  url: URL,
+  { op }: ClientRequest,
+  status: number,
+  text: string,
+): TimedResponse {
+  const body = parseObject(text) as Partial<ErrorResponse & TimedResponse> | undefined;
+  const field = { read: 'at', send: 'outcomes', poll: 'results' }[op];
+  if (status === 200 && typeof body?.at === 'number' && field in body) return body as TimedResponse;
   if (String(body?.error?.code).startsWith('RAFT_')) throw toRaftError(body!.error!);
   // The response comes from a proxy, from a middleware or from another route.
   const message = `${url.href} responded with status ${status}, and not as a raftchart handler`;

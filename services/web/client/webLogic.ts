@@ -13,6 +13,7 @@ import type {
 import type { CallOptions } from '../../../actors/client/asyncClient.js';
 import type { RaftError } from '../../../actors/raftError.js';
 import type { Cancel } from '../../../actors/time/clock.js';
+import { withClusterTime } from '../../replicated/clusterTime.js';
 import { type Packed, pack, unpack } from '../../replicated/packing/pack.js';
 import {
   type ActorSelf,
@@ -137,7 +138,9 @@ export class WebProxy {
   }
 
   #snapshotOr(state: VisibleState | undefined, exists: false | undefined, input?: unknown) {
-    return state ? snapshotOf(state, this.#chart) : placeholderSnapshot(exists, this.#chart, input);
+    const chart = this.#chart;
+    const snapshot = state ? snapshotOf(state, chart) : placeholderSnapshot(exists, chart, input);
+    return withClusterTime(snapshot, this.#parts.channel.clusterNowMs);
   }
 
   #initialSnapshot(input?: unknown): AnyWebSnapshot {
@@ -151,7 +154,7 @@ export class WebProxy {
     const { instance, state } = persisted as { instance?: string; state?: VisibleState };
     const ownState = instance === idOf(this.#address) ? state : undefined;
     const restored = instance === undefined ? stateOf(persisted as AnyWebSnapshot) : ownState;
-    return restored ? withoutError(snapshotOf(restored, this.#chart)) : this.#initialSnapshot();
+    return restored ? withoutError(this.#snapshotOr(restored, false)) : this.#initialSnapshot();
   }
 
   async #start({ input, id, ...options }: { readonly input?: unknown } & WebExecuteOptions = {}) {

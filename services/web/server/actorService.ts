@@ -1,6 +1,7 @@
 /** Serves reads and events of clients from the cluster, under the app's access rules. */
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
+import type { Clock } from '../../../actors/time/clock.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import { type Packed, pack } from '../../replicated/packing/pack.js';
 import type { PackedState } from '../../replicated/packing/packedState.js';
@@ -8,6 +9,7 @@ import type { Replicated } from '../../replicated/replicate.js';
 import type { ReplicatedLogic } from '../../replicated/replicatedLogic.js';
 import {
   isUnsupported,
+  level4Missing,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
@@ -50,16 +52,26 @@ export class ActorService {
   readonly watches: SharedWatches;
   readonly #machines: Replicated<any>;
   readonly #rules: AccessRules<any, unknown>;
+  readonly #clock: Clock;
+  /** How far the log's time was ahead of `#clock` at the latest result, in ms. */
+  #clockOffsetMs = 0;
 
   constructor(
     machines: Replicated<any>,
     connection: ActorConnection,
     rules: AccessRules<any, unknown>,
+    clock: Clock,
   ) {
+    this.#clock = clock;
     this.#machines = machines;
     this.connection = connection;
     this.watches = new SharedWatches(connection);
     this.#rules = rules;
+  }
+
+  /** Returns the cluster's time, in ms. */
+  nowMs(): number {
+    return Math.round(this.#clock.wallMs() + this.#clockOffsetMs);
   }
 
   async identify(request: WebRequest): Promise<Caller> {
@@ -102,6 +114,7 @@ export class ActorService {
     const release = this.#machines.version;
     const command: SendCommand = { duty: 'send', machine, key, events, id, release };
     const result = await this.#execute(start ? { ...command, start } : command, access, signal);
+    this.#clockOffsetMs = result.at - this.#clock.wallMs();
     const outcomes = result.outcomes.map((outcome): Outcome => {
       if (!('error' in outcome)) return { handled: outcome.handled };
       const message = access.explain(outcome.error, 'rejected the event');
@@ -124,9 +137,8 @@ export class ActorService {
     try {
       return (await this.connection.execute(command as never, { signal })) as unknown as SendResult;
     } catch (error) {
-      if (isUnsupported(error)) {
-        throw new Refusal('RAFT_VERSION', 'a server of the cluster runs an earlier release');
-      }
+      if (isUnsupported(error))
+        throw new Refusal('RAFT_VERSION', `sending needs feature level 4: ${level4Missing}`);
       if (!(error instanceof RaftError) || error.code !== 'RAFT_APPLY_THREW') throw error;
       throw new Refusal(error.code, access.explain(error.message, 'rejected the request'));
     }

@@ -58,7 +58,7 @@ export class ChangePoll {
     }
     await this.#readAll(caller);
     if (!this.#hasNews && !this.#isFull && this.#waitMs > 0) await this.#wait();
-    return `{"results":[${this.#results.join()}]}`;
+    return `{"results":[${this.#results.join()}],"at":${this.#options.service.nowMs()}}`;
   }
 
   get #isFull(): boolean {

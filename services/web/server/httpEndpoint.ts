@@ -167,8 +167,9 @@ export class HttpEndpoint {
   async #dispatch(caller: Caller, body: string, request: WebRequest, signal: AbortSignal) {
     const parsed = parseRequest(body);
     const { service } = this.#options;
-    if (parsed.op === 'read') return JSON.stringify(await service.read(caller, parsed));
-    if (parsed.op === 'send') return JSON.stringify(await service.send(caller, parsed, signal));
+    const timed = (response: object) => JSON.stringify({ ...response, at: service.nowMs() });
+    if (parsed.op === 'read') return timed(await service.read(caller, parsed));
+    if (parsed.op === 'send') return timed(await service.send(caller, parsed, signal));
     return new ChangePoll({ ...this.#options, request, signal }, parsed).run(caller);
   }
 
