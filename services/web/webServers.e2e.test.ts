@@ -1,11 +1,14 @@
-/** Tests the handler over real sockets, in each of its three forms. */
+/** Tests the handler over real sockets, in each server that the manual names. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, request } from 'node:http';
+import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { json, text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { getRequestListener } from '@hono/node-server';
 import fastify from 'fastify';
+import { Hono } from 'hono';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { waitFor } from 'xstate';
 import { createCluster } from '../../actors/cluster.js';
@@ -14,6 +17,9 @@ import { type JournalOptions, machines, openRules, write } from './journal.fixtu
 import { observe } from './virtualWeb.fixture.js';
 import { createWebClient } from './webClient.js';
 import { createWebHandler, type WebHandler } from './webHandler.js';
+
+/** Express has no type declarations of its own. */
+const express = createRequire(import.meta.url)('express');
 
 const cluster = await createCluster({ servers: 1, stateMachine: machines });
 afterAll(() => cluster.stop());
@@ -46,6 +52,12 @@ function fromFetch(handle: WebHandler['fetch']): RequestListener {
 const hosts: Readonly<Record<string, (handler: WebHandler) => Promise<string>>> = {
   'node:http': (handler) => listen(handler.node),
   fetch: (handler) => listen(fromFetch(handler.fetch)),
+  Express: (handler) => listen(express().all('/actors', handler.node)),
+  Hono(handler) {
+    const app = new Hono().all('/actors', (context) => handler.fetch(context.req.raw));
+    const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
+    return listen((incoming, outgoing) => void listener(incoming, outgoing));
+  },
   async Fastify(handler) {
     const app = fastify({ forceCloseConnections: true });
     onTestFinished(() => app.close());
@@ -161,11 +173,14 @@ describe.each(Object.entries(hosts))('the handler for %s', (name, host) => {
 });
 
 describe('the handler', () => {
-  it('accepts a body that a middleware has parsed', async () => {
+  it.each([
+    ['json', express.json()],
+    ['text', express.text({ type: '*/*' })],
+    ['raw', express.raw({ type: '*/*' })],
+    ['urlencoded', express.urlencoded()],
+  ])("accepts a request behind Express's %s parser", async (_, parser) => {
     const handler = createWebHandler(machines, cluster, openRules);
-    const url = await listen((incoming, outgoing) => {
-      void json(incoming).then((body) => handler.node(Object.assign(incoming, { body }), outgoing));
-    });
+    const url = await listen(express().use(parser).all('/actors', handler.node));
     expect((await post(url, read)).status).toBe(200);
   });
 
