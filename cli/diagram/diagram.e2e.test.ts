@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -54,6 +54,61 @@ describe('raftchart diagram', () => {
     const { status, stderr } = run('broken.mjs');
     expect(status).toBe(2);
     expect(stderr).toMatch(/broken\.mjs:2\)$/mu);
+  });
+});
+
+describe('the options for large charts', () => {
+  writeFileSync(
+    path.join(folder, 'order.mjs'),
+    `import { createMachine } from '${import.meta.resolve('xstate')}';
+    const parcel = createMachine({ initial: 'driving', states: { driving: {} } });
+    const card = { initial: 'checking', states: { checking: {} } };
+    const states = { paying: { initial: 'card', states: { card } }, sent: { invoke: { src: parcel } } };
+    export default createMachine({ id: 'order', initial: 'paying', states });
+    const many = Array.from({ length: 600 }, (_, n) => ['s' + n, { on: { go: 's' + ((n + 1) % 600) } }]);
+    const ring = { initial: 's0', states: Object.fromEntries(many) };
+    export const large = createMachine({ id: 'large', initial: 'ring', states: { ring } });`,
+  );
+  const statesIn = (...args: string[]) => {
+    const { stdout } = run('order.mjs', '--format', 'mermaid', ...args);
+    const names = ['paying', 'card', 'checking', 'sent', 'driving'];
+    return names.filter((name) => stdout.includes(`"${name}`));
+  };
+
+  it('select the states to draw', () => {
+    expect(statesIn()).toEqual(['paying', 'card', 'checking', 'sent']);
+    expect(statesIn('--depth', '1')).toEqual(['paying', 'sent']);
+    expect(statesIn('--state', 'paying', '--depth', '1')).toEqual(['paying', 'card']);
+    expect(statesIn('--state', 'sent', '--children')).toEqual(['sent', 'driving']);
+  });
+
+  it('reject bad values with exit code 2', () => {
+    writeFileSync(path.join(folder, 'other.json'), '{ "byState": { "open": 1 } }');
+    const cases = [
+      ['--depth', '0', 'at least 1'],
+      ['--state', 'payng', 'payng'],
+      ['--instances', 'other.json', 'no state of order is listed'],
+    ] as const;
+    for (const [option, value, message] of cases) {
+      const { status, stderr } = run('order.mjs', '--format', 'dot', option, value);
+      expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining(message) });
+    }
+  });
+
+  it('are suggested when a chart is too large for Mermaid', () => {
+    const { status, stdout, stderr } = run('order.mjs#large', '--format', 'mermaid');
+    expect([status, stdout.split('\n', 1)[0]]).toEqual([0, 'stateDiagram-v2']);
+    expect(stderr).toMatch(/too large for Mermaid.*--depth or --state.*--format html\n$/u);
+    expect(run('order.mjs#large', '--format', 'mermaid', '--depth', '1').stderr).toBe('');
+  });
+
+  it('write one offline page with the counts of instances', () => {
+    writeFileSync(path.join(folder, 'counts.json'), '{ "byState": { "paying.card": 731 } }');
+    const args = ['diagram', 'order.mjs', '--format', 'html', '--instances', 'counts.json'];
+    const page = execFileSync(process.execPath, [mainPath, ...args], { cwd: folder }).toString();
+    expect(page).toMatch(/^<!doctype html>/iu);
+    expect(page).toMatch(/>[^<]*\b731\b[^<]*<\/text>/u);
+    expect(page).not.toMatch(/\b(?:src|href)="(?!#|data:)/u);
   });
 });
 
