@@ -1,12 +1,13 @@
 /** Defines the commands, options and help of `raftchart`. `Actions` implements the commands. */
 import { Command, Option } from 'commander';
+import { logFormats, logLevels } from '../services/monitoring/logger.js';
 import type { Actions } from './actions.js';
 import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import { addServerProtection, assertServerTls } from './cluster/securityOptions.js';
-import type { ServeOptions } from './cluster/serve.js';
+import type { ServeCommandOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
   addServerCommand,
@@ -19,6 +20,7 @@ import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';
 import type { TransferOptions } from './cluster/transfer.js';
 import { addDiagram } from './diagram/diagramCommand.js';
+import { bindEnvironment, environmentHelp } from './environment.js';
 import { addMapReduce } from './mapReduce/mapReduceCommands.js';
 import {
   addressesValue,
@@ -76,7 +78,11 @@ export function program(version: string, actions: Actions): Command {
   addSimulatorCommands(raftchart, actions);
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
-  return raftchart;
+  return raftchart.hook('preSubcommand', ({ args }, command) => {
+    // The servers of `start` inherit its environment, but take their options from it alone.
+    if (['serve', 'init'].includes(command.name()) && !args.includes('--supervised'))
+      bindEnvironment(command);
+  });
 }
 
 function addStart(raftchart: Command, actions: Actions): void {
@@ -101,8 +107,22 @@ function addStart(raftchart: Command, actions: Actions): void {
     .addOption(redisClusterOption())
     .addOption(maxMemoryOption('memory limit for the data of each server'))
     .addOption(passwordOption('password for Redis clients (AUTH)'))
+    .addOption(httpOption('the next servers use the next ports; default: off'))
+    .addOption(logFormatOption('print log lines in this format instead of the table'))
+    .addOption(logLevelOption())
     .action((options: StartOptions) => actions.start(options));
 }
+
+const httpOption = (details: string) =>
+  new Option('--http <address>', `address for /metrics, /live and /ready; ${details}`).argParser(
+    addressValue,
+  );
+
+const logFormatOption = (description: string) =>
+  new Option('--log-format <format>', description).choices(logFormats);
+
+const logLevelOption = () =>
+  new Option('--log-level <level>', 'least severe level to log; default: info').choices(logLevels);
 
 const redisClusterOption = () =>
   new Option('--redis-cluster', 'behave like Redis Cluster: clients must be cluster-aware');
@@ -161,10 +181,17 @@ function addServe(raftchart: Command, actions: Actions): void {
       'start an election after 1 to 2 times this long without a leader; default: 200',
       electionTimeoutMsValue,
     )
-    .addOption(new Option('--supervised').hideHelp());
+    .addOption(httpOption('default: off'))
+    .addOption(logFormatOption('format of the log; plain omits time and level; default: text'))
+    .addOption(logLevelOption())
+    .addOption(new Option('--supervised').hideHelp())
+    .addHelpText('after', `\n${environmentHelp}`);
+  serve.options.find((option) => option.name() === 'id')!.makeOptionMandatory(false);
   addServerProtection(addFirstStartOptions(serve)).action(
-    (options: ServeOptions, command: Command) => {
-      assertListedInServers(options, command);
+    (options: ServeCommandOptions, command: Command) => {
+      const { id, waitForInit } = options;
+      if (id !== undefined) assertListedInServers({ ...options, id }, command);
+      else if (!waitForInit) command.error("error: required option '--id <id>' not specified");
       assertFirstStartOptions(options, command);
       assertServerTls(options, command);
       return actions.serve(options);
@@ -185,11 +212,17 @@ function addFirstStartOptions(serve: Command): Command {
       '--address <address>',
       'with --join: the address advertised to other servers; default: --listen',
       addressValue,
+    )
+    .addOption(
+      new Option(
+        '--wait-for-init',
+        'if the data folder is empty, wait until "raftchart init" has run; --id is then optional',
+      ).conflicts(['bootstrap', 'join']),
     );
 }
 
 /** Fails with a usage error if the bootstrap or join options are incomplete. */
-function assertFirstStartOptions(options: ServeOptions, command: Command): void {
+function assertFirstStartOptions(options: ServeCommandOptions, command: Command): void {
   const { bootstrap, servers, join, address, listen, groups } = options;
   if (!bootstrap && groups !== undefined) command.error('error: --groups needs --bootstrap');
   if (bootstrap && servers === undefined) command.error('error: --bootstrap needs --servers');

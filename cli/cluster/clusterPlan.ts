@@ -1,7 +1,8 @@
 /** The layout of the local cluster that `start` runs: server ids, ports and folders. */
 import { join } from 'node:path';
-import { parseAddress } from '../../actors/transport/address.js';
+import { type Address, parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
+import { CliError } from '../cliError.js';
 import { raftPortOffset } from '../optionValues.js';
 
 export interface PlannedServer {
@@ -11,6 +12,8 @@ export interface PlannedServer {
   /** The port on which the other servers connect to this one, on {@link loopback}. */
   readonly raftPort: number;
   readonly folder: string;
+  /** The address for metrics and probes, if any. */
+  readonly http?: Address;
 }
 
 export interface ClusterPlan {
@@ -52,6 +55,17 @@ export function clusterPlan({
     return { id, redisPort, raftPort: redisPort + raftPortOffset, folder: join(dataFolder, id) };
   });
   return { cluster, folder: dataFolder, servers: planned };
+}
+
+/** Gives the servers consecutive HTTP ports from `first` on. Throws if there are too few. */
+export function planWithHttp(plan: ClusterPlan, first: Address | undefined): ClusterPlan {
+  if (first === undefined) return plan;
+  const servers = plan.servers.map((server, i) => ({
+    ...server,
+    http: { ...first, port: first.port + i },
+  }));
+  if (servers.every(({ http }) => http.port <= 65_535)) return { ...plan, servers };
+  throw new CliError(`--http leaves no room for the ports of ${servers.length} servers`);
 }
 
 /** Returns the Raft address of every member, by server id. */

@@ -10,6 +10,8 @@ import { firstGroup } from '../../services/kv/hosting/groupName.js';
 import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
 import type { KvGroupOptions } from '../../services/kv/server/kvServerOptions.js';
+import type { LogLevel, LogRecord } from '../../services/monitoring/logger.js';
+import { sourceOf } from '../../services/monitoring/source.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { type AnnouncedAddress, addressText } from '../optionValues.js';
 import { assertBootstrapped } from './assertBootstrapped.js';
@@ -20,13 +22,27 @@ import { bootstrapFolder, type InitOptions } from './init.js';
 import { fetchMembership, prepareJoin } from './members/join.js';
 import { joinInstructions } from './members/joinAdvice.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOptions.js';
-import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
+import { HttpPort } from './serve/httpPort.js';
+import { waitForInit } from './serve/waitForInit.js';
+import {
+  ipcSupervisor,
+  type ServeLogOptions,
+  type StopMode,
+  type Supervisor,
+  terminalSupervisor,
+} from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
 
 /** The time after `drainMs` that a shutdown gets for a leadership transfer and a last sync. */
 const shutdownGraceMs = 5_000;
 
-export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOptions {
+/** What the log calls a server whose id is not known yet. */
+const unknownId = '?';
+
+export interface ServeOptions
+  extends Omit<InitOptions, 'servers'>,
+    ProtectionOptions,
+    ServeLogOptions {
   /** The addresses of all servers, as for `init`. Default: those stored in the data folder. */
   readonly servers?: InitOptions['servers'];
   /** Where to listen for other servers. Default: this server's address in `servers`. */
@@ -53,38 +69,94 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
   readonly address?: Address;
   /** Whether `raftchart start` spawned this process and expects reports over IPC. */
   readonly supervised?: boolean;
+  /** The address for metrics and probes. Default: none. */
+  readonly http?: Address;
+  /** Whether to wait while the data folder is empty. */
+  readonly waitForInit?: boolean;
 }
 
-/**
- * Resolves when the server has stopped. Rejects with a {@link CliError} if it cannot start, or
- * fails later.
- */
-export async function serve(options: ServeOptions): Promise<void> {
-  const { id, cluster, redis } = options;
-  const serverLabel = `server ${id} of cluster ${cluster} (Redis clients on ${addressText(redis)})`;
+/** The options before the id is known, which `--wait-for-init` reads from the data folder. */
+export type ServeCommandOptions = Omit<ServeOptions, 'id'> & { readonly id?: ServerId };
+
+/** The parts of the process around the server. */
+interface Surroundings {
+  readonly supervisor: Supervisor;
+  readonly http: HttpPort | undefined;
+  /** Logs a message about the whole process. */
+  readonly log: (level: LogLevel, message: string, details?: Partial<LogRecord>) => void;
+  /** Handles a request to stop. */
+  onStopRequest: (mode: StopMode) => void;
+}
+
+/** Resolves when the server has stopped. Rejects with a {@link CliError} if it fails. */
+export async function serve(options: ServeCommandOptions): Promise<void> {
+  const { cluster: group } = options;
+  let id = options.id ?? unknownId;
   const supervisor =
-    options.supervised === true ? ipcSupervisor() : terminalSupervisor(serverLabel, id);
+    options.supervised === true ? ipcSupervisor(id, group) : terminalSupervisor(options, () => id);
+  const surroundings: Surroundings = {
+    supervisor,
+    http: options.http && new HttpPort(),
+    log(level, message, details) {
+      const record = { level, server: id, group, isProcessWide: true, message, ...details };
+      supervisor.report({ type: 'log', record });
+    },
+    // Nothing needs to be shut down yet. The first process of a container has no default handler.
+    onStopRequest: () => process.exit(0),
+  };
+  supervisor.onStopRequest((mode) => surroundings.onStopRequest(mode));
   try {
     const createServer = serverFactory(options);
-    const { password, redisWithoutPassword: noPasswordBeyondLoopback } = options;
+    const { password, redis, redisWithoutPassword: noPasswordBeyondLoopback } = options;
     const authError = checkRedisAuth({ redisHost: redis.host, password, noPasswordBeyondLoopback });
     if (authError !== undefined) throwAsCliError(new Error(authError));
-    const instructions = await prepareFolder(options);
-    if (isGroupRemoved(options.data)) {
-      supervisor.report({ type: 'removed' });
-      return console.log(`${serverLabel}: ${removedGroupText(cluster, options.data)}`);
+    await surroundings.http?.listen(options.http!);
+    if (options.waitForInit === true) {
+      const storedId = await waitForInit(options.data, () => announceWait(options, surroundings));
+      id = options.id ?? storedId;
     }
-    const groups = (await hostedGroups(options)).filter(({ folder }) => !isGroupRemoved(folder));
-    const server = createServer(groups);
-    server.onGroupRemoval((name) => {
-      const folder = groups.find((group) => group.cluster === name)?.folder ?? options.data;
-      const line = markGroupRemoved(name, folder);
-      if (line !== undefined) supervisor.report({ type: 'notice', notice: { about: id, line } });
-    });
-    await runUntilStopped(server, supervisor, options, instructions);
+    await serveFolder({ ...options, id }, (groups) => createServer(id, groups), surroundings);
+  } catch (error) {
+    if (!(error instanceof CliError) || options.logFormat !== 'json') throw error;
+    surroundings.log('error', error.message);
+    process.exitCode = error.exitCode;
   } finally {
+    surroundings.http?.close();
     supervisor.close();
   }
+}
+
+function announceWait({ data }: ServeCommandOptions, { http, log }: Surroundings): void {
+  const activity =
+    `waits for "raftchart init", because ${data} is empty: use --servers for a new cluster, ` +
+    'or --join and a new --id if this server has lost its data';
+  if (http !== undefined) http.activity = activity;
+  log('warn', activity);
+}
+
+async function serveFolder(
+  options: ServeOptions,
+  createServer: (groups: readonly KvGroupOptions[]) => KvServer,
+  surroundings: Surroundings,
+): Promise<void> {
+  const { supervisor, http, log } = surroundings;
+  const instructions = await prepareFolder(options);
+  if (isGroupRemoved(options.data)) {
+    supervisor.report({ type: 'removed' });
+    return log('info', removedGroupText(options.cluster, options.data), { isState: true });
+  }
+  const groups = (await hostedGroups(options)).filter(({ folder }) => !isGroupRemoved(folder));
+  const server = createServer(groups);
+  if (http !== undefined) {
+    const monitoring = await import('../../services/monitoring/nodeMonitoringHandler.js');
+    http.handler = monitoring.createMonitoringHandler(server);
+  }
+  server.onGroupRemoval((name) => {
+    const folder = groups.find((group) => group.cluster === name)?.folder ?? options.data;
+    const line = markGroupRemoved(name, folder);
+    if (line !== undefined) log('warn', line);
+  });
+  await runUntilStopped(server, surroundings, options, instructions);
 }
 
 /** Bootstraps, prepares or checks the folder. Returns the instructions for a joining server. */
@@ -107,11 +179,12 @@ async function prepareFolder(options: ServeOptions): Promise<readonly string[]> 
 }
 
 /** Returns a server factory. Reads the TLS and token files at once, to report errors early. */
-function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[]) => KvServer {
-  const { id, cluster, servers = {}, listen, data, redis, password, drainMs } = options;
+function serverFactory(
+  options: ServeCommandOptions,
+): (id: ServerId, groups: readonly KvGroupOptions[]) => KvServer {
+  const { cluster, servers = {}, listen, data, redis, password, drainMs } = options;
   const tls = tlsPathsOf(options);
   const serverOptions = {
-    id,
     cluster,
     servers,
     listen: listen === undefined ? undefined : addressText(listen),
@@ -129,7 +202,7 @@ function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[
     drainMs,
     settings: settingsOf(options.electionTimeoutMs),
   };
-  return (groups) => kvServer({ ...serverOptions, groups });
+  return (id, groups) => kvServer({ ...serverOptions, id, groups });
 }
 
 /** Derives all timeouts from the election timeout, in the proportions of the defaults. */
@@ -147,25 +220,27 @@ function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | 
 
 async function runUntilStopped(
   server: KvServer,
-  supervisor: Supervisor,
+  surroundings: Surroundings,
   options: ServeOptions,
   instructions: readonly string[],
 ): Promise<void> {
+  const { supervisor, http, log } = surroundings;
   let isStopping = false;
   let failure: Error | undefined;
   const stopped = new Promise<void>((resolve) => {
     const stop = (mode: StopMode): void => {
       // A repeated signal must not interrupt a leadership transfer in progress.
       if (isStopping && mode === 'handOver') return;
-      if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, supervisor);
+      if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, log);
       isStopping = true;
+      if (failure === undefined) http?.handler?.drain();
       const isLeader = Object.values(server.statuses()).some(({ role }) => role === 'leader');
       // If the leadership transfer fails, the failure is reported as a notice, and the server stops
       // anyway.
       if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
       else server.stop(resolve);
     };
-    supervisor.onStopRequest(stop);
+    surroundings.onStopRequest = stop;
     server.onFailure((error) => {
       failure = error;
       stop('now');
@@ -175,22 +250,26 @@ async function runUntilStopped(
       stop('now');
     });
   });
-  server.onNotice((notice) => supervisor.report({ type: 'notice', notice }));
+  sourceOf(server).onLog!((record) => supervisor.report({ type: 'log', record }));
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
   // A stop request during startup makes `start()` fail. That failure is expected, so it is ignored.
   await start().catch((error) => isStopping || throwAsCliError(error));
   const stopReporting = reportStatusChanges(server, supervisor);
-  if (server.status().members.length === 0) for (const line of instructions) console.log(line);
+  if (server.status().members.length === 0) {
+    // In a text log the lines have no prefix, so that the command can be copied.
+    if (options.logFormat !== 'json') for (const line of instructions) console.log(line);
+    else if (instructions.length > 0) log('warn', instructions.join(''), { isState: true });
+  }
   await stopped;
   stopReporting();
   if (failure !== undefined) throwAsCliError(failure);
 }
 
 /** Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers. */
-function forceExitAfter(timeoutMs: number, supervisor: Supervisor): void {
+function forceExitAfter(timeoutMs: number, log: Surroundings['log']): void {
   const exit = (): never => {
     const line = `did not stop within ${timeoutMs} ms because its disk hangs: exiting immediately`;
-    supervisor.report({ type: 'notice', notice: { about: 'stopping', line } });
+    log('error', line, { about: 'stopping' });
     process.exit(1);
   };
   setTimeout(exit, timeoutMs).unref();

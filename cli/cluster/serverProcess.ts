@@ -1,9 +1,10 @@
 /** Manages a server process of `raftchart start`. Status and stop requests travel over IPC. */
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
-import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { nodeOptions } from '../../services/kv/nodeProcessFlags.js';
+import type { LogRecord } from '../../services/monitoring/logger.js';
 import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
+import { addressText } from '../optionValues.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
@@ -32,7 +33,7 @@ export interface ServerSettings {
 export interface ServerListener {
   /** Called when the server's state or status changes. */
   onChange(server: ServerProcess): void;
-  onNotice(server: ServerProcess, notice: Notice): void;
+  onLog(record: LogRecord): void;
 }
 
 /**
@@ -69,6 +70,7 @@ export class ServerProcess {
     this.#listener = listener;
     const args = [...commandLine(plan, planned), `--maxmemory=${maxmemory}`];
     if (redisCluster) args.push('--redis-cluster');
+    if (planned.http !== undefined) args.push(`--http=${addressText(planned.http)}`);
     this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...args], {
       ipc: true,
       outputCharsMax: stderrCharsMax,
@@ -106,8 +108,8 @@ export class ServerProcess {
   }
 
   #onMessage(message: ServerMessage): void {
-    if (message.type === 'notice') {
-      this.#listener.onNotice(this, message.notice);
+    if (message.type === 'log') {
+      this.#listener.onLog(message.record);
       return;
     }
     if (message.type === 'status') {

@@ -11,13 +11,13 @@ import process from 'node:process';
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../actors/membership/inspectDataFolder.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
-import { isLoopback, parseAddress } from '../../actors/transport/address.js';
+import { type Address, isLoopback, parseAddress } from '../../actors/transport/address.js';
 import type { Configuration, Member } from '../../machines/configuration.js';
-import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { dataBytesMax } from '../../services/kv/nodeMemoryLimit.js';
+import type { LogRecord } from '../../services/monitoring/logger.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { probePort } from '../freePorts.js';
-import { raftPortOffset } from '../optionValues.js';
+import { addressText, raftPortOffset } from '../optionValues.js';
 import { bootstrapCluster, readFolderContent } from './bootstrapCluster.js';
 import {
   type ClusterPlan,
@@ -25,20 +25,24 @@ import {
   loopback,
   type PlannedServer,
   type PlanOptions,
+  planWithHttp,
   planWithout,
   replacementLines,
 } from './clusterPlan.js';
 import type { ServerRow } from './clusterTable.js';
-import { createDisplay, type Display, leaderRow } from './display.js';
+import { leaderRow } from './display.js';
 import {
   bootstrapGroups,
   countExistingGroups,
   resolveGroupCount,
 } from './groups/bootstrapGroups.js';
 import { groupAddress } from './groups/groupPorts.js';
+import { ClusterLog, type ClusterLogOptions } from './serve/clusterLog.js';
 import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
 
-export interface StartOptions extends PlanOptions {
+export interface StartOptions extends PlanOptions, ClusterLogOptions {
+  /** The first server's address for metrics and probes. Default: none. */
+  readonly http?: Address;
   /** The password for Redis clients, if any. */
   readonly password?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
@@ -58,7 +62,7 @@ const noticeDelayMs = 1_000;
  */
 export async function startCluster(options: StartOptions): Promise<void> {
   const storedPlan = await planFromData(options);
-  const fullPlan = storedPlan ?? clusterPlan(options);
+  const fullPlan = planWithHttp(storedPlan ?? clusterPlan(options), options.http);
   let cluster: LocalCluster | undefined;
   let isStopped = false;
   // Register the handlers first. Otherwise Ctrl-C could leave the cluster partly bootstrapped.
@@ -80,12 +84,12 @@ export async function startCluster(options: StartOptions): Promise<void> {
   assertCanAddGroups(plan, groups - existingGroups);
   const missingDataLines = await bootstrapGroups(plan, groups, options.groups !== undefined);
   if (isStopped) return;
-  const display = createDisplay(process.stdout);
+  const display = new ClusterLog({ ...plan, groups }, options);
   const newClusterText = isNew ? 'a new cluster, ' : '';
   const ids = plan.servers.map(({ id }) => id).join(', ');
   display.printLine(`raftchart: starting ${ids}: ${newClusterText}data in ${plan.folder}`);
   for (const line of [...missingDataLines, ...replacementLines(plan, options)])
-    display.printLine(line);
+    display.printLine(line, 'warn');
   const { password, redisCluster = false } = options;
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
   cluster = new LocalCluster({ ...plan, groups }, { password, redisCluster, maxmemory }, display);
@@ -114,6 +118,11 @@ function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
     `  redis-cli -p ${firstPort} SET greeting hello`,
     `  redis-cli -p ${lastPort} GET greeting          any server accepts any command`,
     ...(groups > 1 ? [`  raftchart shards status --connect ${loopback}:${firstPort}`] : []),
+    ...servers.flatMap(({ id, http }) =>
+      http === undefined
+        ? []
+        : `  http://${addressText(http)}/metrics      ${id}; also /live and /ready`,
+    ),
     '  Ctrl-C stops all servers',
   ];
 }
@@ -122,14 +131,14 @@ class LocalCluster {
   /** Resolves when all servers have stopped on request. */
   readonly ended: Promise<void>;
   readonly #plan: ClusterPlan;
-  readonly #display: Display;
+  readonly #display: ClusterLog;
   readonly #servers: readonly ServerProcess[];
   #wereAllUp = false;
   #stopping: Promise<void> | undefined;
   #failure: CliError | undefined;
   #settleEnded: () => void = () => {};
 
-  constructor(plan: ClusterPlan, settings: ServerSettings, display: Display) {
+  constructor(plan: ClusterPlan, settings: ServerSettings, display: ClusterLog) {
     this.#plan = plan;
     this.#display = display;
     this.ended = new Promise((resolve, reject) => {
@@ -137,7 +146,7 @@ class LocalCluster {
     });
     const listener = {
       onChange: (server: ServerProcess) => this.#onChange(server),
-      onNotice: (server: ServerProcess, notice: Notice) => this.#onNotice(server, notice),
+      onLog: (record: LogRecord) => this.#onLog(record),
     };
     this.#servers = plan.servers.map(
       (planned) => new ServerProcess(plan, planned, settings, listener),
@@ -182,7 +191,7 @@ class LocalCluster {
   }
 
   #onServerDown({ planned: { id }, exitReason, stderrLines }: ServerProcess): void {
-    for (const line of stderrLines) this.#display.printLine(`${id}: ${line}`);
+    for (const line of stderrLines) this.#display.printLine(`${id}: ${line}`, 'error');
     if (!this.#wereAllUp) {
       this.#failure = new CliError(`server ${id} did not start: ${exitReason}`);
       void this.stop();
@@ -190,19 +199,18 @@ class LocalCluster {
       this.#failure = new CliError(`server ${id}, the last one, is down: ${exitReason}`);
       void this.stop();
     } else {
-      this.#display.printLine(`${id} is down: ${exitReason}; the others continue`);
+      this.#display.printLine(`${id} is down: ${exitReason}; the others continue`, 'error');
     }
   }
 
-  #onNotice({ planned: { id } }: ServerProcess, { about, line }: Notice): void {
+  #onLog(record: LogRecord): void {
     // A server's notice about itself is shown even while that server is starting.
-    const subject = this.#servers.find(({ planned }) => planned.id === about && about !== id);
+    const subject = this.#servers.find(({ planned }) => planned.id === record.about);
     const isRelevant = (): boolean =>
       this.#stopping === undefined && (subject === undefined || subject.state === 'up');
     if (!isRelevant()) return;
     const timer = setTimeout(() => {
-      if (isRelevant())
-        this.#display.printLine(about === id ? `${id}: ${line}` : `${id}: ${about}: ${line}`);
+      if (isRelevant()) this.#display.log(record);
     }, noticeDelayMs);
     timer.unref();
   }

@@ -3,10 +3,13 @@
  * process. The supervisor receives the server's reports and tells it when to stop.
  */
 import process from 'node:process';
-import type { Status } from '../../actors/observing/status.js';
+import type { Address } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { Notice } from '../../services/kv/nodeKvServer.js';
-import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
+import { StateRecords } from '../../services/monitoring/eventLogging.js';
+import type { LogFormat, LogLevel } from '../../services/monitoring/logger.js';
+import { nodeLogger } from '../../services/monitoring/nodeLogging.js';
+import { addressText } from '../optionValues.js';
+import type { ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** How a server stops: `handOver` transfers leadership first, and `now` does not. */
 export type StopMode = 'handOver' | 'now';
@@ -27,53 +30,64 @@ export interface Supervisor {
  */
 const duplicateSignalWindowMs = 300;
 
-/** Prints reports, prefixed with `name`. One signal stops gracefully; a second exits at once. */
-export function terminalSupervisor(name: string, id: ServerId): Supervisor {
-  const lastLineByGroup = new Map<string, string>();
-  const printStatus = (
-    group: string,
-    { role, term, leaderId }: Status,
-    isOnlyGroup: boolean,
-  ): void => {
-    const leader = leaderId === undefined ? 'no leader known' : `${leaderId} leads`;
-    const prefix = isOnlyGroup ? name : `${name}: ${group}`;
-    const line = `${prefix}: ${role} in term ${term}, ${leader}`;
-    if (line !== lastLineByGroup.get(group) && role !== 'stopped') console.log(line);
-    lastLineByGroup.set(group, line);
-  };
-  const printStatuses = (statuses: GroupStatuses): void => {
-    const groups = Object.entries(statuses);
-    for (const [group, status] of groups) printStatus(group, status, groups.length === 1);
-  };
-  const printNotice = ({ about, line }: Notice): void =>
-    console.error(about === id ? `${name}: ${line}` : `${name}: ${about}: ${line}`);
+/** The options of `serve` that determine its log. */
+export interface ServeLogOptions {
+  readonly cluster: string;
+  readonly redis: Address;
+  readonly logFormat?: LogFormat;
+  readonly logLevel?: LogLevel;
+}
+
+/**
+ * Returns a supervisor that logs the reports: states to stdout, and everything else to stderr. The
+ * first signal stops the server gracefully, and a second one exits immediately.
+ */
+export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
+  const { cluster, redis, logFormat: format, logLevel: level } = options;
+  const states = new StateRecords();
+  const logger = nodeLogger({
+    format,
+    level,
+    sourceOf({ server, group, isProcessWide }) {
+      const name = `server ${server} of cluster ${cluster} (Redis clients on ${addressText(redis)})`;
+      return (states.hasSeveralGroups || group !== cluster) && !isProcessWide
+        ? `${name}: ${group}`
+        : name;
+    },
+    write: (line, { isState }) => (isState === true ? console.log(line) : console.error(line)),
+  });
+  const own = () => ({ server: id(), group: cluster, isProcessWide: true });
   return {
     report(report) {
-      if (report.type === 'status') printStatuses(report.groups);
-      else if (report.type === 'listening') console.log(`${name}: up; Ctrl-C stops it`);
-      else if (report.type === 'notice') printNotice(report.notice);
+      if (report.type === 'log') logger.log(report.record);
+      else if (report.type === 'status')
+        for (const record of states.changesIn(report.groups)) logger.log(record);
+      else if (report.type === 'listening')
+        logger.log({ ...own(), level: 'info', message: 'up; Ctrl-C stops it', isState: true });
     },
     onStopRequest(stop) {
       let firstSignalMs: number | undefined;
       const onSignal = (): void => {
         firstSignalMs ??= performance.now();
         if (performance.now() - firstSignalMs < duplicateSignalWindowMs) return stop('handOver');
-        console.error(`${name}: exiting immediately; requests in flight may still take effect`);
+        const message = 'exiting immediately; requests in flight may still take effect';
+        logger.log({ ...own(), level: 'error', message });
         process.exit(1);
       };
       for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
     },
-    close() {},
+    close: () => logger.flush(),
   };
 }
 
 /** Reports to `start` over IPC. The server stops if the parent process exits. */
-export function ipcSupervisor(): Supervisor {
+export function ipcSupervisor(server: ServerId, group: string): Supervisor {
   const report = (message: ServerMessage): void => {
     if (process.connected) process.send?.(message, undefined, undefined, () => {});
   };
   process.on('warning', ({ message }) => {
-    report({ type: 'notice', notice: { about: 'node', line: message } });
+    const record = { server, group, about: 'node', message, isProcessWide: true };
+    report({ type: 'log', record: { ...record, level: 'warn' } });
   });
   return {
     report,

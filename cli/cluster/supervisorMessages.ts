@@ -1,6 +1,6 @@
 /** The IPC messages between `raftchart start` and its server processes. */
 import type { Status } from '../../actors/observing/status.js';
-import type { Notice } from '../../services/kv/nodeKvServer.js';
+import type { LogRecord } from '../../services/monitoring/logger.js';
 
 /** A process's status in each group that it hosts, by group name. */
 export type GroupStatuses = Readonly<Record<string, Status>>;
@@ -13,7 +13,7 @@ export type ServerMessage =
   | { readonly type: 'removed' }
   /** The status has changed. `status` is that of the first group. */
   | { readonly type: 'status'; readonly status: Status; readonly groups: GroupStatuses }
-  | { readonly type: 'notice'; readonly notice: Notice };
+  | { readonly type: 'log'; readonly record: LogRecord };
 
 /** A message from `raftchart start` to one of its server processes. */
 export interface SupervisorCommand {

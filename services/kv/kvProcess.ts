@@ -26,9 +26,13 @@
  */
 
 import { randomStoreId } from '../../actors/bootstrap.js';
+import type { RequestTimer } from '../../actors/observing/requestTimer.js';
 import type { Status } from '../../actors/observing/status.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
+import type { LogLevel, LogRecord } from '../monitoring/logger.js';
+import type { KvObservation } from '../monitoring/observation.js';
+import type { HasMonitoredSource, MonitoredSource } from '../monitoring/source.js';
 import { type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
 import { checkRedisAuth } from './checkRedisAuth.js';
 import { GroupConnections } from './hosting/groupConnections.js';
@@ -48,6 +52,7 @@ import type { CommandPort } from './redis/commandPort.js';
 import { defaultRedisLimits } from './redis/limits.js';
 import { RedisServer } from './redis/redisServer.js';
 import type { AdminCallback } from './server/adminCommands.js';
+import { instrumentPort } from './server/commandTiming.js';
 import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
 import { redisAddressOf } from './server/redisAddress.js';
 
@@ -104,7 +109,7 @@ export interface Notice {
 }
 
 /** The key-value server on any platform. */
-export class KvProcess implements KvServer {
+export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #options: KvServerOptions;
   readonly #platform: KvPlatform;
   readonly #clock: Clock;
@@ -113,6 +118,7 @@ export class KvProcess implements KvServer {
   readonly #activeGroups: KvGroupServer[];
   readonly #connections: GroupConnections;
   readonly #identities: HostedIdentities<KvGroupServer>;
+  readonly #port: CommandPort;
   readonly #redisServer: RedisServer;
   readonly #reconciler: GroupReconciler;
   readonly #remoteMemory: RemoteMemory;
@@ -122,10 +128,12 @@ export class KvProcess implements KvServer {
   readonly #removalListeners: (() => void)[] = [];
   readonly #groupRemovalListeners: ((group: string) => void)[] = [];
   readonly #noticeListeners: ((notice: Notice) => void)[] = [];
+  readonly #logListeners: ((record: LogRecord) => void)[] = [];
   readonly #stopCallbacks: (() => void)[] = [];
   readonly #randomId = (): string =>
     randomStoreId({ integer: (below) => Math.floor(this.#platform.random() * below) });
-  #state: 'new' | 'stopping' | 'stopped' = 'new';
+  #state: 'new' | 'serving' | 'stopping' | 'stopped' = 'new';
+  #commandTimer: RequestTimer | undefined;
 
   constructor(options: KvServerOptions, platform: KvPlatform) {
     this.#options = options;
@@ -190,9 +198,15 @@ export class KvProcess implements KvServer {
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
     const remoteMemory = this.#remoteMemory;
     const hostedGroups = { groups: this.#activeGroups, routed: this.#identities.genuineGroups };
-    this.#redisServer = this.#createRedisServer(
-      processPort({ ...hostedGroups, connectionTo, shardsAdmin, access, remoteMemory, clock }),
-    );
+    this.#port = processPort({
+      ...hostedGroups,
+      connectionTo,
+      shardsAdmin,
+      access,
+      remoteMemory,
+      clock,
+    });
+    this.#redisServer = this.#createRedisServer(this.#port);
     this.#reconciler = this.#createReconciler(shardsAdmin, plan);
   }
 
@@ -205,6 +219,7 @@ export class KvProcess implements KvServer {
       this.#identities.refresh();
       this.#redisServer.listen((listenError) => {
         if (listenError !== undefined) return this.stop(() => done(listenError));
+        if (this.#state === 'new') this.#state = 'serving';
         this.#warnAboutFileLimit();
         for (const { memory } of this.#groups) memory.start();
         this.#remoteMemory.start();
@@ -291,12 +306,44 @@ export class KvProcess implements KvServer {
     this.#noticeListeners.push(listener);
   }
 
+  monitoredSource(): MonitoredSource {
+    const phases = {
+      new: 'starting',
+      serving: undefined,
+      stopping: 'draining',
+      stopped: undefined,
+    } as const;
+    return {
+      servers: () => this.#activeGroups,
+      commandTimer: () => {
+        this.#commandTimer ??= instrumentPort(this.#port, this.#clock);
+        return this.#commandTimer;
+      },
+      phase: () => phases[this.#state],
+      keyValue: () => this.#observe(),
+      onLog: (listener) => void this.#logListeners.push(listener),
+    };
+  }
+
+  #observe(): KvObservation {
+    const { usedBytes, maxBytes, isFull } = this.#port.memory!;
+    const keys = this.#activeGroups.map((group) => [group.name, group.counts().keys] as const);
+    return {
+      server: this.#options.id,
+      group: this.#options.cluster,
+      dataBytes: usedBytes,
+      dataBytesMax: maxBytes,
+      isFull,
+      keysByGroup: Object.fromEntries(keys),
+      redis: this.#redisServer.statistics(),
+    };
+  }
+
   #createGroupServer(options: HostOptions & KvGroupOptions, maxBytes: number): KvGroupServer {
     const { cluster } = options;
-    const isSingleGroup = this.#options.groups === undefined || this.#options.groups.length === 0;
     return new KvGroupServer(options, {
       platform: this.#platform,
-      hasSeveralGroups: !isSingleGroup,
+      hasSeveralGroups: this.#hasSeveralGroups,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
       hostedGroups: () => this.#activeGroups.map(({ name }) => name),
@@ -304,7 +351,7 @@ export class KvProcess implements KvServer {
       neighbours: this.#connections,
       randomId: this.#randomId,
       isFirst: cluster === this.#options.cluster,
-      log: (about, line) => this.#log(about, isSingleGroup ? line : `${cluster}: ${line}`),
+      log: (about, line, level) => this.#log(about, line, level, cluster),
     });
   }
 
@@ -320,7 +367,11 @@ export class KvProcess implements KvServer {
 
   #stopRemovedGroups(groups: readonly KvGroupServer[], hosted: Map<string, KvGroupServer>): void {
     for (const group of groups) {
-      this.#log(this.#options.id, `${group.name} was removed from the cluster: its server stops`);
+      this.#log(
+        this.#options.id,
+        `${group.name} was removed from the cluster: its server stops`,
+        'info',
+      );
       for (const listener of this.#groupRemovalListeners) listener(group.name);
       this.#dropGroup(group, hosted);
       if (!this.#activeGroups.includes(group)) group.stop(() => {});
@@ -376,7 +427,23 @@ export class KvProcess implements KvServer {
     });
   }
 
-  #log(about: string, line: string): void {
+  get #hasSeveralGroups(): boolean {
+    return (this.#options.groups?.length ?? 0) > 0;
+  }
+
+  /** `group` is undefined for a message about the whole process. */
+  #log(about: string, message: string, level: LogLevel = 'warn', group?: string): void {
+    const { id: server, cluster } = this.#options;
+    const record = {
+      level,
+      server,
+      group: group ?? cluster,
+      isProcessWide: group === undefined,
+      message,
+      ...(about !== server && { about }),
+    };
+    for (const listener of this.#logListeners) listener(record);
+    const line = group !== undefined && this.#hasSeveralGroups ? `${group}: ${message}` : message;
     for (const listener of this.#noticeListeners) listener({ about, line });
   }
 }

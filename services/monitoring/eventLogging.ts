@@ -3,7 +3,8 @@
  * on are logged.
  */
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
-import type { LogLevel } from './logger.js';
+import type { Status } from '../../actors/observing/status.js';
+import type { LogLevel, LogRecord } from './logger.js';
 
 /** Minimum interval between two lines of the same kind, in ms. */
 export const noticeIntervalMs = 10_000;
@@ -34,10 +35,7 @@ export class EventNotices {
     if (line !== undefined) this.#logRateLimited(rateLimitKeyOf(event), line, levelOf(event));
   }
 
-  /**
-   * Writes a log line when this server loses an election. The election counts as lost once another
-   * election starts or another leader becomes known.
-   */
+  /** Logs a lost election, once another election starts or another leader is known. */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;
     const isElectionOver =
@@ -77,6 +75,25 @@ export class EventNotices {
 function rateLimitKeyOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
   return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
+}
+
+/** Turns the statuses of one process into a record for each change of role, term or leader. */
+export class StateRecords {
+  readonly #lastMessageByGroup = new Map<string, string>();
+
+  get hasSeveralGroups(): boolean {
+    return this.#lastMessageByGroup.size > 1;
+  }
+
+  changesIn(statusByGroup: Readonly<Record<string, Status>>): readonly LogRecord[] {
+    return Object.entries(statusByGroup).flatMap(([group, { id, role, term, leaderId }]) => {
+      const leader = leaderId === undefined ? 'no leader known' : `${leaderId} leads`;
+      const message = `${role} in term ${term}, ${leader}`;
+      const isNew = message !== this.#lastMessageByGroup.get(group) && role !== 'stopped';
+      this.#lastMessageByGroup.set(group, message);
+      return isNew ? { level: 'info', server: id, group, message, isState: true } : [];
+    });
+  }
 }
 
 function levelOf(event: RaftEvent): LogLevel {

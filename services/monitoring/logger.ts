@@ -12,6 +12,8 @@ export interface LogRecord {
   readonly level: LogLevel;
   readonly server: string;
   readonly group: string;
+  /** Whether the message concerns all groups of the process. `group` is then the first. */
+  readonly isProcessWide?: boolean | undefined;
   /** The peer or the part of the process that the message concerns, unless it is the server. */
   readonly about?: string | undefined;
   readonly message: string;

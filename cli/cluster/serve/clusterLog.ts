@@ -1,0 +1,68 @@
+/** The output of `raftchart start`: the display of the cluster, and the logs of its servers. */
+import process from 'node:process';
+import { StateRecords } from '../../../services/monitoring/eventLogging.js';
+import type {
+  LogFormat,
+  Logger,
+  LogLevel,
+  LogRecord,
+} from '../../../services/monitoring/logger.js';
+import { nodeLogger } from '../../../services/monitoring/nodeLogging.js';
+import type { ClusterPlan } from '../clusterPlan.js';
+import type { ServerRow } from '../clusterTable.js';
+import { createDisplay, type Display } from '../display.js';
+
+export interface ClusterLogOptions {
+  /** If set, every line is a log line, and there is no table. */
+  readonly logFormat?: LogFormat;
+  readonly logLevel?: LogLevel;
+}
+
+/** The name of the process of `start` in its own log lines. */
+const ownName = 'start';
+
+export class ClusterLog {
+  readonly #cluster: string;
+  readonly #display: Display | undefined;
+  readonly #logger: Logger;
+  readonly #statesByServer = new Map<string, StateRecords>();
+
+  constructor({ cluster, groups = 1 }: ClusterPlan, options: ClusterLogOptions) {
+    const { logFormat: format, logLevel: level } = options;
+    const display = format === undefined ? createDisplay(process.stdout) : undefined;
+    this.#cluster = cluster;
+    this.#display = display;
+    this.#logger = nodeLogger({
+      format,
+      level,
+      sourceOf: ({ server, group, isProcessWide }) =>
+        groups > 1 && !isProcessWide ? `${cluster} ${server}: ${group}` : `${cluster} ${server}`,
+      write: (line) => (display === undefined ? console.log(line) : display.printLine(line)),
+    });
+  }
+
+  log(record: LogRecord): void {
+    this.#logger.log(record);
+  }
+
+  /** Prints a line of the process of `start` itself. */
+  printLine(line: string, level: LogLevel = 'info'): void {
+    if (this.#display !== undefined) return this.#display.printLine(line);
+    const source = { server: ownName, group: this.#cluster, isProcessWide: true };
+    if (line !== '') this.log({ ...source, level, message: line.trim(), isState: true });
+  }
+
+  update(rows: readonly ServerRow[]): void {
+    if (this.#display !== undefined) return this.#display.update(rows);
+    for (const { id, groups = {} } of rows) {
+      const states = this.#statesByServer.get(id) ?? new StateRecords();
+      this.#statesByServer.set(id, states);
+      for (const record of states.changesIn(groups)) this.log(record);
+    }
+  }
+
+  close(): void {
+    this.#logger.flush();
+    this.#display?.close();
+  }
+}

@@ -1,0 +1,63 @@
+/** The port of `--http`. It opens before the server exists, so that probes pass from the start. */
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Address } from '../../../actors/transport/address.js';
+import type { MonitoringHandler } from '../../../services/monitoring/nodeMonitoringHandler.js';
+import { CliError } from '../../cliError.js';
+import { addressText } from '../../optionValues.js';
+
+/** Limits that keep HTTP clients from using up the files of the process. */
+export const connectionsMax = 128;
+const requestTimeoutMs = 10_000;
+
+export class HttpPort {
+  /** Answers the requests once the server exists. */
+  handler: MonitoringHandler | undefined;
+  /** What the process does until then. */
+  activity = 'is starting';
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
+
+  constructor() {
+    const timeouts = { headersTimeout: requestTimeoutMs, requestTimeout: requestTimeoutMs };
+    this.#server = createServer({ ...timeouts, connectionsCheckingInterval: 1_000 });
+    this.#server.on('request', (request, response) => this.#respond(request, response));
+    this.#server.on('connection', (socket) => this.#track(socket));
+  }
+
+  /** Rejects with a {@link CliError} if the port cannot be opened. */
+  listen(address: Address): Promise<void> {
+    return new Promise((resolve, reject) => {
+      // The listener stays, because a failed `accept` must not end the process.
+      this.#server.on('error', (cause: NodeJS.ErrnoException) => {
+        const reason =
+          cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
+        const problem = `cannot serve HTTP on ${addressText(address)}: ${reason}`;
+        reject(new CliError(`${problem}; choose another address with --http`, { cause }));
+      });
+      this.#server.listen(address, resolve);
+    });
+  }
+
+  close(): void {
+    this.#server.close().closeAllConnections();
+    this.handler?.close();
+  }
+
+  #respond(request: IncomingMessage, response: ServerResponse): void {
+    if (this.handler !== undefined) return this.handler.node(request, response);
+    const status = request.url?.split('?', 1)[0] === '/live' ? 200 : 503;
+    response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' });
+    response.end(`the server ${this.activity}\n`);
+  }
+
+  /** Closes the oldest connection at the limit, so that idle ones cannot lock a probe out. */
+  #track(socket: Socket): void {
+    this.#sockets.add(socket);
+    socket.on('close', () => this.#sockets.delete(socket));
+    if (this.#sockets.size <= connectionsMax) return;
+    const [oldest] = this.#sockets;
+    this.#sockets.delete(oldest!);
+    oldest!.destroy();
+  }
+}

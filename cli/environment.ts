@@ -1,0 +1,33 @@
+/** Lets the options of a command come from environment variables. */
+import process from 'node:process';
+import type { Command, Option } from 'commander';
+
+export const environmentHelp =
+  'Each option can come from an environment variable: --drain-ms from RAFTCHART_DRAIN_MS.\n' +
+  'A switch takes true or false. The command line takes precedence.';
+
+const switchValues = new Map([
+  ...['1', 'true', 'yes', 'on'].map((text) => [text, true] as const),
+  ...['0', 'false', 'no', 'off'].map((text) => [text, false] as const),
+]);
+
+export function variableOf(option: Option): string {
+  return `RAFTCHART_${option.name().toUpperCase().replaceAll('-', '_')}`;
+}
+
+/**
+ * Binds each visible option of `command` to its variable, if that has a value. Call it just before
+ * the command is parsed. Commander would turn a switch on for any value, even `false`.
+ */
+export function bindEnvironment(command: Command): void {
+  for (const option of command.options) {
+    const variable = variableOf(option);
+    const text = process.env[variable] ?? '';
+    if (option.hidden || text === '') continue;
+    const isSwitch = !option.required && !option.optional;
+    const isBound = !isSwitch || switchValues.get(text.toLowerCase());
+    if (isBound === undefined)
+      command.error(`error: ${variable} is "${text}", but must be true or false`);
+    if (isBound) option.env(variable);
+  }
+}

@@ -1,0 +1,79 @@
+/** Logs the events of servers that are embedded in an app. */
+import process from 'node:process';
+import { systemClock } from '../../actors/time/clock.js';
+import { EventNotices, StateRecords } from './eventLogging.js';
+import { Logger, type LoggerOptions, type LogLevel, type LogRecord } from './logger.js';
+import { type Monitorable, type MonitoredServer, serversOf, sourceOf } from './source.js';
+
+export interface LogOptions extends Pick<LoggerOptions, 'format' | 'level'> {
+  /** Receives each line, and the record that it was made from. Default: writes to stderr. */
+  readonly write?: LoggerOptions['write'] | undefined;
+}
+
+/** Creates a logger on Node's clock. Its timer does not keep the process alive. */
+export function nodeLogger(options: LogOptions & Pick<LoggerOptions, 'sourceOf'>): Logger {
+  const { write = (line) => process.stderr.write(`${line}\n`) } = options;
+  const schedule = (ms: number, run: () => void) => {
+    const timer = setTimeout(run, ms).unref();
+    return () => clearTimeout(timer);
+  };
+  return new Logger({
+    ...options,
+    write,
+    clock: { schedule },
+    time: () => new Date().toISOString(),
+  });
+}
+
+/**
+ * Logs role changes and the events that need attention, as `raftchart serve` does. Accepts a
+ * server, a cluster, a key-value server, or a list of them. Returns a function that stops logging.
+ *
+ * @example
+ * logEvents(server, { format: 'json' });
+ */
+export function logEvents(
+  servers: Monitorable | readonly Monitorable[],
+  options: LogOptions = {},
+): () => void {
+  const logger = nodeLogger(options);
+  let isStopped = false;
+  const log = (record: LogRecord) => isStopped || logger.log(record);
+  for (const source of serversOf(servers).map(sourceOf)) {
+    for (const server of source.servers()) logStates(server, log);
+    if (source.onLog === undefined) for (const server of source.servers()) logNotices(server, log);
+    else source.onLog(log);
+  }
+  return () => {
+    isStopped = true;
+    logger.flush();
+  };
+}
+
+type Log = (record: LogRecord) => unknown;
+
+function logStates({ actor }: MonitoredServer, log: Log): void {
+  const source = { server: actor.id, group: actor.dependencies.clusterId };
+  const states = new StateRecords();
+  actor.events$.subscribe((event) => {
+    if (event.type === 'failed')
+      log({ ...source, level: 'error', message: `has failed: ${event.error.message}` });
+    else if (event.type === 'changed')
+      states.changesIn({ [source.group]: event.status }).forEach(log);
+  });
+}
+
+function logNotices({ actor }: MonitoredServer, log: Log): void {
+  const { clusterId, transport } = actor.dependencies;
+  const source = { server: actor.id, group: clusterId };
+  const clock = systemClock();
+  const notices = new EventNotices(
+    () => clock.monotonicMs(),
+    (message: string, level: LogLevel) => log({ ...source, level, message }),
+  );
+  actor.events$.subscribe((event) => notices.onEvent(event));
+  transport.notices$.subscribe((notice) => {
+    if (notice.type === 'refused')
+      log({ ...source, level: 'warn', about: notice.peer, message: notice.reason });
+  });
+}

@@ -1,0 +1,95 @@
+/** The HTTP routes of a monitor, for any framework. */
+import type { HttpExchange, ResponseHeaders } from '../web/server/httpEndpoint.js';
+import type { Monitor } from './monitor.js';
+import type { Observation } from './observation.js';
+import { prometheusContentType } from './prometheusText.js';
+
+export interface RouteRequest {
+  readonly query: URLSearchParams;
+  /** For headers, and for noticing that the client has disconnected. */
+  readonly exchange: HttpExchange;
+}
+
+export interface RouteResponse {
+  readonly status: number;
+  /** By default the body is plain text, and may not be cached. */
+  readonly headers?: ResponseHeaders;
+  readonly body: string | Uint8Array;
+}
+
+/** Answers GET and HEAD requests for one path. */
+export type Route = (request: RouteRequest) => RouteResponse | Promise<RouteResponse>;
+
+/** Routes by their path, such as `/metrics`. */
+export type Routes = ReadonlyMap<string, Route>;
+
+export function monitoringRoutes(monitor: Monitor, metrics: () => Promise<string>): Routes {
+  const headers = { 'content-type': prometheusContentType };
+  return new Map<string, Route>([
+    ['/metrics', async () => ({ status: 200, headers, body: await metrics() })],
+    ['/live', ({ query }) => probe(monitor.observe(), 'notLive', query.get('group'))],
+    ['/ready', ({ query }) => probe(monitor.observe(), 'notReady', query.get('group'))],
+  ]);
+}
+
+/** Responds with one line for each server, and with 503 if one of them has the problem. */
+function probe(
+  { servers }: Observation,
+  problem: 'notLive' | 'notReady',
+  onlyGroup: string | null,
+): RouteResponse {
+  if (servers.length === 0) return { status: 503, body: 'no server is monitored\n' };
+  const selected = servers.filter(({ group }) => onlyGroup === null || group === onlyGroup);
+  if (selected.length === 0) {
+    const groups = [...new Set(servers.map(({ group }) => group))].join(', ');
+    return { status: 404, body: `this process has no such group; it has ${groups}\n` };
+  }
+  const healthy = problem === 'notLive' ? 'is live' : 'is ready';
+  const lines = selected.map(
+    (server) => `server ${server.status.id} of ${server.group} ${server[problem] ?? healthy}\n`,
+  );
+  const isHealthy = selected.every((server) => server[problem] === undefined);
+  return { status: isHealthy ? 200 : 503, body: lines.join('') };
+}
+
+/** Answers a request with the route for `path`, or with an error. Never rejects. */
+export async function serveRoute(
+  routes: Routes,
+  path: string,
+  request: RouteRequest,
+): Promise<void> {
+  const { exchange } = request;
+  const { status, headers, body } = await responseOf(routes, path, request).catch(
+    (error: unknown): RouteResponse => ({ status: 500, body: `${String(error)}\n` }),
+  );
+  const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : body;
+  const allHeaders = {
+    'content-type': 'text/plain; charset=utf-8',
+    'content-length': String(bytes.length),
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+    ...headers,
+  };
+  try {
+    await exchange.respond(
+      status,
+      allHeaders,
+      exchange.method === 'HEAD' ? new Uint8Array() : bytes,
+    );
+  } catch {
+    // The app has sent a response of its own meanwhile.
+    exchange.disconnect();
+  }
+}
+
+async function responseOf(
+  routes: Routes,
+  path: string,
+  request: RouteRequest,
+): Promise<RouteResponse> {
+  const route = routes.get(path);
+  if (route === undefined)
+    return { status: 404, body: `not found; the paths are ${[...routes.keys()].join(', ')}\n` };
+  if (['GET', 'HEAD'].includes(request.exchange.method)) return route(request);
+  return { status: 405, headers: { allow: 'GET, HEAD' }, body: 'use GET\n' };
+}

@@ -1,0 +1,66 @@
+/** What a monitor reads from the servers of a process. */
+import type { RequestTimer } from '../../actors/observing/requestTimer.js';
+import { internalsOf } from '../../actors/server.js';
+import type { ServerActor } from '../../actors/serverActor.js';
+import type { ShardedStateMachine } from '../shards/sharded.js';
+import type { LogRecord } from './logger.js';
+import type { KvObservation } from './observation.js';
+
+/** A key-value server with all its groups, or one embedded server. */
+export interface MonitoredSource {
+  /** The Raft servers. There is at least one, and a server may leave the list. */
+  servers(): readonly MonitoredServer[];
+  /** Returns the timer of client commands. Commands may be slower from the first call on. */
+  commandTimer(): RequestTimer;
+  /** The state of the service around the Raft servers, if it does not accept clients. */
+  phase?(): 'starting' | 'draining' | undefined;
+  keyValue?(): KvObservation;
+  /** Registers a listener for the notices of a service that words its own. */
+  onLog?(listener: (record: LogRecord) => void): void;
+}
+
+export interface MonitoredServer extends Shards {
+  readonly actor: ServerActor;
+  /** The state machine of an embedded server, as the app created it. */
+  readonly stateMachine?: object;
+}
+
+type Shards = Partial<Pick<ShardedStateMachine<never, never>, 'shardStatus' | 'shardActivity'>>;
+
+/** Implemented by a service that consists of more than one Raft server. */
+export interface HasMonitoredSource {
+  monitoredSource(): MonitoredSource;
+}
+
+/** The result of `createServer`, `createCluster` or `kvServer`. */
+export type Monitorable =
+  | { status(): unknown }
+  | { readonly servers: ReadonlyMap<string, { status(): unknown }> };
+
+/** Returns the servers behind the targets. The servers of a cluster change with its members. */
+export function serversOf(targets: Monitorable | readonly Monitorable[]): readonly object[] {
+  return [targets].flat().flatMap((target) => {
+    const servers = (target as { readonly servers?: unknown } | undefined)?.servers;
+    return servers instanceof Map ? [...servers.values()] : [target];
+  });
+}
+
+/** Throws a TypeError unless `server` is the result of `createServer` or `kvServer`. */
+export function sourceOf(server: object): MonitoredSource {
+  const service = server as Partial<HasMonitoredSource> | undefined;
+  if (typeof service?.monitoredSource === 'function') return service.monitoredSource();
+  const internals = internalsOf(server) as ReturnType<typeof internalsOf> | undefined;
+  if (internals === undefined)
+    throw new TypeError('expected the result of createServer, createCluster or kvServer');
+  const { actor, timer, stateMachine } = internals;
+  const shards: Shards = stateMachine;
+  const monitored: MonitoredServer = {
+    actor,
+    stateMachine,
+    ...(shards.shardActivity && {
+      shardStatus: () => shards.shardStatus!(),
+      shardActivity: () => shards.shardActivity!(),
+    }),
+  };
+  return { servers: () => [monitored], commandTimer: () => timer };
+}
