@@ -35,8 +35,8 @@ import { statusLines } from '../server/infoFields.js';
 import { type KvReport, kvReport } from '../server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
 import { MemoryLimit } from '../server/memoryLimit.js';
+import { requestKindOf } from '../store/commands/commandTraits.js';
 import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
-import { isNewerCommand } from '../store/kvCommand.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
 import { slotCodec } from '../store/slots.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
@@ -196,7 +196,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Appends a command to the group's log, as `CommandPort.execute` describes. */
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#submit(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
+    this.#submit(requestKindOf(bytes), bytes, done);
   }
 
   query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: Backpressure): void {

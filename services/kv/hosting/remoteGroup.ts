@@ -15,7 +15,7 @@ import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
-import { isNewerCommand } from '../store/kvCommand.js';
+import { requestKindOf } from '../store/commands/commandTraits.js';
 import { toPortOutcome } from './commandOutcome.js';
 
 /** A connection to the servers of a group. */
@@ -65,7 +65,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   }
 
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#enqueue(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
+    this.#enqueue(requestKindOf(bytes), bytes, done);
   }
 
   query(
