@@ -1,4 +1,4 @@
-/** `raftchart/node`: the Node adapters for servers and clients: file storage, and TCP with TLS. */
+/** `raftchart/node`: the adapters for Node: file storage, TCP with TLS, metrics and logs. */
 
 export {
   type DiagnosticsMessage,
@@ -14,3 +14,11 @@ export {
 export type { TcpOptions } from '../actors/transport/tcp/nodeTcpLimits.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
+export type { LogFormat, LogLevel, LogRecord } from '../services/monitoring/logger.js';
+export { type LogOptions, logEvents } from '../services/monitoring/nodeLogging.js';
+export {
+  createMonitoringHandler,
+  type MonitoringHandler,
+  type MonitoringOptions,
+} from '../services/monitoring/nodeMonitoringHandler.js';
+export type { Monitorable } from '../services/monitoring/source.js';
