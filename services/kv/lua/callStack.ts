@@ -1,0 +1,79 @@
+/** The call stack of the running script, and the errors that refer to it. */
+import { charge } from './meter.js';
+import type { Results, Table, Value } from './values.js';
+
+/** A position in a script at which a call or an error can occur. */
+export interface Site {
+  /** The name of the chunk in messages, such as `user_script`. */
+  readonly chunk: string;
+  /** -1 outside Lua code. */
+  readonly line: number;
+  /** The number of host frames from the start of the function to this site. */
+  readonly nesting: number;
+  /** The name by which the site calls a function, for messages about arguments. */
+  readonly callee?: string | undefined;
+  readonly isMethodCall?: boolean;
+}
+
+/** A local variable that a closure has captured. */
+export interface Cell {
+  value: Value;
+}
+
+export const nativeSite: Site = { chunk: '[C]', line: -1, nesting: 0 };
+
+/** The activation of a Lua function, or of a library function that calls other functions. */
+export class Frame {
+  site = nativeSite;
+  /** The results of `return`, or the arguments of a tail call. */
+  results: Results = undefined;
+  tailCallee: Value = undefined;
+  /** Whether this frame replaced that of its caller. */
+  isTailCall = false;
+
+  constructor(
+    readonly caller: Frame | undefined,
+    readonly slots: (Value | Cell)[] = [],
+    readonly upvalues: readonly Cell[] = [],
+    readonly varargs: readonly Value[] = [],
+  ) {}
+}
+
+/** The state that all functions of a run share. The engine resets it for each run. */
+export const thread: {
+  frame: Frame;
+  globals: Table | undefined;
+  stringMetatable: Table | undefined;
+  /** The numbers that `tostring` has shown in place of addresses. */
+  objectNumbers?: Map<Value, number>;
+} = { frame: new Frame(undefined), globals: undefined, stringMetatable: undefined };
+
+/** An error that `pcall` catches. It is no subclass of `Error`, whose stack trace is expensive. */
+export class LuaError implements Error {
+  readonly name = 'LuaError';
+  readonly message = 'a script raised an error';
+
+  constructor(readonly value: Value) {}
+}
+
+/** Returns `chunk:line: ` for the function `level` calls up the stack, or '' if it has no line. */
+export function positionPrefix(level = 1): string {
+  let frame: Frame | undefined = thread.frame;
+  let remaining = level - 1;
+  for (; frame !== undefined && remaining > 0; frame = frame.caller) {
+    charge(1);
+    remaining -= frame.isTailCall ? 2 : 1;
+  }
+  if (frame === undefined || remaining < 0 || frame.site.line < 0) return '';
+  return `${frame.site.chunk}:${frame.site.line}: `;
+}
+
+/** Raises a Lua error whose message starts with the current position. */
+export function fail(message: string): never {
+  throw new LuaError(positionPrefix() + message);
+}
+
+/** Raises the error of an operator that a library function applied. It has no position. */
+export function failInLibrary(message: string): never {
+  throw new LuaError(message);
+}

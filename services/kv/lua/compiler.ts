@@ -1,0 +1,347 @@
+/**
+ * Compiles a chunk to closures: one for each node of the syntax tree. This file has the statements,
+ * and `expressions.ts` the expressions.
+ *
+ * On entry a block charges one step for each of its nodes, except for those of inner blocks. Every
+ * loop and every call enters a block, so no script runs without being charged.
+ */
+import { type Frame, fail, thread } from './callStack.js';
+import { Closure, completion, type Execute, type Prototype } from './closure.js';
+import { callFrames, type Evaluate, ExpressionCompiler, isMultiValued } from './expressions.js';
+import { allocate, allocateString, charge } from './meter.js';
+import { call, concat, setIndex, toNumber, toText } from './operators.js';
+import { parse } from './parser.js';
+import {
+  type Assignment,
+  asAppend,
+  type Binary,
+  type Block,
+  type Conditional,
+  type ConditionLoop,
+  type Declaration,
+  type Expression,
+  type ForLoop,
+  type FunctionBody,
+  type Statement,
+  type Target,
+  type Variable,
+} from './syntax.js';
+import { isTrue, listOf, Table, type Value } from './values.js';
+
+type Store = (frame: Frame, value: Value) => void;
+
+/** An assignment's target. `object` and `key` are evaluated before the values are. */
+interface Destination {
+  readonly object: Evaluate;
+  readonly key: Evaluate;
+  readonly store: (frame: Frame, value: Value, object: Value, key: Value) => void;
+}
+
+const { normal } = completion;
+const nothing = (): undefined => undefined;
+
+/** The steps that compiling costs for each byte of source. */
+export const compileStepsPerByte = 16;
+
+/** Compiles a chunk. `chunk` is its name in messages. Throws `LuaSyntaxError`. */
+export function compile(source: string, chunk: string): Prototype {
+  return new FunctionCompiler(chunk, parse(source, chunk), 0).compile();
+}
+
+class FunctionCompiler extends ExpressionCompiler {
+  compile(): Prototype {
+    const { parameters, isVararg, arg, block } = this.body;
+    const prologue: Execute[] = [];
+    for (const variable of parameters) {
+      const initialize = this.#declare(variable);
+      if (!variable.isCaptured) continue;
+      prologue.push((frame) => {
+        initialize(frame, frame.slots[variable.slot] as Value);
+        return normal;
+      });
+    }
+    if (arg !== undefined) {
+      const initialize = this.#declare(arg.variable);
+      prologue.push((frame) => {
+        const table = arg.isTable ? new Table(frame.varargs.slice()) : undefined;
+        table?.set('n', frame.varargs.length);
+        initialize(frame, table);
+        return normal;
+      });
+    }
+    const body = this.#block(block, prologue);
+    return { parameterCount: parameters.length, isVararg, slotCount: this.slotCount, body };
+  }
+
+  protected compileInner(body: FunctionBody, nesting: number): [Prototype, Iterable<Variable>] {
+    const inner = new FunctionCompiler(this.chunk, body, nesting);
+    return [inner.compile(), inner.upvalues.keys()];
+  }
+
+  #block(block: Block, statements: Execute[] = []): Execute {
+    const outerSteps = this.steps;
+    this.steps = 2;
+    this.nesting++;
+    for (const statement of block) {
+      this.enter(statement.line);
+      statements.push(this.#statement(statement));
+      this.nesting--;
+    }
+    this.nesting--;
+    const { steps } = this;
+    this.steps = outerSteps;
+    return (frame) => {
+      charge(steps);
+      for (let i = 0; i < statements.length; i++) {
+        const ending = statements[i]!(frame);
+        if (ending !== normal) return ending;
+      }
+      return normal;
+    };
+  }
+
+  #statement(node: Statement): Execute {
+    switch (node.kind) {
+      case 'local':
+        return this.#local(node);
+      case 'assign':
+        return this.#assign(node);
+      case 'call': {
+        const evaluate = this.results(node);
+        return (frame) => {
+          evaluate(frame);
+          return normal;
+        };
+      }
+      case 'do':
+        return this.#block(node.block);
+      case 'if':
+        return this.#if(node);
+      case 'while':
+      case 'repeat':
+        return this.#conditionLoop(node);
+      case 'numericFor':
+        return this.#numericFor(node);
+      case 'genericFor':
+        return this.#genericFor(node);
+      case 'break':
+        return () => completion.break;
+      default:
+        return this.#return(node.values);
+    }
+  }
+
+  /** Returns the function that creates a new instance of the variable. */
+  #declare(variable: Variable): Store {
+    const { slot } = variable;
+    this.steps++;
+    this.locals.add(variable);
+    if (!variable.isCaptured) return (frame, value) => void (frame.slots[slot] = value);
+    return (frame, value) => {
+      allocate(32);
+      frame.slots[slot] = { value };
+    };
+  }
+
+  #local({ variables, values }: Declaration): Execute {
+    if (variables.length === 1 && values.length <= 1) {
+      const value = values[0] === undefined ? nothing : this.value(values[0]);
+      return storing(this.#declare(variables[0]!), value);
+    }
+    const list = this.list(values);
+    const stores = variables.map((variable) => this.#declare(variable));
+    return (frame) => {
+      storeAll(frame, stores, list(frame));
+      return normal;
+    };
+  }
+
+  #variableStore(variable: Variable): Store {
+    const { slot } = variable;
+    if (!variable.isCaptured) return (frame, value) => void (frame.slots[slot] = value);
+    const cell = this.cellOf(variable);
+    return (frame, value) => void (cell(frame).value = value);
+  }
+
+  #destination(target: Target, line: number): Destination {
+    this.steps += 2;
+    if (target.kind === 'variable') {
+      return { object: nothing, key: nothing, store: this.#variableStore(target.variable) };
+    }
+    const isGlobal = target.kind === 'global';
+    const site = this.site(line);
+    const objectName = isGlobal ? undefined : this.describe(target.object);
+    return {
+      object: isGlobal ? () => thread.globals : this.value(target.object),
+      key: isGlobal ? () => target.name : this.value(target.key),
+      store(frame, value, object, key) {
+        frame.site = site;
+        setIndex(object, key, value, objectName);
+      },
+    };
+  }
+
+  #assign(node: Assignment): Execute {
+    const { targets, values, line } = node;
+    const append = asAppend(node);
+    if (append !== undefined && !append[0].isCaptured) return this.#append(append[0], append[1]);
+    if (targets.length === 1 && values.length === 1) {
+      const target = targets[0]!;
+      const value = this.value(values[0]!);
+      if (target.kind === 'variable') return storing(this.#variableStore(target.variable), value);
+      const { object, key, store } = this.#destination(target, line);
+      return (frame) => {
+        const table = object(frame);
+        const name = key(frame);
+        store(frame, value(frame), table, name);
+        return normal;
+      };
+    }
+    this.steps += 4 * targets.length;
+    const destinations = targets.map((target) => this.#destination(target, line));
+    const list = this.list(values);
+    return (frame) => {
+      const operands: Value[] = [];
+      for (let i = 0; i < destinations.length; i++) {
+        operands.push(destinations[i]!.object(frame), destinations[i]!.key(frame));
+      }
+      const results = list(frame);
+      for (let i = destinations.length - 1; i >= 0; i--) {
+        destinations[i]!.store(frame, results[i], operands[2 * i], operands[2 * i + 1]);
+      }
+      return normal;
+    };
+  }
+
+  /** Compiles `x = x .. y`; see `debtSlotOf`. */
+  #append(variable: Variable, node: Binary): Execute {
+    const { slot } = variable;
+    const debtSlot = this.debtSlotOf(variable)!;
+    const right = this.value(node.right);
+    const [leftName, rightName] = [this.describe(node.left), this.describe(node.right)];
+    const site = this.site(node.line);
+    return (frame) => {
+      const { slots } = frame;
+      const value = right(frame);
+      const head = slots[slot] as Value;
+      const tail = toText(value);
+      if (typeof head === 'string' && tail !== undefined) {
+        allocateString(tail.length);
+        slots[slot] = head + tail;
+        slots[debtSlot] = head.length + tail.length;
+      } else {
+        frame.site = site;
+        if (typeof head === 'string') allocateString(head.length);
+        slots[slot] = concat(head, value, leftName, rightName);
+      }
+      return normal;
+    };
+  }
+
+  #if({ branches, otherwise }: Conditional): Execute {
+    const conditions = branches.map(({ condition }) => this.value(condition));
+    const blocks = branches.map(({ block }) => this.#block(block));
+    const fallback = otherwise && this.#block(otherwise);
+    return (frame) => {
+      for (let i = 0; i < conditions.length; i++) {
+        if (isTrue(conditions[i]!(frame))) return blocks[i]!(frame);
+      }
+      return fallback === undefined ? normal : fallback(frame);
+    };
+  }
+
+  #conditionLoop({ kind, condition, block }: ConditionLoop): Execute {
+    // The body comes first, because the condition of `repeat` sees its variables.
+    const body = this.#block(block);
+    const stepsBefore = this.steps;
+    const test = this.value(condition);
+    const testSteps = this.steps - stepsBefore;
+    const isWhile = kind === 'while';
+    return (frame) => {
+      if (isWhile && !isTrue(test(frame))) return normal;
+      do {
+        const ending = body(frame);
+        if (ending !== normal) return ending === completion.break ? normal : ending;
+        charge(testSteps);
+      } while (isTrue(test(frame)) === isWhile);
+      return normal;
+    };
+  }
+
+  #numericFor({ variables, values, block, line }: ForLoop): Execute {
+    const [first, last, increment = () => 1] = values.map((value) => this.value(value));
+    const site = this.site(line);
+    const initialize = this.#declare(variables[0]!);
+    const body = this.#block(block);
+    return (frame) => {
+      const startValue = first!(frame);
+      const limitValue = last!(frame);
+      const stepValue = increment(frame);
+      frame.site = site;
+      const start = toNumber(startValue) ?? fail("'for' initial value must be a number");
+      const limit = toNumber(limitValue) ?? fail("'for' limit must be a number");
+      const step = toNumber(stepValue) ?? fail("'for' step must be a number");
+      // Lua 5.1 subtracts the step first, which can round.
+      for (let i = start - step + step; step > 0 ? i <= limit : i >= limit; i += step) {
+        initialize(frame, i);
+        const ending = body(frame);
+        if (ending !== normal) return ending === completion.break ? normal : ending;
+      }
+      return normal;
+    };
+  }
+
+  #genericFor({ variables, values, block, line }: ForLoop): Execute {
+    const list = this.list(values);
+    const site = this.site(line, '(for generator)');
+    const frames = this.nesting + callFrames;
+    const stores = variables.map((variable) => this.#declare(variable));
+    const body = this.#block(block);
+    return (frame) => {
+      const [iterator, state, initial] = list(frame);
+      for (let control = initial; ; ) {
+        frame.site = site;
+        charge(4 + stores.length);
+        const results = listOf(call(iterator, [state, control], frames));
+        control = results[0];
+        if (control === undefined) return normal;
+        storeAll(frame, stores, results);
+        const ending = body(frame);
+        if (ending !== normal) return ending === completion.break ? normal : ending;
+      }
+    };
+  }
+
+  #return(values: readonly Expression[]): Execute {
+    const only = values.length === 1 ? values[0] : undefined;
+    if (only?.kind === 'call') return this.call(only, tailCall);
+    const results = only && !isMultiValued(only) ? this.value(only) : this.list(values);
+    return (frame) => {
+      frame.results = results(frame);
+      return completion.return;
+    };
+  }
+}
+
+/** A library function runs at once, so that its errors name the line of the `return`. */
+function tailCall(callee: Value, args: Value[], frames: number, name?: string) {
+  const { frame } = thread;
+  if (!(callee instanceof Closure)) {
+    frame.results = call(callee, args, frames, name);
+    return completion.return;
+  }
+  frame.tailCallee = callee;
+  frame.results = args;
+  return completion.tailCall;
+}
+
+function storing(store: Store, value: Evaluate): Execute {
+  return (frame) => {
+    store(frame, value(frame));
+    return normal;
+  };
+}
+
+function storeAll(frame: Frame, stores: readonly Store[], values: readonly Value[]): void {
+  for (let i = 0; i < stores.length; i++) stores[i]!(frame, values[i]);
+}

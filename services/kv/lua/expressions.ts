@@ -1,0 +1,397 @@
+/** Compiles the expressions of one function to closures that take the function's frame. */
+import { type Cell, type Frame, type Site, thread } from './callStack.js';
+import { Closure, type Prototype } from './closure.js';
+import { LuaSyntaxError } from './lexer.js';
+import { allocate, allocateString } from './meter.js';
+import { arithmetic, call, concat, equals, index, isLess, lengthOf, rawSet } from './operators.js';
+import type {
+  ArithmeticOperator,
+  Binary,
+  Call,
+  ComparisonOperator,
+  Expression,
+  FunctionBody,
+  TableConstructor,
+  Unary,
+  Variable,
+} from './syntax.js';
+import { firstOf, isTrue, type Results, Table, type Value } from './values.js';
+
+export type Evaluate<T = Value> = (frame: Frame) => T;
+
+/** The parser limits nesting, but not chains such as `a + b + …`, which nest to the left. */
+const nestingMax = 500;
+/** The host frames of a call itself: `callForValue`, `call`, `Closure.call` and a block. */
+export const callFrames = 4;
+
+export abstract class ExpressionCompiler {
+  /** The steps of the nodes that were compiled since the current block began. */
+  protected steps = 0;
+  /** The captured variables of enclosing functions, with their indexes in `Frame.upvalues`. */
+  readonly upvalues = new Map<Variable, number>();
+  protected readonly locals = new Set<Variable>();
+  protected slotCount: number;
+  /** The depth of the current node in this function. */
+  protected nesting = 0;
+  readonly #debtSlots = new Map<number, number>();
+
+  /** `outerNesting` is the depth of the function's definition in the chunk. */
+  constructor(
+    protected readonly chunk: string,
+    protected readonly body: FunctionBody,
+    private readonly outerNesting: number,
+  ) {
+    this.slotCount = body.slotCount;
+  }
+
+  protected abstract compileInner(
+    body: FunctionBody,
+    outerNesting: number,
+  ): [Prototype, Iterable<Variable>];
+
+  /** Counts a node, and descends into it. The caller decrements `nesting` afterwards. */
+  protected enter(line: number): void {
+    this.steps++;
+    if (this.outerNesting + ++this.nesting <= nestingMax) return;
+    throw new LuaSyntaxError(`${this.chunk}:${line}: function or expression too complex`);
+  }
+
+  protected site(line: number, callee?: string, isMethodCall = false): Site {
+    return { chunk: this.chunk, line, nesting: this.nesting, callee, isMethodCall };
+  }
+
+  /** Describes an operand for error messages, if it has a name. */
+  protected describe(node: Expression): string | undefined {
+    if (node.kind === 'parentheses') return this.describe(node.inner);
+    const name = nameOf(node);
+    if (name === undefined) return undefined;
+    if (node.kind !== 'variable') return `${node.kind === 'index' ? 'field' : 'global'} '${name}'`;
+    return `${this.locals.has(node.variable) ? 'local' : 'upvalue'} '${name}'`;
+  }
+
+  /**
+   * Memory is charged when it is allocated, so building a string with `x = x .. y` would cost the
+   * square of its length. The host joins such strings lazily. The statement therefore pays only for
+   * `y`, and notes the whole length as a debt, which the next other use of `x` pays. Returns the
+   * slot of that debt, if the variable has one.
+   */
+  protected debtSlotOf({ slot, isAppendedTo, isCaptured }: Variable): number | undefined {
+    if (!isAppendedTo || isCaptured) return undefined;
+    if (!this.#debtSlots.has(slot)) this.#debtSlots.set(slot, this.slotCount++);
+    return this.#debtSlots.get(slot);
+  }
+
+  protected cellOf(variable: Variable): Evaluate<Cell> {
+    const { slot } = variable;
+    if (this.locals.has(variable)) return (frame) => frame.slots[slot] as Cell;
+    const position = this.upvalues.get(variable) ?? this.upvalues.size;
+    this.upvalues.set(variable, position);
+    return (frame) => frame.upvalues[position]!;
+  }
+
+  /** Compiles an expression that is adjusted to one value. */
+  protected value(node: Expression): Evaluate {
+    this.enter(node.line);
+    const evaluate = this.#value(node);
+    this.nesting--;
+    return evaluate;
+  }
+
+  /** Compiles an expression that yields all its values. */
+  protected results(node: Expression): Evaluate<Results> {
+    if (node.kind === 'varargs') return (frame) => appendAll([], frame.varargs);
+    if (node.kind !== 'call') return this.value(node);
+    this.enter(node.line);
+    const evaluate = this.call(node, call);
+    this.nesting--;
+    return evaluate;
+  }
+
+  /** Compiles a list whose last expression yields all its values. Each result is a new array. */
+  protected list(nodes: readonly Expression[]): Evaluate<Value[]> {
+    const last = nodes.at(-1);
+    if (last === undefined) return () => [];
+    const isOpen = isMultiValued(last);
+    this.nesting++;
+    const fixed = (isOpen ? nodes.slice(0, -1) : nodes).map((node) => this.value(node));
+    const rest = isOpen ? this.results(last) : undefined;
+    this.nesting--;
+    if (rest === undefined && fixed.length <= 3) {
+      const [a, b, c] = fixed as [Evaluate, Evaluate?, Evaluate?];
+      if (b === undefined) return (frame) => [a(frame)];
+      if (c === undefined) return (frame) => [a(frame), b(frame)];
+      return (frame) => [a(frame), b(frame), c(frame)];
+    }
+    return (frame) => {
+      const values: Value[] = [];
+      for (let i = 0; i < fixed.length; i++) values.push(fixed[i]!(frame));
+      return rest === undefined ? values : appendAll(values, rest(frame));
+    };
+  }
+
+  /** Compiles the operands of a call, and passes them to `invoke`. */
+  protected call<T>(
+    { callee, method, args, line }: Call,
+    invoke: (callee: Value, args: Value[], frames: number, name: string | undefined) => T,
+  ): Evaluate<T> {
+    this.steps += 4;
+    const target = this.value(callee);
+    const targetName = this.describe(callee);
+    const list = this.list(args);
+    const frames = this.nesting + callFrames;
+    const site = this.site(line, method ?? nameOf(callee), method !== undefined);
+    if (method === undefined) {
+      return (frame) => {
+        const value = target(frame);
+        const values = list(frame);
+        frame.site = site;
+        return invoke(value, values, frames, targetName);
+      };
+    }
+    this.steps += 6;
+    const methodName = `method '${method}'`;
+    return (frame) => {
+      const object = target(frame);
+      frame.site = site;
+      const value = index(object, method, targetName);
+      const values = list(frame);
+      values.unshift(object);
+      frame.site = site;
+      return invoke(value, values, frames, methodName);
+    };
+  }
+
+  #value(node: Expression): Evaluate {
+    switch (node.kind) {
+      case 'constant': {
+        const { value } = node;
+        return () => value;
+      }
+      case 'varargs':
+        return (frame) => frame.varargs[0];
+      case 'parentheses':
+        return this.value(node.inner);
+      case 'variable':
+        return this.#variable(node.variable);
+      case 'global': {
+        const { name } = node;
+        return indexing(
+          () => thread.globals,
+          () => name,
+          this.site(node.line),
+        );
+      }
+      case 'index': {
+        const [object, key] = [this.value(node.object), this.value(node.key)];
+        return indexing(object, key, this.site(node.line), this.describe(node.object));
+      }
+      case 'call':
+        return this.call(node, callForValue);
+      case 'function':
+        return this.#closure(node.body);
+      case 'table':
+        return this.#table(node);
+      case 'unary':
+        return this.#unary(node);
+      default:
+        return this.#binary(node);
+    }
+  }
+
+  #variable(variable: Variable): Evaluate {
+    if (variable.isCaptured) {
+      const cell = this.cellOf(variable);
+      return (frame) => cell(frame).value;
+    }
+    const { slot } = variable;
+    const debtSlot = this.debtSlotOf(variable);
+    if (debtSlot === undefined) return (frame) => frame.slots[slot] as Value;
+    return ({ slots }) => {
+      if (slots[debtSlot] !== undefined) allocateString(slots[debtSlot] as number);
+      slots[debtSlot] = undefined;
+      return slots[slot] as Value;
+    };
+  }
+
+  #closure(body: FunctionBody): Evaluate {
+    const [prototype, captured] = this.compileInner(body, this.outerNesting + this.nesting + 1);
+    const cells = Array.from(captured, (variable) => this.cellOf(variable));
+    return (frame) => {
+      allocate(96 + 48 * cells.length);
+      return new Closure(
+        prototype,
+        cells.map((cell) => cell(frame)),
+      );
+    };
+  }
+
+  #table({ fields, line }: TableConstructor): Evaluate {
+    if (fields.every(({ key }) => key === undefined)) {
+      const list = this.list(fields.map(({ value }) => value));
+      return (frame) => new Table(list(frame));
+    }
+    const site = this.site(line);
+    const compiled = fields.map(({ key, value }, i) => ({
+      key: key && this.value(key),
+      value: key === undefined && i === fields.length - 1 ? this.results(value) : this.value(value),
+    }));
+    return (frame) => {
+      const items: Value[] = [];
+      const pairs: Value[] = [];
+      for (let i = 0; i < compiled.length; i++) {
+        const { key, value } = compiled[i]!;
+        if (key === undefined) appendAll(items, value(frame));
+        else pairs.push(key(frame), value(frame) as Value);
+      }
+      const itemCount = items.length;
+      const table = new Table(items);
+      frame.site = site;
+      for (let i = 0; i < pairs.length; i += 2) {
+        const key = pairs[i];
+        // A positional item wins over a field with the same index.
+        if (Number.isInteger(key) && (key as number) >= 1 && (key as number) <= itemCount) continue;
+        rawSet(table, key, pairs[i + 1]);
+      }
+      return table;
+    };
+  }
+
+  #unary({ operator, operand: node, line }: Unary): Evaluate {
+    const site = this.site(line);
+    const name = this.describe(node);
+    let operand = this.value(node);
+    if (operator === 'not') return (frame) => !isTrue(operand(frame));
+    if (operator === '#' && node.kind === 'variable' && !node.variable.isCaptured) {
+      // Taking the length does not join a string, so it pays no debt.
+      const { slot } = node.variable;
+      operand = (frame) => frame.slots[slot] as Value;
+    }
+    return (frame) => {
+      const value = operand(frame);
+      if (operator === '-' && typeof value === 'number') return -value;
+      frame.site = site;
+      return operator === '#' ? lengthOf(value, name) : arithmetic('negate', value, value, name);
+    };
+  }
+
+  #binary(node: Binary): Evaluate {
+    const { operator } = node;
+    const [left, right] = [this.value(node.left), this.value(node.right)];
+    const [leftName, rightName] = [this.describe(node.left), this.describe(node.right)];
+    const site = this.site(node.line);
+    switch (operator) {
+      case 'and':
+        return (frame) => {
+          const value = left(frame);
+          return isTrue(value) ? right(frame) : value;
+        };
+      case 'or':
+        return (frame) => {
+          const value = left(frame);
+          return isTrue(value) ? value : right(frame);
+        };
+      case '..':
+        return (frame) => {
+          const a = left(frame);
+          const b = right(frame);
+          frame.site = site;
+          return concat(a, b, leftName, rightName);
+        };
+      case '==':
+      case '~=':
+      case '<':
+      case '<=':
+      case '>':
+      case '>=':
+        return comparison(operator, left, right, site);
+      default:
+        return calculation(operator, left, right, site, leftName, rightName);
+    }
+  }
+}
+
+export const isMultiValued = ({ kind }: Expression): boolean =>
+  kind === 'call' || kind === 'varargs';
+
+function callForValue(callee: Value, args: Value[], frames: number, name?: string): Value {
+  return firstOf(call(callee, args, frames, name));
+}
+
+function nameOf(node: Expression): string | undefined {
+  if (node.kind === 'parentheses') return nameOf(node.inner);
+  if (node.kind === 'variable') return node.variable.name;
+  if (node.kind === 'global') return node.name;
+  if (node.kind !== 'index') return undefined;
+  return node.key.kind === 'constant' && typeof node.key.value === 'string' ? node.key.value : '?';
+}
+
+function appendAll(values: Value[], results: Results | readonly Value[]): Value[] {
+  if (!Array.isArray(results)) {
+    values.push(results as Value);
+    return values;
+  }
+  allocate(16 * results.length);
+  for (const value of results as Value[]) values.push(value);
+  return values;
+}
+
+function indexing(object: Evaluate, key: Evaluate, site: Site, objectName?: string): Evaluate {
+  return (frame) => {
+    const table = object(frame);
+    const name = key(frame);
+    if (table instanceof Table) {
+      const value = table.get(name);
+      if (value !== undefined || table.metatable === undefined) return value;
+    }
+    frame.site = site;
+    return index(table, name, objectName);
+  };
+}
+
+function comparison(
+  operator: ComparisonOperator,
+  left: Evaluate,
+  right: Evaluate,
+  site: Site,
+): Evaluate {
+  if (operator === '==' || operator === '~=') {
+    const expected = operator === '==';
+    return (frame) => {
+      const a = left(frame);
+      const b = right(frame);
+      frame.site = site;
+      return equals(a, b) === expected;
+    };
+  }
+  const orEqual = operator.endsWith('=');
+  const isSwapped = operator.startsWith('>');
+  return (frame) => {
+    const a = left(frame);
+    const b = right(frame);
+    frame.site = site;
+    return isSwapped ? isLess(b, a, orEqual) : isLess(a, b, orEqual);
+  };
+}
+
+function calculation(
+  operator: ArithmeticOperator,
+  left: Evaluate,
+  right: Evaluate,
+  site: Site,
+  leftName: string | undefined,
+  rightName: string | undefined,
+): Evaluate {
+  return (frame) => {
+    const a = left(frame);
+    const b = right(frame);
+    if (typeof a === 'number' && typeof b === 'number') {
+      if (operator === '+') return a + b;
+      if (operator === '-') return a - b;
+      if (operator === '*') return a * b;
+      if (operator === '/') return a / b;
+      if (operator === '%') return a - Math.floor(a / b) * b;
+    }
+    frame.site = site;
+    return arithmetic(operator, a, b, leftName, rightName);
+  };
+}

@@ -1,0 +1,173 @@
+/** The `cjson` library: its encoder and its settings. A run starts with the default settings. */
+import { fail } from '../callStack.js';
+import { charge, descend, meter, StringBuilder } from '../meter.js';
+import { numberToString } from '../numbers.js';
+import { Table, typeOf, type Value } from '../values.js';
+import { failOnArgument, type Implementation, int32At, library, stringAt } from './builtin.js';
+import { JsonDecoder, jsonNull } from './jsonDecoder.js';
+
+export class JsonSettings {
+  convertsSparseArrays: boolean | 'null' = false;
+  sparseRatio = 2;
+  sparseLengthMin = 10;
+  encodeNestingMax = 1000;
+  decodeNestingMax = 1000;
+  precision = 14;
+  keepsBuffer: boolean | 'null' = true;
+  encodesInvalidNumbers: boolean | 'null' = false;
+  decodesInvalidNumbers: boolean | 'null' = true;
+}
+
+const escapes = new Map(
+  Object.entries({ '"': '"', '\\': '\\', '/': '/', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r' }),
+).set('\t', 't');
+const needsEscape = /[^ !#-.0-[\]-~\x80-\xff]/g;
+
+function escape(character: string): string {
+  charge(16);
+  const letter = escapes.get(character);
+  return `\\${letter ?? `u${character.charCodeAt(0).toString(16).padStart(4, '0')}`}`;
+}
+
+function failOnValue(value: Value, reason: string): never {
+  return fail(`Cannot serialise ${typeOf(value)}: ${reason}`);
+}
+
+class JsonEncoder {
+  readonly output = new StringBuilder();
+
+  constructor(private readonly settings: JsonSettings) {}
+
+  add(value: Value, nesting: number): void {
+    const { output } = this;
+    if (typeof value === 'string') return output.add(quote(value));
+    if (typeof value === 'number') return output.add(this.#number(value));
+    if (typeof value === 'boolean') return output.add(String(value));
+    if (value === undefined || value === jsonNull) return output.add('null');
+    if (!(value instanceof Table)) failOnValue(value, 'type not supported');
+    if (nesting > this.settings.encodeNestingMax) {
+      fail(`Cannot serialise, excessive nesting (${nesting})`);
+    }
+    descend(2);
+    const length = this.#arrayLength(value);
+    for (let i = 1; i <= length; i++) {
+      output.add(i === 1 ? '[' : ',');
+      this.add(value.get(i), nesting + 1);
+    }
+    if (length > 0) output.add(']');
+    else this.#addObject(value, nesting);
+    meter.depth -= 2;
+  }
+
+  #addObject(table: Table, nesting: number): void {
+    let separator = '';
+    this.output.add('{');
+    for (let at = table.seek(0); at >= 0; at = table.seek(at + 1), separator = ',') {
+      const key = table.keyAt(at);
+      const name = typeof key === 'number' ? this.#number(key) : key;
+      if (typeof name !== 'string') failOnValue(key, 'table key must be a number or string');
+      this.output.add(`${separator}${quote(name)}:`);
+      this.add(table.valueAt(at), nesting + 1);
+    }
+    this.output.add('}');
+  }
+
+  #number(value: number): string {
+    const { encodesInvalidNumbers, precision } = this.settings;
+    if (Number.isFinite(value)) return numberToString(value, precision);
+    if (encodesInvalidNumbers === false) failOnValue(value, 'must not be NaN or Inf');
+    if (encodesInvalidNumbers === 'null') return 'null';
+    return Number.isNaN(value) ? 'nan' : numberToString(value);
+  }
+
+  /** Returns the length of the array that the table is written as, or 0 for an object. */
+  #arrayLength(table: Table): number {
+    let length = 0;
+    let count = 0;
+    for (let at = table.seek(0); at >= 0; at = table.seek(at + 1), count++) {
+      const key = table.keyAt(at);
+      if (typeof key !== 'number' || !Number.isInteger(key) || key < 1) return 0;
+      length = Math.max(length, key);
+    }
+    const { sparseRatio, sparseLengthMin, convertsSparseArrays } = this.settings;
+    if (sparseRatio === 0 || length <= Math.max(count * sparseRatio, sparseLengthMin))
+      return length;
+    return convertsSparseArrays ? 0 : failOnValue(table, 'excessively sparse array');
+  }
+}
+
+function quote(text: string): string {
+  charge(10 + (text.length >> 2));
+  return `"${text.replace(needsEscape, escape)}"`;
+}
+
+type SettingOf<T> = {
+  [Name in keyof JsonSettings]: JsonSettings[Name] extends T ? Name : never;
+}[keyof JsonSettings];
+/** Changes a setting to the argument at `index`, unless that is nil. Returns the setting. */
+type Option = (settings: JsonSettings, args: Value[], index: number) => Value;
+
+function integerOption(name: SettingOf<number>, min: number, max = 0x7fff_ffff): Option {
+  return (settings, args, index) => {
+    const value = int32At(args, index, settings[name]);
+    if (value < min || value > max) failOnArgument(0, `expected integer between ${min} and ${max}`);
+    return (settings[name] = value);
+  };
+}
+
+function switchOption(name: SettingOf<boolean | 'null'>, allowsNull = false): Option {
+  return (settings, args, index) => {
+    const value = args[index];
+    if (value === undefined) return settings[name];
+    if (typeof value === 'boolean') return (settings[name] = value);
+    const word = stringAt(args, index);
+    if (word === 'on' || word === 'off') return (settings[name] = word === 'on');
+    if (word === 'null' && allowsNull) return (settings[name] = word);
+    return failOnArgument(index, `invalid option '${word}'`);
+  };
+}
+
+function onlyArgument(args: Value[]): Value[] {
+  return args.length === 1 ? args : failOnArgument(0, 'expected 1 argument');
+}
+
+/** `settings` returns the settings of the current run. */
+export function cjsonLibrary(settings: () => JsonSettings): Table {
+  const configuring =
+    (options: readonly Option[]): Implementation =>
+    (args) => {
+      if (args.length > options.length) failOnArgument(options.length, 'found too many arguments');
+      return options.map((option, index) => option(settings(), args, index));
+    };
+  return library({
+    _NAME: 'cjson',
+    _VERSION: '2.1.0',
+    decode(args) {
+      const { decodeNestingMax, decodesInvalidNumbers } = settings();
+      const text = stringAt(onlyArgument(args), 0);
+      return new JsonDecoder(text, decodeNestingMax, decodesInvalidNumbers === true).decode();
+    },
+    decode_invalid_numbers: configuring([switchOption('decodesInvalidNumbers')]),
+    decode_max_depth: configuring([integerOption('decodeNestingMax', 1)]),
+    encode(args) {
+      const encoder = new JsonEncoder(settings());
+      encoder.add(onlyArgument(args)[0], 1);
+      return encoder.output.build();
+    },
+    encode_invalid_numbers: configuring([switchOption('encodesInvalidNumbers', true)]),
+    encode_keep_buffer: configuring([switchOption('keepsBuffer')]),
+    encode_max_depth: configuring([integerOption('encodeNestingMax', 1)]),
+    encode_number_precision: configuring([integerOption('precision', 1, 14)]),
+    encode_sparse_array: configuring([
+      switchOption('convertsSparseArrays'),
+      integerOption('sparseRatio', 0),
+      integerOption('sparseLengthMin', 0),
+    ]),
+    new() {
+      const own = new JsonSettings();
+      charge(500);
+      return cjsonLibrary(() => own);
+    },
+    null: jsonNull,
+  });
+}

@@ -1,0 +1,131 @@
+/** The `redis` library, through which a script runs commands. */
+import { latin1Bytes } from '../../protocol/latin1.js';
+import { type Reply, replyType } from '../../protocol/reply.js';
+import { sha1Hex } from '../../protocol/sha1.js';
+import { LuaError } from '../callStack.js';
+import { allocate, charge } from '../meter.js';
+import { numberToString } from '../numbers.js';
+import { toNumber, toText } from '../operators.js';
+import { type Results, Table, type Value } from '../values.js';
+import { library } from './builtin.js';
+import { errorTable, type RespVersion, toValue } from './replies.js';
+
+/** The store, as a script sees it. A command is its name and arguments, one character a byte. */
+export interface ScriptHost {
+  /** Runs a command. `charge` takes the steps that it costs, and throws if there are too few. */
+  call(command: readonly string[], charge: (steps: number) => void): Reply;
+  /** Whether the script's user may run a command. Returns undefined for an unknown command. */
+  isPermitted(command: readonly string[]): boolean | undefined;
+  /** Returns a number in [0, 1) that is the same on every server. */
+  random(): number;
+}
+
+/** A script's connection to the store. */
+export interface ScriptClient {
+  readonly host: ScriptHost;
+  version: RespVersion;
+}
+
+const callSteps = 80;
+
+function raise(message: string): never {
+  throw new LuaError(errorTable(`ERR ${message}`));
+}
+
+/** Returns the words of a command, or an error table. Numbers keep all their digits. */
+function commandOf(args: readonly Value[]): string[] | Table {
+  if (args.length === 0) {
+    return errorTable('ERR Please specify at least one argument for this redis lib call');
+  }
+  const words: string[] = [];
+  for (const arg of args) {
+    const word = typeof arg === 'number' ? numberToString(arg, 17) : arg;
+    if (typeof word !== 'string') {
+      return errorTable('ERR Lua redis lib command arguments must be strings or integers');
+    }
+    allocate(word.length);
+    charge(8 + (word.length >> 2));
+    words.push(word);
+  }
+  return words;
+}
+
+function runCommand({ host, version }: ScriptClient, args: Value[], raises: boolean): Value {
+  const command = commandOf(args);
+  if (command instanceof Table) {
+    if (raises) throw new LuaError(command);
+    return command;
+  }
+  charge(callSteps);
+  const reply = host.call(command, charge);
+  const value = toValue(version, reply);
+  if (raises && reply[0] === replyType.error) throw new LuaError(value);
+  return value;
+}
+
+const replyFrom = (convert: (text: string) => Table) => (args: Value[]) =>
+  args.length === 1 && typeof args[0] === 'string'
+    ? convert(args[0])
+    : errorTable('ERR wrong number or type of arguments');
+
+function sha1hex(args: Value[]): string {
+  if (args.length !== 1) raise('wrong number of arguments');
+  const text = toText(args[0]) ?? '';
+  charge(300 + 2 * text.length);
+  return sha1Hex(latin1Bytes(text));
+}
+
+/** Checks its arguments and writes nothing: every server would log it, again at each replay. */
+function log(args: Value[]): Results {
+  if (args.length < 2) raise('redis.log() requires two arguments or more.');
+  const level = toNumber(args[0]) ?? raise('First argument must be a number (log level).');
+  return level > -1 && level < 4 ? [] : raise('Invalid debug level.');
+}
+
+/** Checks its argument and changes nothing: every write is replicated. */
+function setRepl(args: Value[]): Results {
+  if (args.length !== 1) raise('redis.set_repl() requires one argument.');
+  if (((toNumber(args[0]) ?? 0) & ~3) === 0) return [];
+  return raise('Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
+}
+
+/** `client` returns the connection of the current run. */
+export const redisLibrary = (client: () => ScriptClient): Table =>
+  library({
+    LOG_DEBUG: 0,
+    LOG_VERBOSE: 1,
+    LOG_NOTICE: 2,
+    LOG_WARNING: 3,
+    // A script's result may depend on these, so they change only with a feature level.
+    REDIS_VERSION: '7.4.0',
+    REDIS_VERSION_NUM: 0x07_04_00,
+    REPL_NONE: 0,
+    REPL_AOF: 1,
+    REPL_REPLICA: 2,
+    REPL_SLAVE: 2,
+    REPL_ALL: 3,
+    acl_check_cmd(args) {
+      const command = commandOf(args);
+      if (command instanceof Table) throw new LuaError(command);
+      charge(callSteps);
+      const isPermitted = client().host.isPermitted(command);
+      return isPermitted ?? raise('Invalid command passed to redis.acl_check_cmd()');
+    },
+    breakpoint: () => false,
+    call: (args) => runCommand(client(), args, true),
+    debug: () => [],
+    error_reply: replyFrom((text) => errorTable(text.startsWith('-') ? text.slice(1) : text)),
+    log,
+    pcall: (args) => runCommand(client(), args, false),
+    replicate_commands: () => true,
+    set_repl: setRepl,
+    setresp(args) {
+      if (args.length !== 1) raise('redis.setresp() requires one argument.');
+      const version = Math.trunc(toNumber(args[0]) ?? 0);
+      if (version !== 2 && version !== 3) raise('RESP version must be 2 or 3.');
+      client().version = version;
+      return [];
+    },
+    sha1hex,
+    status_reply: replyFrom((ok) => Table.of({ ok })),
+  });

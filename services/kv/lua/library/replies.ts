@@ -1,0 +1,154 @@
+/** Converts between replies and Lua values, by the rules of Redis. */
+import { FieldReader } from '../../protocol/fields.js';
+import { latin1, putLatin1 } from '../../protocol/latin1.js';
+import {
+  aggregate,
+  booleanReply,
+  double,
+  integer,
+  nil,
+  type Reply,
+  replyType,
+} from '../../protocol/reply.js';
+import { allocateString, charge } from '../meter.js';
+import { stringToNumber, toInt64 } from '../numbers.js';
+import { Table, type Value } from '../values.js';
+import { untilZero } from './builtin.js';
+
+export type RespVersion = 2 | 3;
+
+/** A table that is nested more deeply becomes an error within the reply. */
+export const replyNestingMax = 32;
+
+/** Returns the table for an error message. A message of one word gets the code `ERR`. */
+export function errorTable(message: string): Table {
+  const text = untilZero(message);
+  const space = text.indexOf(' ');
+  let [start, end] = [space + 1, text.length];
+  while (start < end && '\r\n'.includes(text[start]!)) start++;
+  while (start < end && '\r\n'.includes(text[end - 1]!)) end--;
+  allocateString(text.length);
+  charge(text.length - (end - start));
+  return Table.of({ err: `${space < 0 ? 'ERR' : text.slice(0, space)} ${text.slice(start, end)}` });
+}
+
+/** Converts the reply in `bytes[start, end)`, as a client of the given version would receive it. */
+export function toValue(version: RespVersion, bytes: Reply, start = 0, end = bytes.length): Value {
+  const type = bytes[start]!;
+  charge(6);
+  switch (type) {
+    case replyType.nil:
+    case replyType.nilArray:
+      return version === 2 ? false : undefined;
+    case replyType.array:
+    case replyType.set:
+    case replyType.map:
+    case replyType.pairs: {
+      const items: Value[] = [];
+      for (const reader = new FieldReader(bytes.subarray(start + 1, end)); reader.hasMore; ) {
+        reader.next();
+        items.push(toValue(version, bytes, start + 1 + reader.start, start + 1 + reader.end));
+      }
+      return version === 2 || type === replyType.array ? new Table(items) : grouped(type, items);
+    }
+    default:
+      allocateString(end - start);
+      charge((end - start) >> 1);
+      return scalar(version, type, latin1(bytes, start + 1, end));
+  }
+}
+
+function scalar(version: RespVersion, type: number, text: string): Value {
+  if (type === replyType.bulk) return text;
+  if (type === replyType.integer) return Number(text);
+  if (type === replyType.status) return Table.of({ ok: text });
+  if (type === replyType.error) return errorTable(text);
+  if (type === replyType.boolean) return version === 2 ? Number(text === 't') : text === 't';
+  if (version === 2) return text;
+  if (type === replyType.double) return Table.of({ double: stringToNumber(text) });
+  if (type === replyType.bigNumber) return Table.of({ big_number: text });
+  return Table.of({ verbatim_string: Table.of({ string: text, format: 'txt' }) });
+}
+
+/** Returns the RESP3 form of a set, a map or a list of pairs. */
+function grouped(type: number, items: readonly Value[]): Table {
+  const table = new Table();
+  if (type === replyType.set) {
+    for (const item of items) table.set(item, true);
+    return Table.of({ set: table });
+  }
+  for (let i = 0; i < items.length; i += 2) {
+    if (type === replyType.map) table.set(items[i], items[i + 1]);
+    else table.set(i / 2 + 1, new Table(items.slice(i, i + 2)));
+  }
+  return type === replyType.map ? Table.of({ map: table }) : table;
+}
+
+function textReply(type: number, text: string): Reply {
+  allocateString(text.length + 128);
+  charge(text.length >> 2);
+  const reply = new Uint8Array(1 + text.length);
+  reply[0] = type;
+  putLatin1(reply, 1, text);
+  return reply;
+}
+
+/** Returns a status, an error or a big number. Line breaks become spaces. */
+export function lineReply(type: number, text: string): Reply {
+  const reply = textReply(type, text);
+  for (let i = 1; i < reply.length; i++) if (reply[i] === 10 || reply[i] === 13) reply[i] = 32;
+  return reply;
+}
+
+/** Converts a script's result. `version` is the one that the script has chosen. */
+export function toReply(version: RespVersion, value: Value, nesting = 0): Reply {
+  charge(8);
+  if (typeof value === 'string') return textReply(replyType.bulk, value);
+  if (typeof value === 'number') {
+    const whole = toInt64(value);
+    allocateString(128);
+    return integer(Number.isSafeInteger(whole) ? whole : BigInt(whole));
+  }
+  if (typeof value === 'boolean' && version === 3) return booleanReply(value);
+  if (!(value instanceof Table)) return value === true ? integer(1) : nil;
+  if (nesting === replyNestingMax) return lineReply(replyType.error, 'ERR reached lua stack limit');
+  const tagged = taggedReply(value);
+  if (tagged !== undefined) return tagged;
+  const elements: Reply[] = [];
+  let size = 0;
+  const add = (element: Value): void => {
+    const reply = toReply(version, element, nesting + 1);
+    size += reply.length + 4;
+    elements.push(reply);
+  };
+  const [map, set] = [value.get('map'), value.get('set')];
+  const members = map instanceof Table ? map : set;
+  let type: number = replyType.array;
+  if (members instanceof Table) {
+    type = map instanceof Table ? replyType.map : replyType.set;
+    for (let at = members.seek(0); at >= 0; at = members.seek(at + 1)) {
+      add(members.keyAt(at));
+      if (type === replyType.map) add(members.valueAt(at));
+    }
+  } else {
+    for (let i = 1; value.get(i) !== undefined; i++) add(value.get(i));
+  }
+  allocateString(size + 128);
+  return aggregate(type, elements);
+}
+
+/** Converts a table such as `{ok = 'OK'}`, whose field names a type of reply. */
+function taggedReply(table: Table): Reply | undefined {
+  const error = table.get('err');
+  if (typeof error === 'string') return lineReply(replyType.error, untilZero(error));
+  const status = table.get('ok');
+  if (typeof status === 'string') return lineReply(replyType.status, untilZero(status));
+  const number = table.get('double');
+  if (typeof number === 'number') return double(number);
+  const digits = table.get('big_number');
+  if (typeof digits === 'string') return lineReply(replyType.bigNumber, digits);
+  const verbatim = table.get('verbatim_string');
+  if (!(verbatim instanceof Table) || typeof verbatim.get('format') !== 'string') return undefined;
+  const text = verbatim.get('string');
+  return typeof text === 'string' ? textReply(replyType.verbatim, text) : undefined;
+}
