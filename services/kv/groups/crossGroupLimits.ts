@@ -1,7 +1,8 @@
 /** Limits on a command whose keys are in several groups. Splitting it cannot run in slices. */
 import { errorReply, type Reply } from '../protocol/reply.js';
+import { countArguments } from '../store/commands/encodedFields.js';
 import { CommandReader, operation } from '../store/kvCommand.js';
-import { countArguments } from '../store/operations/operation.js';
+import { argumentsPerKey } from './splitCommand.js';
 
 const keysMax = 200_000;
 /** The most commands and watched keys of an EXEC. Each costs as much as several keys. */
@@ -28,18 +29,8 @@ export function crossGroupLimitError(command: Uint8Array): Reply | undefined {
 }
 
 function countKeys(command: Uint8Array): number {
-  const reader = new CommandReader(command);
-  switch (reader.opcode) {
-    case operation.setAll:
-    case operation.setAllIfAbsent:
-      return countArguments(reader) / 2;
-    case operation.remove:
-    case operation.exists:
-    case operation.getAll:
-      return countArguments(reader);
-    default:
-      return 1;
-  }
+  const step = argumentsPerKey(command[0]!);
+  return step === undefined ? 1 : countArguments(new CommandReader(command)) / step;
 }
 
 function errorIfAbove(count: number, max: number, unit: string): Reply | undefined {

@@ -14,11 +14,17 @@ import {
 } from '../../transactions/transactionBatcher.js';
 import { crossSlot } from '../protocol/errors.js';
 import { latin1 } from '../protocol/latin1.js';
-import { errorReply, ok, type Reply } from '../protocol/reply.js';
+import { errorReply, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
-import { mayHaveLongReply } from '../redis/replyWindow.js';
-import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
+import { mayHaveLongReply, needsLevel4 } from '../store/commands/commandTraits.js';
+import {
+  CommandReader,
+  encodeCommand,
+  firstQueryOpcode,
+  mergeCommands,
+  operation,
+} from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { outcomeWithReply } from './slotRouter.js';
@@ -59,6 +65,8 @@ const { transactions } = slotCodec;
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
+  /** The groups whose logs are known to be closed to servers below feature level 4. */
+  readonly #level4Groups = new Set<string>();
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
 
   constructor(options: CrossGroupWritesOptions) {
@@ -79,12 +87,18 @@ export class CrossGroupWrites {
     const initialSplit = splitCommand(command, groupOf);
     if (initialSplit === undefined) return this.#confirmCrossSlot(command, attempt, done);
     if (command.length > commandBytesMax) return done(outcomeWithReply(commandTooLong));
+    const unchecked = this.#uncheckedGroupOf(command, initialSplit);
+    if (unchecked !== undefined)
+      return this.#requireLevel4(unchecked, () => this.run(command, done, attempt), done);
     let split: SplitCommand | undefined = initialSplit;
     let isSplitFresh = true;
     const options: BatchableOptions<Uint8Array, Reply> = {
       parts: () => {
         if (!isSplitFresh) split = splitCommand(command, groupOf);
         isSplitFresh = false;
+        // A move has added a participant whose level is not known.
+        if (split !== undefined && this.#uncheckedGroupOf(command, split) !== undefined)
+          return undefined;
         return split && [...split.parts].map(([group, commands]) => ({ group, commands }));
       },
       onRedirect,
@@ -98,12 +112,32 @@ export class CrossGroupWrites {
     };
     const onOutcome = (outcome: TransactionOutcome<Reply>) => {
       if (split === undefined) return this.#confirmCrossSlot(command, attempt, done);
+      if (this.#uncheckedGroupOf(command, split) !== undefined)
+        return this.run(command, done, attempt);
       // A transaction has no log index by which a concurrent read could be ordered against it.
       const result = outcomeOf(outcome, split);
       done(result.type === 'done' ? { ...result, wasRedirected: true } : result);
     };
     if (mayBatch(command)) this.#batcher.transact(options, onOutcome);
     else transact(options, onOutcome);
+  }
+
+  #uncheckedGroupOf(command: Uint8Array, { parts }: SplitCommand): string | undefined {
+    const unchecked = [...parts.keys()].find((group) => !this.#level4Groups.has(group));
+    return unchecked !== undefined && needsLevel4(command) ? unchecked : undefined;
+  }
+
+  /**
+   * Closes a group's log and snapshots to older servers, before any group takes locks. The entries
+   * of the transaction protocol are the same at every feature level.
+   */
+  #requireLevel4(group: string, proceed: () => void, done: OnOutcome): void {
+    this.#options.access(group).execute(encodeCommand(operation.trackCreations, 0), (outcome) => {
+      if (outcome.type !== 'done') return done({ type: 'notDone', reason: outcome.reason });
+      if (outcome.value[0] === replyType.error) return done(outcome);
+      this.#level4Groups.add(group);
+      proceed();
+    });
   }
 
   /**

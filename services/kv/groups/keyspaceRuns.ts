@@ -10,9 +10,9 @@ import { clipRanges, type Shards } from '../../shardable/shardRanges.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import { replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome, RunRole } from '../redis/commandPort.js';
-import { mayHaveLongReply } from '../redis/replyWindow.js';
+import { mayBeLogged, mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
 import { slotCount } from '../store/keySlot.js';
-import { firstQueryOpcode, mayBeLogged, operation } from '../store/kvCommand.js';
+import { firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
 import { scatterPlanOf } from './scatterGather.js';
 import { outcomeWithReply, type SlotRouter, storeBatching } from './slotRouter.js';
@@ -102,15 +102,8 @@ export class KeyspaceRuns {
   }
 }
 
-const keyspaceReadOpcodes = new Set<number>([
-  operation.count,
-  operation.countSlots,
-  operation.randomKey,
-  operation.keys,
-  operation.scan,
-]);
-
-const isKeyspaceRead = (command: Uint8Array) => keyspaceReadOpcodes.has(command[0]!);
+const isKeyspaceRead = (command: Uint8Array): boolean =>
+  command[0]! >= firstQueryOpcode && slotScopeOf(command[0])?.coversKeyspace === true;
 
 /** Adds the parts of a read to their groups' batches, and calls `done` once all have replied. */
 function splitRead(

@@ -12,6 +12,7 @@ import type { ShardRequest } from '../../shards/routing/shardRequest.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
+import { replyBytesMax } from '../store/commands/command.js';
 import { slotCount } from '../store/keySlot.js';
 import {
   CommandReader,
@@ -19,7 +20,6 @@ import {
   firstQueryOpcode,
   operation,
 } from '../store/kvCommand.js';
-import { replyBytesMax } from '../store/operations/operation.js';
 import { rangeArguments, readRanges } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
 import { mergedResultOf, type SlotRouter } from './slotRouter.js';

@@ -1,11 +1,13 @@
 /** Sets up the shard router for the store's commands: their redirects, errors and batches. */
+import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import { ShardRouter, type ShardRouterOptions } from '../../shards/routing/shardRouter.js';
 import type { Batching } from '../../shards/routing/shardSequencer.js';
 import { FieldReader } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 import type { PortOutcome, PortResult } from '../redis/commandPort.js';
-import { mayHaveLongReply } from '../redis/replyWindow.js';
+import { mayHaveLongReply } from '../store/commands/commandTraits.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { decodeRedirect } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
@@ -74,6 +76,9 @@ function timedOut({ why, shard }: ShardObjection): PortOutcome {
   return outcomeWithReply(errorReply(`${error}; nothing was done, try again`));
 }
 
+const isOlderReleaseError = (reply: Reply): boolean =>
+  reply[0] === replyType.error && latin1(reply).endsWith(olderReleaseMessage(''));
+
 export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   sizeOf: (command) => command.length,
   // Reads are safe to include, because a batch stops before its replies get too long.
@@ -82,6 +87,8 @@ export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
   join: (commands) => commandFromFields(operation.batch, 0, commands),
   split(outcome, length) {
+    // One command that is too new for a server must not fail the others.
+    if (outcome.type === 'done' && isOlderReleaseError(outcome.value)) return [];
     // If the batch failed, every command gets that failure.
     if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {
       return Array.from({ length }, () => outcome);

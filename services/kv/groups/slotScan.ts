@@ -19,6 +19,8 @@ interface ScanQuery {
   readonly pattern: Uint8Array;
   /** SCAN's COUNT: how many keys to examine. */
   readonly count: number;
+  /** The flags that select a type. */
+  readonly typeFlags: number;
   /** The slots to scan. */
   readonly ranges: readonly Shards[];
 }
@@ -121,16 +123,21 @@ function scanQueryOf(command: Uint8Array): ScanQuery {
   const cursor = Number(reader.integer());
   const count = Number(reader.integer());
   const pattern = reader.field();
+  const typeFlags = reader.flags & ~scanFlag.ranges;
   if (reader.hasFlag(scanFlag.ranges))
-    return { cursor, count, pattern, ranges: readRanges(reader) ?? [] };
+    return { cursor, count, pattern, typeFlags, ranges: readRanges(reader) ?? [] };
   const last = reader.hasMore ? Number(reader.integer()) : slotCount - 1;
-  return { cursor, count, pattern, ranges: [{ first: 0, last }] };
+  return { cursor, count, pattern, typeFlags, ranges: [{ first: 0, last }] };
 }
 
 /** Encodes the query for one group's slots, from `cursor` to the end of slot `last`. */
-function pageQueryOf({ count, pattern }: ScanQuery, cursor: number, last: number): Uint8Array {
+function pageQueryOf(
+  { count, pattern, typeFlags }: ScanQuery,
+  cursor: number,
+  last: number,
+): Uint8Array {
   const fields = [numberArgument(cursor), numberArgument(count), pattern, numberArgument(last)];
-  return commandFromFields(operation.scan, 0, fields);
+  return commandFromFields(operation.scan, typeFlags, fields);
 }
 
 /** Adds a page's keys to `matches`, and returns its cursor. */
@@ -172,7 +179,7 @@ export function scanPartsOf(command: Uint8Array, owners: readonly ShardRange[]):
       pattern,
       ...rangeArguments([range]),
     ];
-    const standalone = commandFromFields(operation.scan, scanFlag.ranges, fields);
+    const standalone = commandFromFields(operation.scan, scanFlag.ranges | scan.typeFlags, fields);
     return { ...range, command: pageQueryOf(scan, from, range.last), standalone };
   });
   return { count, parts, isComplete: remaining.length <= scanPartsMax };

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import type { Request } from '../protocol/request.js';
 import { redisCommands } from '../redis/commands/commandTable.js';
 import type { RedisSession } from '../redis/session.js';
+import { storeCommandsByName } from '../store/commands/commandTable.js';
 import { splitCommand } from './splitCommand.js';
 
 const manual = readFileSync(new URL('../../../docs/transactions.md', import.meta.url), 'utf8');
@@ -24,6 +25,8 @@ it('lists in the manual which commands become transactions and which are rejecte
   const groupOf = (slot: number) => (slot < 8_192 ? 'main' : 'main/2');
   const namesByCategory: Record<string, string[]> = { 'one transaction': [], '`-CROSSSLOT`': [] };
   for (const { name, keys, run } of redisCommands) {
+    // No command with raw arguments can be split.
+    if (typeof keys === 'function' || storeCommandsByName.get(name)?.operation) continue;
     const [first, last, step] = keys;
     if (first === 0 || first === last) continue;
     // `a` and `b` are in different groups.

@@ -5,15 +5,18 @@
 
 import { FieldReader, fieldSize, putBytes, putField } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
-import { array, integer, ok, type Reply, replyType } from '../protocol/reply.js';
+import { array, integer, type Reply, replyType } from '../protocol/reply.js';
+import type { KeyPositions } from '../store/commands/command.js';
+import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { keySlot } from '../store/keySlot.js';
 import {
   allocateCommand,
   CommandReader,
   commandHeaderBytes,
+  getFlag,
   operation,
 } from '../store/kvCommand.js';
-import { slotsOf, transactionCommands } from '../store/slots.js';
+import { coversAllKeys, slotsOf, transactionCommands } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 
 /** Returns the group that owns a slot. */
@@ -63,7 +66,7 @@ export function separatedSlots(
   const isExec = command[0] === operation.transaction;
   for (const part of isExec ? transactionCommands(command) : [command]) {
     const needsOwnVote = isExec && part[0] === operation.setAllIfAbsent;
-    if (argumentsPerKey[part[0]!] !== undefined && !needsOwnVote) continue;
+    if (argumentsPerKey(part[0]!) !== undefined && !needsOwnVote) continue;
     const slots = slotsOf(part);
     if (slots === 'all') continue;
     const other = slots.find((slot) => groupOf(slot) !== groupOf(slots[0]!));
@@ -72,21 +75,26 @@ export function separatedSlots(
   return undefined;
 }
 
-/** Number of arguments per key, for the opcodes that can be split. */
-const argumentsPerKey: Readonly<Record<number, number>> = {
-  [operation.remove]: 1,
-  [operation.exists]: 1,
-  [operation.getAll]: 1,
-  [operation.versions]: 1,
-  [operation.setAll]: 2,
-  [operation.setAllIfAbsent]: 2,
-};
+/** Returns the number of arguments for each key, or undefined if the opcode cannot be split. */
+export function argumentsPerKey(opcode: number): number | undefined {
+  const known = operationsByOpcode[opcode];
+  return known?.acrossGroups === undefined ? undefined : (known.keys as KeyPositions)[2];
+}
 
-/** Splits a command other than EXEC. Returns undefined if it cannot be split. */
-function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandParts | undefined {
+/**
+ * Splits a command other than EXEC. Returns undefined if it cannot be split. A command without keys
+ * goes to the group of `defaultSlot`.
+ */
+function splitByKeys(
+  command: Uint8Array,
+  groupOf: SlotOwnerLookup,
+  defaultSlot?: number,
+): CommandParts | undefined {
   const slots = slotsOf(command);
-  if (slots === 'all' || slots.length === 0) return undefined;
-  const firstGroup = groupOf(slots[0]!);
+  if (slots === 'all' || coversAllKeys(command)) return undefined;
+  const firstSlot = slots[0] ?? defaultSlot;
+  if (firstSlot === undefined) return undefined;
+  const firstGroup = groupOf(firstSlot);
   if (slots.every((slot, index) => index === 0 || groupOf(slot) === firstGroup)) {
     return {
       commands: new Map<string, Uint8Array>().set(firstGroup, command),
@@ -95,7 +103,7 @@ function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandPart
   }
   const reader = new CommandReader(command);
   const { opcode, flags } = reader;
-  const argumentCount = argumentsPerKey[opcode];
+  const argumentCount = argumentsPerKey(opcode);
   if (argumentCount === undefined) return undefined;
   const groupNames = [...new Set(slots.map(groupOf))];
   const parts = groupNames.map(() => ({ bytes: noBytes, length: commandHeaderBytes, keyCount: 0 }));
@@ -106,7 +114,7 @@ function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandPart
     const { offset } = reader;
     reader.next();
     const partIndex = groupNames.indexOf(groupOf(keySlot(command, reader.start, reader.end)));
-    if (argumentCount === 2) reader.next();
+    for (let index = 1; index < argumentCount; index++) reader.next();
     parts[partIndex]!.length += reader.offset - offset;
     parts[partIndex]!.keyCount++;
     keyParts.push(partIndex);
@@ -115,8 +123,9 @@ function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandPart
   for (const part of parts) {
     part.bytes = allocateCommand(part.length);
     // A single value is fetched with GET, which avoids copying it into an array.
-    part.bytes[0] = opcode === operation.getAll && part.keyCount === 1 ? operation.get : opcode;
-    part.bytes[1] = flags;
+    const isGet = opcode === operation.getAll && part.keyCount === 1;
+    part.bytes[0] = isGet ? operation.get : opcode;
+    part.bytes[1] = isGet ? getFlag.nilIfWrongType : flags;
     part.length = commandHeaderBytes;
   }
   for (let key = 0; key < keyParts.length; key++) {
@@ -144,11 +153,9 @@ function mergeKeyReplies(
   replies: readonly Reply[],
 ): Reply {
   for (const reply of replies) if (reply[0] === replyType.error) return reply;
-  if (opcode === operation.setAll) return ok;
-  if (opcode === operation.setAllIfAbsent) return integer(1);
-  if (opcode === operation.remove || opcode === operation.exists) {
-    return integer(replies.reduce((sum, reply) => sum + numberOf(reply), 0));
-  }
+  const merge = operationsByOpcode[opcode]!.acrossGroups!;
+  if (merge instanceof Uint8Array) return merge;
+  if (merge === 'sum') return integer(replies.reduce((sum, reply) => sum + numberOf(reply), 0));
   const sizeOf = (reply: Reply) =>
     reply[0] === replyType.array ? reply.length - 1 : fieldSize(reply.length);
   const merged = new Uint8Array(replies.reduce((sum, reply) => sum + sizeOf(reply), 1));
@@ -197,9 +204,10 @@ function splitTransaction(command: Uint8Array, groupOf: SlotOwnerLookup): SplitC
     partOf(groupOf(keySlot(key))).watched.push({ key, version: reader.varint() });
   }
   const splitCommands: CommandParts[] = [];
+  const [firstSlot = 0] = slotsOf(command) as readonly number[];
   while (reader.hasMore) {
     const queued = reader.field();
-    const parts = splitByKeys(queued, groupOf);
+    const parts = splitByKeys(queued, groupOf, firstSlot);
     // An MSETNX across groups is not supported inside EXEC. The MSETNX may fail while the rest of
     // the EXEC succeeds, so its groups would need a separate commit vote.
     const needsOwnVote =

@@ -2,7 +2,18 @@
  * Error replies that several commands share, worded as in Redis. An error reply means that the
  * command was not executed.
  */
-import { errorReply } from './reply.js';
+import { errorReply, type Reply } from './reply.js';
+
+/** Ends a command of the store with an error reply. The command must not have changed anything. */
+export class ReplyError extends Error {
+  readonly reply: Reply;
+
+  constructor(reply: Reply) {
+    super('the command has an error reply');
+    this.name = 'ReplyError';
+    this.reply = reply;
+  }
+}
 
 export const syntaxError = errorReply('ERR syntax error');
 export const notAnInteger = errorReply('ERR value is not an integer or out of range');

@@ -1,18 +1,29 @@
-/** Formats a double as Redis 7.2 and later do: the shortest digits that read back exactly. */
+/** Formats a double as Redis 7.0 does, with C's `%.17g`. */
+
+const digitCount = 17;
 
 export function formatDouble(value: number): string {
+  if (Number.isSafeInteger(value)) return Object.is(value, -0) ? '-0' : String(value);
   if (Number.isNaN(value)) return 'nan';
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
-  if (value === 0) return Object.is(value, -0) ? '-0' : '0';
-  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return BigInt(value).toString();
-  const [mantissa = '', exponentText] = Math.abs(value).toExponential().split('e');
-  const digits = mantissa.replace('.', '');
+  const [mantissa = '', exponentText] = roundHalfToEven(Math.abs(value)).split('e');
+  const digits = mantissa.replace('.', '').replace(/0+$/u, '');
   const exponent = Number(exponentText);
-  /** The number of zeros after the digits. Negative: the number of decimal places. */
-  const scale = exponent + 1 - digits.length;
   const sign = value < 0 ? '-' : '';
-  if (scale >= 0 && scale < 8) return sign + digits + '0'.repeat(scale);
-  if (scale >= 0 || (scale <= -7 && Math.abs(exponent) >= 4)) return value.toExponential();
+  if (exponent < -4 || exponent >= digitCount) {
+    const suffix = `e${exponent < 0 ? '-' : '+'}${String(Math.abs(exponent)).padStart(2, '0')}`;
+    return sign + withPoint(digits, 1) + suffix;
+  }
   if (exponent < 0) return `${sign}0.${'0'.repeat(-exponent - 1)}${digits}`;
-  return `${sign}${digits.slice(0, exponent + 1)}.${digits.slice(exponent + 1)}`;
+  return sign + withPoint(digits.padEnd(exponent + 1, '0'), exponent + 1);
 }
+
+/** Like `toExponential`, which rounds an exact tie up instead. */
+function roundHalfToEven(value: number): string {
+  const isTie = /[02468]5e/u.test(value.toExponential(digitCount));
+  const tie = isTie ? /^(.{18})50+(e.*)$/u.exec(value.toExponential(100)) : null;
+  return tie === null ? value.toExponential(digitCount - 1) : tie[1]! + tie[2]!;
+}
+
+const withPoint = (digits: string, position: number): string =>
+  digits.length > position ? `${digits.slice(0, position)}.${digits.slice(position)}` : digits;

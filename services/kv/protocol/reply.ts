@@ -117,6 +117,19 @@ export function mapReply(entries: readonly (readonly [string, Reply])[]): Reply 
   );
 }
 
+/**
+ * Marks a command's error if it could be a redirect (MOVED or TRYAGAIN). A redirect means that
+ * nothing was done, but a script may return such an error after it has written.
+ */
+export function markFinal(reply: Reply): Reply {
+  return mayBeRedirect(reply) ? withTypeByte(replyType.finalError, reply) : reply;
+}
+
+/** Whether a reply is an error that starts with M or T. */
+export function mayBeRedirect(reply: Reply): boolean {
+  return reply[0] === replyType.error && (reply[1] === 0x4d || reply[1] === 0x54);
+}
+
 export function withRespVersion(version: number, reply: Reply): Reply {
   const wrapped = new Uint8Array(2 + reply.length);
   wrapped.set([replyType.withRespVersion, version]);

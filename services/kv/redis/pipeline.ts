@@ -18,11 +18,12 @@ import {
   isExclusive,
   loggedQueryBytesMax,
   mayBeLogged,
-  operation,
-} from '../store/kvCommand.js';
+  mayHaveLongReply,
+} from '../store/commands/commandTraits.js';
+import { operation } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import { type OrderedRead, ReadOrder } from './readOrder.js';
-import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
+import { ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter, RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
 import { WatchPlacement } from './watchPlacement.js';

@@ -3,7 +3,6 @@
  * the window, starts at 1 and doubles with each reply. It never exceeds the number of replies that
  * fit in the buffer, assuming that each is as long as the latest one.
  */
-import { operation, setFlag } from '../store/kvCommand.js';
 
 export class ReplyWindow {
   readonly #bytesMax: number;
@@ -28,24 +27,5 @@ export class ReplyWindow {
     this.#inFlightCount--;
     const fittingCount = Math.floor(this.#bytesMax / (bytes + 1));
     this.#inFlightMax = Math.max(1, Math.min(2 * this.#inFlightMax, fittingCount));
-  }
-}
-
-/** Whether a command's reply can contain copies of stored values or keys, of any length. */
-export function mayHaveLongReply(command: Uint8Array): boolean {
-  switch (command[0]) {
-    case operation.set:
-      return (command[1]! & setFlag.returnOld) !== 0;
-    case operation.getAndRemove:
-    case operation.getAndExpire:
-    case operation.transaction:
-    case operation.getAll:
-    case operation.getRange:
-    case operation.scan:
-    case operation.keys:
-    case operation.randomKey:
-      return true;
-    default:
-      return false;
   }
 }

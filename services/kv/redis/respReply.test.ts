@@ -101,7 +101,7 @@ describe('ReplyWriter', () => {
     const truncated = new Uint8Array([0x2a, 5, 0x2b]);
     const halfWritten = new Uint8Array([0x2a, 2, 0x3a, 0x31, 1, 99]);
     let deep: Reply = emptyArray;
-    for (let depth = 0; depth < 20; depth++) deep = array([deep]);
+    for (let depth = 0; depth < 300; depth++) deep = array([deep]);
     for (const reply of [unknownType, truncated, halfWritten, deep, new Uint8Array(0)]) {
       const writer = new ReplyWriter();
       writer.write(ok, 2);

@@ -17,12 +17,8 @@ import { parseInteger } from '../protocol/integer.js';
 import type { Request } from '../protocol/request.js';
 
 /**
- * Opcodes, each with its arguments. Those from 128 on are read-only. A new opcode must also differ
- * from those in `reservedOpcodes`.
- *
- * The first release supports the writes up to `clear` and the reads up to `count`. A server of that
- * release would answer a newer write with an error and diverge. So newer writes (see
- * `isNewerCommand`) are logged under an entry kind that the first release rejects.
+ * The opcodes whose arguments the front end parses, each with its fields. Those from 128 on are
+ * read-only. All other opcodes are in the records of `commands/commandTable.ts`.
  */
 export const operation = {
   set: 1, //               key, value, optionally an expiry in ms
@@ -92,52 +88,9 @@ export function isNewerCommand(command: Uint8Array): boolean {
   return command[0]! > operation.clear && command[0]! < firstQueryOpcode;
 }
 
-/** The maximum size of a query that goes through the log, and so to every disk, in bytes. */
-export const loggedQueryBytesMax = 4 * 1024;
-/** The highest COUNT of a SCAN that is cheap enough for every server to run. */
-const cheapScanCountMax = 1000;
-
-/**
- * Whether a query may go through the log as an entry that changes nothing. The log then orders the
- * query relative to the surrounding writes. If the query takes long, only the servers that respond
- * evaluate it (`storeSlicing.ts`). `hasOneLog` says whether one group holds all keys.
- */
-export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
-  if (query.length > loggedQueryBytesMax) return false;
-  switch (query[0]) {
-    // For WATCH, it depends on the keys; see `../redis/watchPlacement.ts`.
-    case operation.versions:
-      return false;
-    // With several groups, no single log could order these queries relative to all writes.
-    case operation.count:
-    case operation.countSlots:
-    case operation.randomKey:
-    case operation.keys:
-    case operation.scan:
-      return hasOneLog;
-    default:
-      return true;
-  }
-}
-
-/** Whether a query's cost grows with the number of keys. */
-export function examinesManyKeys(query: Uint8Array): boolean {
-  if (query[0] === operation.keys) return true;
-  return query[0] === operation.scan && scanCountOf(query) > cheapScanCountMax;
-}
-
-function scanCountOf(query: Uint8Array): number | bigint {
-  const reader = new CommandReader(query);
-  reader.next();
-  return reader.integer();
-}
-
-/**
- * Whether a command must be its connection's only write in flight. Clearing keys can span several
- * groups, whose logs are not ordered relative to each other.
- */
-export const isExclusive = (command: Uint8Array) =>
-  command[0] === operation.clear || command[0] === operation.clearSlots;
+/** Whether an opcode is that of a transaction or batch, whose fields are commands. */
+export const isContainer = (opcode: number | undefined): boolean =>
+  opcode === operation.transaction || opcode === operation.batch;
 
 /** Flags of `set`. */
 export const setFlag = {
@@ -158,6 +111,16 @@ export const setFlag = {
  * single group scans one contiguous range of its slots.
  */
 export const scanFlag = { ranges: 1 } as const;
+
+/** The types that `scan` can select. The flags above `ranges` hold the index plus one, or 0. */
+const scannedTypes = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+
+/** Returns the flags of a `scan` for a type's name, or 0 if there is no such type. */
+export const scanTypeFlags = (name: string): number => (scannedTypes.indexOf(name) + 1) << 1;
+export const scannedTypeOf = (flags: number): string | undefined => scannedTypes[(flags >> 1) - 1];
+
+/** Flag of `get`, for a part of an MGET. */
+export const getFlag = { nilIfWrongType: 1 } as const;
 
 /** Flag of `versions`: the local server says whether WATCH could go through the log. */
 export const versionsFlag = { outlook: 1 } as const;

@@ -1,7 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { CannotApply } from '../../../actors/applying/stateMachine.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
-import { encodeCommand, expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
+import {
+  commandFromFields,
+  encodeCommand,
+  expireFlag,
+  expiryFlag,
+  operation,
+  setFlag,
+} from './kvCommand.js';
 import { bytesCodec, type KvStateMachine, kvStateMachine } from './kvStore.js';
 
 const toFields = (...parts: readonly (string | number)[]) =>
@@ -352,15 +360,27 @@ describe('kvStateMachine', () => {
       if (!isWholePairs) expect(result, String(length)).toMatch(/^-ERR/);
       if (length < 6) expect(isSame(snapshotBytes(store), before)).toBe(true);
     }
-    expect(latin1(store.apply(new Uint8Array([77, 0]), entry))).toMatch(/no operation 77/);
+  });
+
+  it('stops at an unknown opcode, except in an entry that 0.2.0 can have written', () => {
+    const store = kvStateMachine('s1');
+    const entry = { index: 1, term: 1, at: 1, random: () => 0 };
+    const unknown = Uint8Array.of(31, 0);
+    const batch = commandFromFields(operation.batch, 0, [unknown]);
+    for (const command of [unknown, batch]) {
+      expect(() => store.apply(command, { ...entry, featureLevel: 4 })).toThrow(CannotApply);
+      const reply = store.apply(command, { ...entry, featureLevel: 2 });
+      expect(latin1(reply)).toMatch(/no operation 31/);
+    }
   });
 
   it('survives any bytes as a command', () => {
     const store = kvStateMachine('s1');
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 20 }), fc.nat(20), (bytes, opcode) => {
+      fc.property(fc.uint8Array({ maxLength: 20 }), fc.nat(127), (bytes, opcode) => {
         const command = new Uint8Array([opcode, ...bytes]);
-        const reply = store.apply(command, { index: 1, term: 1, at: 1, random: () => 0 });
+        const entry = { index: 1, term: 1, at: 1, featureLevel: 2, random: () => 0 };
+        const reply = store.apply(command, entry);
         expect(reply.length).toBeGreaterThan(0);
         expect(store.query(new Uint8Array([128 + opcode, ...bytes])).length).toBeGreaterThan(0);
       }),

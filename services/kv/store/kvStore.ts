@@ -1,10 +1,10 @@
 /**
- * The key-value store: a deterministic state machine for Redis strings. Commands and results are
+ * The key-value store: a deterministic state machine for Redis's data types. Commands and results are
  * byte arrays, so they pass between socket, log and peers without being re-encoded.
  *
  * Commands:
  * - `kvCommand.ts` defines opcodes and their encoding, `transactionEncoder.ts` that of EXEC.
- * - `operations/` has one function per opcode; `runOperation.ts` dispatches to them.
+ * - `commands/commandTable.ts` has one record for each command.
  * - `../protocol/` has the reply encoding, which the Redis front end shares.
  *
  * Data structure, a shallow copy-on-write tree sorted by key hash (`keySlot.ts`):
@@ -29,31 +29,34 @@
  *   WATCH compares versions. Those of missing keys come from `keyCreations.ts`.
  * - A malformed command returns an error reply and changes nothing.
  *
- * Limits: strings are the only data type, and all data is in memory. A value has at most 8 MiB, and
- * the reply to MGET, KEYS or EXEC about 15 MiB. Keys are never evicted.
+ * Limits: all data is in memory. A string has at most 8 MiB, and a reply about 15 MiB.
+ * Keys are never evicted.
  */
+import { finishSteps } from '../../../actors/applying/slicing.js';
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Shardable } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
+import { versionsPerGroup } from './commands/command.js';
+import { featureLevelTests, onlyReads } from './commands/commandTraits.js';
+import { startQuery } from './commands/execution.js';
+import type { StoreEvent } from './commands/storeEvent.js';
+import { failedPrecondition, needsCreationTracking } from './commands/transaction.js';
 import { slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
-import { isNewerCommand } from './kvCommand.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
 import { shiftExpiries } from './migratedRecords.js';
-import { versionsPerGroup } from './operations/operation.js';
-import { onlyReads, runQuery } from './operations/runOperation.js';
-import { failedPrecondition, needsCreationTracking } from './operations/transaction.js';
 import { PreparedKeyspace } from './preparedKeyspace.js';
 import { slotOfHash } from './slotRanges.js';
 import { measureSlots } from './slotSizes.js';
-import { encodeRedirect, exportSlots, fitSlots, slotsOf } from './slots.js';
+import { encodeRedirect, slotsOf } from './slots.js';
+import { exportSlots, fitSlots } from './slotTransfer.js';
 import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
  * The key-value state machine. Commands are encoded by `kvCommand.ts` and results by `reply.ts`.
- * Only the restore methods throw.
+ * Only the restore methods throw, and `apply` for an opcode of a later release.
  */
 export interface KvStateMachine
   extends Required<
@@ -69,6 +72,8 @@ export interface KvStateMachine
   /** Whether a query is a WATCH of a missing key, while the store does not track key creations. */
   needsCreationTracking(query: Uint8Array): boolean;
   recordsCreations(): boolean;
+  /** @internal Sets the listener for the events of applied commands, such as PUBLISH. */
+  whenEmitted(listener: (event: StoreEvent) => void): void;
 }
 
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
@@ -89,8 +94,11 @@ export function shardableKvStateMachine(
   const keyspace = new PreparedKeyspace((begin, end) =>
     onSlotsExpired?.({ first: slotOfHash(begin), last: slotOfHash(end - 1) }),
   );
+  let servesAll = (): boolean => true;
+  const servesAllSlots = () => servesAll();
   return {
-    ...createStateMachine(keyspace, versionBase),
+    ...createStateMachine(keyspace, versionBase, servesAllSlots),
+    whenServing: (_serves, servesAllShards = () => false) => void (servesAll = servesAllShards),
     whenAged: (listener) => void (onSlotsExpired = listener),
     shardCount: slotCount,
     shardsOf: slotsOf,
@@ -106,20 +114,32 @@ export function shardableKvStateMachine(
     take: (chunk, index) => keyspace.take(chunk, versionBase + index),
     drop: (shards) => keyspace.drop(shards),
     refusal: ({ why: reason, shard, to }) => encodeRedirect(reason, shard, to),
-    shardSlicing: storeSlicing(keyspace, versionBase, longWorkMin),
+    shardSlicing: storeSlicing(keyspace, versionBase, longWorkMin, servesAllSlots),
   };
 }
 
 /** Keys written by the log entry at `index` get the version `versionBase + index`. */
-function createStateMachine(keyspace: PreparedKeyspace, versionBase = 0): KvStateMachine {
+function createStateMachine(
+  keyspace: PreparedKeyspace,
+  versionBase = 0,
+  servesAllSlots = (): boolean => true,
+): KvStateMachine {
   const beginRestore = () => new KvSnapshotReader((restored) => keyspace.replaceWith(restored));
   return {
-    apply(command, entry: Pick<AppliedEntry, 'index' | 'at'>) {
+    apply(command, entry: Pick<AppliedEntry, 'index' | 'at' | 'featureLevel'>) {
       keyspace.advance(Math.floor(entry.at));
-      return keyspace.run(command, versionBase + entry.index);
+      return keyspace.run(command, {
+        version: versionBase + entry.index,
+        servesAllSlots: servesAllSlots(),
+        toleratesUnknown: entry.featureLevel !== undefined && entry.featureLevel < 4,
+      });
     },
-    query: (query) => runQuery(keyspace.visible, query),
-    isNewer: isNewerCommand,
+    query(query) {
+      const started = startQuery(keyspace.visible, query, servesAllSlots());
+      return started instanceof Uint8Array ? started : finishSteps(started);
+    },
+    ...featureLevelTests,
+    whenEmitted: (listener) => void (keyspace.onEvent = listener),
     tick: (timeMs) => keyspace.advance(Math.floor(timeMs)),
     dueMs: () => keyspace.visible.dueMs,
     snapshot: () => withReadTracking(keyspace.latest, writeKvSnapshot(keyspace.visible.freeze())),

@@ -10,8 +10,9 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { Shards } from '../../shardable/shardRanges.js';
 import { ok, type Reply } from '../protocol/reply.js';
+import { Execution, type ExecutionOptions } from './commands/execution.js';
+import type { StoreEvent } from './commands/storeEvent.js';
 import { Keyspace } from './keyspace.js';
-import { runOperation, startOperation } from './operations/runOperation.js';
 import { dropSlots, importSlots } from './slotTransfer.js';
 
 /** A write: a command, or a chunk of keys from another group. */
@@ -19,6 +20,7 @@ export interface KeyspaceWrite {
   readonly kind: 'command' | 'chunk';
   readonly bytes: Uint8Array;
   readonly version: number;
+  readonly servesAllSlots: boolean;
 }
 
 interface PreparedWrite {
@@ -26,6 +28,7 @@ interface PreparedWrite {
   readonly before: Keyspace;
   /** Undefined until the write has been computed. */
   result: Reply | undefined;
+  events?: readonly StoreEvent[] | undefined;
 }
 
 interface PreparedTime {
@@ -43,6 +46,8 @@ const leavesPerStep = 4;
 export class PreparedKeyspace {
   /** The keyspace with all prepared changes. */
   readonly latest = new Keyspace();
+  /** Receives the events of each command when the command takes effect. */
+  onEvent: ((event: StoreEvent) => void) | undefined;
   readonly #onExpired: OnExpired | undefined;
   /** The prepared changes that have not been revealed, in order: the time, then the writes. */
   #time: PreparedTime | undefined;
@@ -79,8 +84,11 @@ export class PreparedKeyspace {
     }
   }
 
-  run(command: Uint8Array, version: number): Reply {
-    return this.#reveal('command', command, version) ?? runOperation(this.latest, command, version);
+  run(command: Uint8Array, options: ExecutionOptions): Reply {
+    const prepared = this.#reveal('command', command, options.version, options.servesAllSlots);
+    if (prepared !== undefined) return this.#finish(prepared.result!, prepared.events);
+    const execution = new Execution(this.latest, options);
+    return this.#finish(execution.run(command), execution.events);
   }
 
   take(chunk: Uint8Array, version: number): void {
@@ -114,8 +122,11 @@ export class PreparedKeyspace {
       if (write.kind === 'command') {
         // Views share the record of creations, which has no copy-on-write of its own.
         latest.creations = latest.creations?.copy();
-        const started = startOperation(latest, write.bytes, write.version);
+        // An unknown opcode ends the preparation, and applying the entry decides what it means.
+        const execution = new Execution(latest, { ...write, toleratesUnknown: false });
+        const started = execution.start(write.bytes);
         prepared.result = started instanceof Uint8Array ? started : yield* started;
+        prepared.events = execution.events;
       } else {
         if (!tryImport(latest, write)) return;
         prepared.result = ok;
@@ -123,16 +134,27 @@ export class PreparedKeyspace {
     }
   }
 
-  /** Returns the result of the write if it is the next prepared one. Reverts them all otherwise. */
-  #reveal(kind: KeyspaceWrite['kind'], bytes: Uint8Array, version: number): Reply | undefined {
+  #finish(result: Reply, events: readonly StoreEvent[] | undefined): Reply {
+    if (events !== undefined) for (const event of events) this.onEvent?.(event);
+    return result;
+  }
+
+  /** Returns the next prepared write if it is this one. Reverts them all otherwise. */
+  #reveal(
+    kind: KeyspaceWrite['kind'],
+    bytes: Uint8Array,
+    version: number,
+    servesAllSlots?: boolean,
+  ): PreparedWrite | undefined {
     if (this.visible === this.latest) return undefined;
     const next = this.#time === undefined ? this.#writes[0] : undefined;
     const isPrepared =
       next?.result !== undefined &&
       next.write.kind === kind &&
       next.write.version === version &&
+      (kind === 'chunk' || next.write.servesAllSlots === servesAllSlots) &&
       hasSameBytes(next.write.bytes, bytes);
-    if (isPrepared) return this.#writes.shift()!.result;
+    if (isPrepared) return this.#writes.shift();
     this.#revert();
     return undefined;
   }

@@ -2,11 +2,10 @@
 import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
-import { array, integer, type Reply, replyType } from '../protocol/reply.js';
+import { type Reply, replyType } from '../protocol/reply.js';
 import type { Keyspace } from './keyspace.js';
 import { commandFromFields, operation } from './kvCommand.js';
-import type { KvOperation } from './operations/operation.js';
-import { hashRangeOf, rangeArguments, readRanges } from './slotRanges.js';
+import { hashRangeOf, rangeArguments } from './slotRanges.js';
 
 export interface SlotsSize {
   readonly keys: number;
@@ -27,14 +26,6 @@ export function measureSlots(keyspace: Keyspace, slots: Shards): SlotsSize {
   });
   return { keys, bytes };
 }
-
-export const slotSizes: KvOperation = (keyspace, command) =>
-  array(
-    (readRanges(command) ?? []).flatMap((range) => {
-      const { keys, bytes } = measureSlots(keyspace, range);
-      return [integer(keys), integer(bytes)];
-    }),
-  );
 
 /** Encodes the query for the data that one group holds in each range. It is never redirected. */
 export function encodeSizesQuery(ranges: readonly Shards[]): Uint8Array {

@@ -4,7 +4,6 @@
  */
 
 import type { ShardObjection } from '../../shardable/shardable.js';
-import type { Shards } from '../../shardable/shardRanges.js';
 import {
   decodeShardOrder,
   encodeShardOrder,
@@ -16,55 +15,23 @@ import { bytesReadingsCodec } from '../../transactions/readValidationCodec.js';
 import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
 import { fieldEnd, MalformedDataError, varintEnd } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
-import { errorReply, type Reply, replyType } from '../protocol/reply.js';
+import { errorReply, mayBeRedirect, type Reply } from '../protocol/reply.js';
+import { keyIndexes, oneKey } from './commands/command.js';
+import { operationsByOpcode } from './commands/commandTable.js';
+import { argumentsOf, nestedCommandReader, slotScopeOf } from './commands/commandTraits.js';
 import { keySlot, slotCount } from './keySlot.js';
 import {
   CommandReader,
   commandHeaderBytes,
+  isContainer,
   operation,
   reservedOpcodes,
-  scanFlag,
 } from './kvCommand.js';
-import { readRanges, slotOfHash } from './slotRanges.js';
 
 /** First byte of the result of a transaction control command. No reply type uses it. */
 const transactionResultType = 0;
 /** First byte of the result of a read validation. No reply type uses it. */
 const readingsResultType = 1;
-
-/** The opcodes of commands that name several keys, grouped by which arguments are the keys. */
-const keysInEveryArgument = new Set<number>([operation.remove, operation.exists, operation.getAll]);
-const keysInEverySecondArgument = new Set<number>([operation.setAll, operation.setAllIfAbsent]);
-const keysInFirstTwoArguments = new Set<number>([operation.rename, operation.copy]);
-/** The opcodes that any group serves, whichever slots it owns. */
-const opcodesWithoutSlots = new Set<number>([
-  operation.count,
-  operation.trackCreations,
-  operation.slotSizes,
-]);
-/** For operations that accept slot ranges, the number of arguments before the ranges. */
-const argumentsBeforeRanges = new Map<number, number>([
-  [operation.clearSlots, 0],
-  [operation.countSlots, 0],
-  [operation.keys, 1],
-  [operation.randomKey, 1],
-]);
-
-/**
- * The opcodes whose slots need special handling. All other operations have one key, their first
- * argument, and take the fast path.
- */
-const multiKeyOpcodes = new Set<number>([
-  ...opcodesWithoutSlots,
-  ...keysInEveryArgument,
-  ...keysInEverySecondArgument,
-  ...keysInFirstTwoArguments,
-  ...argumentsBeforeRanges.keys(),
-  operation.versions,
-  operation.transaction,
-  operation.batch,
-  operation.scan,
-]);
 
 /**
  * Returns the slots of the keys that a command or query names, or the slots that it is restricted
@@ -97,13 +64,12 @@ function distinctSlots(slots: readonly number[]): readonly number[] {
 
 function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly number[] | 'all' {
   const opcode = bytes[start]!;
-  if (opcode === operation.clear) return 'all';
   try {
-    if (!multiKeyOpcodes.has(opcode)) return [slotOfKey(bytes, start, end)];
-    const slots = slotsOfMultiKeyCommand(
-      end - start === bytes.length ? bytes : bytes.subarray(start, end),
-    );
-    return slots.length > 1 ? distinctSlots(slots) : slots;
+    // Earlier releases route an unknown opcode by its first field, and old entries depend on that.
+    const hasOneKey = (operationsByOpcode[opcode]?.keys ?? oneKey) === oneKey;
+    if (hasOneKey && !isContainer(opcode)) return [slotOfKey(bytes, start, end)];
+    const slots = slotsOfCommand(end - start === bytes.length ? bytes : bytes.subarray(start, end));
+    return slots !== 'all' && slots.length > 1 ? distinctSlots(slots) : slots;
   } catch (error) {
     // Report no slots for a malformed command. It gets an error reply when it is executed.
     if (error instanceof MalformedDataError) return [];
@@ -115,21 +81,15 @@ function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly nu
 export function coversAllKeys(command: Uint8Array): boolean {
   const opcode = command[0]!;
   if (opcode === operation.transaction) return transactionCommands(command).some(coversAllKeys);
-  if (opcode === operation.clear || opcode === operation.count) return true;
-  return (
-    (argumentsBeforeRanges.has(opcode) || opcode === operation.scan) &&
-    slotsOf(command).length === 0
-  );
+  if (slotScopeOf(opcode)?.coversKeyspace !== true) return false;
+  const slots = slotsOf(command);
+  return slots === 'all' || slots.length === 0;
 }
 
 /** Returns the commands of a transaction. */
 export function transactionCommands(transaction: Uint8Array): readonly Uint8Array[] {
-  const reader = new CommandReader(transaction);
+  const reader = nestedCommandReader(transaction);
   const commands: Uint8Array[] = [];
-  for (let remaining = reader.varint(); remaining > 0; remaining--) {
-    reader.next();
-    reader.varint();
-  }
   while (reader.hasMore) commands.push(reader.field());
   return commands;
 }
@@ -141,48 +101,15 @@ function slotOfKey(bytes: Uint8Array, start: number, end: number): number {
   return keySlot(bytes, varintEnd(bytes, start + commandHeaderBytes), keyEnd);
 }
 
-function slotsOfMultiKeyCommand(command: Uint8Array): readonly number[] {
+function slotsOfCommand(command: Uint8Array): readonly number[] | 'all' {
   const opcode = command[0]!;
   if (opcode === operation.transaction) return slotsOfTransaction(command);
   if (opcode === operation.batch) return slotsOfCommands(new CommandReader(command));
-  if (opcode === operation.scan) return [...slotsOfScan(command)];
-  if (opcodesWithoutSlots.has(opcode)) return [];
-  return argumentsBeforeRanges.has(opcode) ? [...slotsOfRanges(command)] : slotsOfKeys(command);
-}
-
-function* slotsOfScan(command: Uint8Array): Generator<number> {
-  const reader = new CommandReader(command);
-  const first = slotOfHash(Number(reader.integer()));
-  reader.next();
-  reader.next();
-  if (reader.hasMore && !reader.hasFlag(scanFlag.ranges)) {
-    yield* slotsInRange({ first, last: Number(reader.integer()) });
-  }
-}
-
-function* slotsOfRanges(command: Uint8Array): Generator<number> {
-  const reader = new CommandReader(command);
-  for (let remaining = argumentsBeforeRanges.get(reader.opcode)!; remaining > 0; remaining--)
-    reader.next();
-  for (const range of readRanges(reader) ?? []) yield* slotsInRange(range);
-}
-
-function* slotsInRange({ first, last }: Shards): Generator<number> {
-  for (let slot = first; slot <= Math.min(last, slotCount - 1); slot++) yield slot;
-}
-
-function slotsOfKeys(command: Uint8Array): readonly number[] {
-  const slots: number[] = [];
-  const reader = new CommandReader(command);
-  const { opcode: code } = reader;
-  const keysMax = keysInFirstTwoArguments.has(code) ? 2 : Infinity;
-  const hasValues = keysInEverySecondArgument.has(code);
-  for (let keys = 0; keys < keysMax && reader.hasMore; keys++) {
-    reader.next();
-    slots.push(keySlot(reader.bytes, reader.start, reader.end));
-    if (hasValues && reader.hasMore) reader.next();
-  }
-  return slots;
+  const known = operationsByOpcode[opcode]!;
+  if ('slotsOf' in known.keys) return known.keys.slotsOf(new CommandReader(command));
+  const args = argumentsOf(known, command);
+  const { starts, ends } = args;
+  return keyIndexes(known.keys, args).map((index) => keySlot(command, starts[index], ends[index]));
 }
 
 /** Returns the slots of a transaction's watched keys and of its commands. */
@@ -243,9 +170,7 @@ const redirectPattern = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;
 
 /** Decodes a reply of `encodeRedirect`. Returns undefined for any other reply. */
 export function decodeRedirect(reply: Reply): ShardObjection | undefined {
-  // Fast path: a redirect is an error reply that starts with M (MOVED) or T (TRYAGAIN), and few
-  // other replies do.
-  if (reply[0] !== replyType.error || (reply[1] !== 0x4d && reply[1] !== 0x54)) return undefined;
+  if (!mayBeRedirect(reply)) return undefined;
   const text = new TextDecoder().decode(reply.subarray(1));
   const [, code, slot, to = ''] = redirectPattern.exec(text) ?? [];
   if (code === undefined) return undefined;

@@ -3,11 +3,11 @@
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { ShardSlicing } from '../../shardable/shardSlicing.js';
 import type { Reply } from '../protocol/reply.js';
+import { onlyReads, slotScopeOf, workOf } from './commands/commandTraits.js';
+import { startQuery } from './commands/execution.js';
 import type { Keyspace } from './keyspace.js';
 import { operation } from './kvCommand.js';
-import { onlyReads, startOperation } from './operations/runOperation.js';
 import type { KeyspaceWrite, PreparedKeyspace } from './preparedKeyspace.js';
-import { workOf } from './workEstimate.js';
 
 /**
  * Work from which a command runs in slices, in keys: about 4 ms. Slicing freezes the keyspace, so
@@ -20,13 +20,6 @@ export const longWorkMinDefault = 8_192;
  * is so short that one tick can receive a thousand of them.
  */
 const keyspaceReadFraction = 1 / 32;
-const keyspaceReads = new Set<number>([
-  operation.keys,
-  operation.scan,
-  operation.randomKey,
-  operation.countSlots,
-  operation.slotSizes,
-]);
 
 /** The work of removing the expired keys of one leaf. */
 const expiryWorkPerLeaf = 32;
@@ -39,10 +32,16 @@ export function storeSlicing(
   keyspace: PreparedKeyspace,
   versionBase: number,
   longWorkMin: number,
+  servesAllSlots: () => boolean,
 ): ShardSlicing<Uint8Array, Reply> {
   const isLong = (command: Uint8Array) => workOf(keyspace.visible, command) >= longWorkMin;
   const writesOf = (kind: KeyspaceWrite['kind'], parts: readonly Uint8Array[], index: number) =>
-    parts.map((bytes) => ({ kind, bytes, version: versionBase + index }));
+    parts.map((bytes) => ({
+      kind,
+      bytes,
+      version: versionBase + index,
+      servesAllSlots: servesAllSlots(),
+    }));
   return {
     isLarge: (command) => command.length >= longWorkMin * bytesPerWork,
     prepare(commands, index, at) {
@@ -61,15 +60,13 @@ export function storeSlicing(
       // WATCH must pass through `query`, which may have to start the record of creations.
       if (opcode === operation.versions || !onlyReads(request)) return false;
       const work = workOf(keyspace.visible, request);
-      return (
-        work > 0 && work >= longWorkMin * (keyspaceReads.has(opcode) ? keyspaceReadFraction : 1)
-      );
+      return work > 0 && work >= longWorkMin * (slotScopeOf(opcode) ? keyspaceReadFraction : 1);
     },
-    read: (request) => readFrom(keyspace.visible.view(), request),
+    read: (request) => readFrom(keyspace.visible.view(), request, servesAllSlots()),
   };
 }
 
-function* readFrom(view: Keyspace, request: Uint8Array): Steps<Reply> {
-  const started = startOperation(view, request, 0);
+function* readFrom(view: Keyspace, request: Uint8Array, servesAllSlots: boolean): Steps<Reply> {
+  const started = startQuery(view, request, servesAllSlots);
   return started instanceof Uint8Array ? started : yield* started;
 }

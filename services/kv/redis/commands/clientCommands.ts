@@ -1,16 +1,10 @@
 /**
- * Connection commands: AUTH, HELLO, PING, SELECT, RESET, CLIENT and others. CLIENT LIST and CLIENT
+ * Connection commands: AUTH, HELLO, SELECT, RESET, CLIENT and others. CLIENT LIST and CLIENT
  * KILL see only this server's connections.
  */
 
+import { syntaxError } from '../../protocol/errors.js';
 import {
-  databaseOutOfRange,
-  notAnInteger,
-  syntaxError,
-  wrongArity,
-} from '../../protocol/errors.js';
-import {
-  bulk,
   bulkText,
   errorReply,
   integer,
@@ -21,9 +15,18 @@ import {
   verbatim,
 } from '../../protocol/reply.js';
 import { argumentText, integerArgument, keyword, type Request } from '../../protocol/request.js';
+import { selectCommand } from '../../store/commands/utilityCommands.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { auth, badClientName, hello, isListable } from './authentication.js';
-import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
+import {
+  type CommandHandler,
+  command,
+  container,
+  noKeys,
+  type RedisCommand,
+  submit,
+  withHandler,
+} from './command.js';
 import { endTransaction } from './transactionCommands.js';
 
 type ClientFilter = (client: ClientState) => boolean;
@@ -146,17 +149,6 @@ function killMatchingClients(
   return killedCount;
 }
 
-const pong = statusReply('PONG');
-
-const ping: CommandHandler = (request, session) => {
-  if (request.count > 2) return session.reply(wrongArity('ping'));
-  if (request.count === 1) return session.reply(pong);
-  session.reply(bulk(request.bytes, request.starts[1], request.ends[1]));
-};
-
-const echo: CommandHandler = (request, session) =>
-  session.reply(bulk(request.bytes, request.starts[1], request.ends[1]));
-
 /**
  * Records the database that a SELECT asks for, even if the command is then rejected or only queued.
  * Some clients ignore the error, and would otherwise use database 0 without noticing.
@@ -168,10 +160,8 @@ export function recordSelect(request: Request, client: ClientState): void {
 }
 
 const select: CommandHandler = (request, session) => {
-  const database = integerArgument(request, 1);
-  session.client.wantsOtherDatabase = database !== 0;
-  if (database === undefined) session.reply(notAnInteger);
-  else session.reply(database === 0 ? ok : databaseOutOfRange);
+  session.client.wantsOtherDatabase = integerArgument(request, 1) !== 0;
+  submit(selectCommand, request, session);
 };
 
 const quit: CommandHandler = (_request, session) => {
@@ -256,26 +246,65 @@ const subcommandFlags = 'noscript loading stale';
 const preAuthFlags = 'noscript loading stale fast no_auth';
 const subcommand = (name: string, arity: number, summary: string, run: CommandHandler) =>
   command(`client|${name}`, arity, subcommandFlags, noKeys, summary, run);
+const adminSubcommand: typeof subcommand = (name, arity, summary, run) =>
+  command(`client|${name}`, arity, `admin ${subcommandFlags}`, noKeys, summary, run);
 
 export const clientCommands: readonly RedisCommand[] = [
-  command('hello', -1, preAuthFlags, noKeys, 'Selects the protocol version.', hello),
-  command('auth', -2, preAuthFlags, noKeys, 'Authenticates the connection.', auth),
-  command('ping', -1, 'fast', noKeys, 'Returns PONG, or its argument.', ping),
-  command('echo', 2, 'loading stale fast', noKeys, 'Returns its argument.', echo),
+  command(
+    'hello [protover] [AUTH username password] [SETNAME clientname]',
+    -1,
+    preAuthFlags,
+    noKeys,
+    'Selects the protocol version.',
+    hello,
+  ),
+  command(
+    'auth [username] password',
+    -2,
+    preAuthFlags,
+    noKeys,
+    'Authenticates the connection.',
+    auth,
+  ),
   command('quit', -1, preAuthFlags, noKeys, 'Closes the connection.', quit),
   command('reset', 1, preAuthFlags, noKeys, 'Resets the connection.', reset),
-  command('select', 2, 'loading stale fast', noKeys, 'Selects database 0, the only one.', select),
+  withHandler(selectCommand, select),
   container('client', -2, 'Manages the connections of this server.', [
     subcommand('id', 2, 'Returns the id of this connection.', clientId),
     subcommand('info', 2, 'Describes this connection.', clientInfo),
-    subcommand('list', -2, 'Describes all connections, or those with the given ids.', listClients),
+    adminSubcommand(
+      'list [TYPE type] [ID client-id...]',
+      -2,
+      'Describes all connections, or those with the given ids.',
+      listClients,
+    ),
     subcommand('getname', 2, 'Returns the name of this connection.', getName),
-    subcommand('setname', 3, 'Names this connection.', setName),
-    subcommand('setinfo', 4, 'Sets the name or version of the client library.', setLibrary),
-    subcommand('kill', -3, 'Closes connections.', killClients),
-    subcommand('reply', 3, 'Turns replies ON or OFF, or SKIPs the next one.', setReplyMode),
-    subcommand('no-evict', 3, 'Accepted, but has no effect.', setClientFlag('isNoEvict')),
-    subcommand('no-touch', 3, 'Accepted, but has no effect.', setClientFlag('isNoTouch')),
+    subcommand('setname connection-name', 3, 'Names this connection.', setName),
+    subcommand(
+      'setinfo LIB-NAME libname|LIB-VER libver',
+      4,
+      'Sets the name or version of the client library.',
+      setLibrary,
+    ),
+    adminSubcommand(
+      'kill ip:port|ID client-id|TYPE type|ADDR ip:port|LADDR ip:port|SKIPME yes/no',
+      -3,
+      'Closes connections.',
+      killClients,
+    ),
+    subcommand(
+      'reply ON|OFF|SKIP',
+      3,
+      'Turns replies ON or OFF, or SKIPs the next one.',
+      setReplyMode,
+    ),
+    adminSubcommand(
+      'no-evict ON|OFF',
+      3,
+      'Accepted, but has no effect.',
+      setClientFlag('isNoEvict'),
+    ),
+    subcommand('no-touch ON|OFF', 3, 'Accepted, but has no effect.', setClientFlag('isNoTouch')),
   ]),
 ];
 

@@ -282,7 +282,7 @@ const markClusterAware: CommandHandler = (_request, session) => {
 const staleFlags = 'stale';
 /** The flags of commands that reply asynchronously. They cannot be queued inside MULTI. */
 const asyncFlags = 'stale no_multi';
-const connectionFlags = 'loading stale fast';
+const connectionFlags = 'loading stale fast @connection';
 
 const subcommand = (
   name: string,
@@ -317,11 +317,17 @@ export const clusterCommands: readonly RedisCommand[] = [
     ),
     subcommand('info', 2, asyncFlags, 'Reports whether every slot is served.', info),
     subcommand('myid', 2, staleFlags, 'The id of this process.', myId),
-    subcommand('keyslot', 3, staleFlags, 'The slot of a key.', keySlotOf),
-    subcommand('countkeysinslot', 3, 'readonly stale', 'Counts the keys in a slot.', countKeys),
-    subcommand('getkeysinslot', 4, 'readonly stale', 'Keys of a slot.', getKeys),
-    subcommand('replicas', 3, asyncFlags, 'Lists the followers of a process.', replicas),
-    subcommand('count-failure-reports', 3, asyncFlags, 'Always 0.', failureReports),
+    subcommand('keyslot key', 3, staleFlags, 'The slot of a key.', keySlotOf),
+    subcommand(
+      'countkeysinslot slot',
+      3,
+      'readonly stale',
+      'Counts the keys in a slot.',
+      countKeys,
+    ),
+    subcommand('getkeysinslot slot count', 4, 'readonly stale', 'Keys of a slot.', getKeys),
+    subcommand('replicas node-id', 3, asyncFlags, 'Lists the followers of a process.', replicas),
+    subcommand('count-failure-reports node-id', 3, asyncFlags, 'Always 0.', failureReports),
     subcommand('links', 2, staleFlags, 'Always empty: there is no cluster bus.', links),
   ]),
   command(
@@ -340,5 +346,12 @@ export const clusterCommands: readonly RedisCommand[] = [
     'Marks the client as cluster-aware.',
     markClusterAware,
   ),
-  command('asking', 1, 'fast', noKeys, 'Marks the client as cluster-aware.', markClusterAware),
+  command(
+    'asking',
+    1,
+    'fast @connection',
+    noKeys,
+    'Marks the client as cluster-aware.',
+    markClusterAware,
+  ),
 ];

@@ -1,18 +1,18 @@
-/** The definition of a Redis command, as listed in the command tables. */
-import type { Request } from '../../protocol/request.js';
+/** The front end's record of a command: its description, and the handler that a request runs. */
+import { keyword, type Request } from '../../protocol/request.js';
+import type { Caller, StoreCommand } from '../../store/commands/command.js';
+import {
+  aclCategories,
+  type CommandGroup,
+  type CommandInfo,
+  categoryOfGroup,
+  describeCommand,
+} from '../../store/commands/commandInfo.js';
+import { type Keys, noKeys } from '../../store/commands/keyPositions.js';
+import { firstQueryOpcode } from '../../store/kvCommand.js';
 import type { RedisSession } from '../session.js';
 
-/**
- * The positions of the keys among a command's arguments. If `last` is -1, the keys extend to the
- * final argument. If all three numbers are 0, the command has no keys.
- */
-export type KeyPositions = readonly [first: number, last: number, step: number];
-
-export const noKeys: KeyPositions = [0, 0, 0];
-export const oneKey: KeyPositions = [1, 1, 1];
-export const twoKeys: KeyPositions = [1, 2, 1];
-export const allArgumentsKeys: KeyPositions = [1, -1, 1];
-export const keysAndValues: KeyPositions = [1, -1, 2];
+export { allArgumentsKeys, noKeys, oneKey } from '../../store/commands/keyPositions.js';
 
 /**
  * Handles a command. It must make exactly one call to the session's `reply`, `execute` or `query`,
@@ -20,30 +20,36 @@ export const keysAndValues: KeyPositions = [1, -1, 2];
  */
 export type CommandHandler = (request: Request, session: RedisSession) => void;
 
-export interface RedisCommand {
-  /** The name in lower case. A subcommand's name starts with its parent's, as in `client|id`. */
-  readonly name: string;
-  /** Number of arguments, including the name. A negative value gives the minimum. */
-  readonly arity: number;
-  /** Redis command flags. `no_auth` allows the command before AUTH. */
-  readonly flags: readonly string[];
-  readonly keys: KeyPositions;
-  readonly summary: string;
+export interface RedisCommand extends CommandInfo {
   /** The handler. Undefined if the second argument must name one of `subcommands`. */
   readonly run: CommandHandler | undefined;
   readonly subcommands: readonly RedisCommand[];
 }
 
-/** Defines a command. `flags` are separated by spaces. */
+/**
+ * Defines a command of the front end. `usage` is its name and its syntax. `flags` are separated by
+ * spaces, and those with an `@` are additional ACL categories. `inGroup` sets the group.
+ */
 export function command(
-  name: string,
+  usage: string,
   arity: number,
   flags: string,
-  keys: KeyPositions,
+  keys: Keys,
   summary: string,
-  run: CommandHandler,
+  run: CommandHandler | undefined,
 ): RedisCommand {
-  return { name, arity, flags: flags.split(' '), keys, summary, run, subcommands: [] };
+  const [name = ''] = usage.split(' ', 1);
+  const info = describeCommand({
+    name,
+    arity,
+    flags: flags.replaceAll(/@\w+/gu, ''),
+    categories: flags.match(/(?<=@)\w+/gu)?.join(' ') ?? '',
+    group: 'server',
+    keys,
+    syntax: usage.slice(name.length + 1),
+    summary,
+  });
+  return { ...info, run, subcommands: [] };
 }
 
 /** Defines a command with subcommands. `run`, if given, handles a call without a subcommand. */
@@ -54,5 +60,104 @@ export function container(
   subcommands: readonly RedisCommand[],
   run?: CommandHandler,
 ): RedisCommand {
-  return { name, arity, flags: ['loading', 'stale'], keys: noKeys, summary, run, subcommands };
+  const flags = run === undefined ? 'loading stale' : 'loading stale @connection';
+  return { ...command(name, arity, flags, noKeys, summary, run), subcommands };
+}
+
+/** Lets the front end handle a command of the store's table. */
+export function withHandler(record: StoreCommand, run: CommandHandler): RedisCommand {
+  const { name, arity, flags, group, categories, keys, channels, syntax, summary } = record;
+  const info = { name, arity, flags, group, categories, keys, channels, syntax, summary };
+  return { ...info, run, subcommands: [] };
+}
+
+/** Moves commands and their subcommands to a documentation group, and to its ACL category. */
+export function inGroup(group: CommandGroup, commands: readonly RedisCommand[]): RedisCommand[] {
+  return commands.map((entry) => {
+    const categories = aclCategories.filter(
+      (category) => category === categoryOfGroup(group) || entry.categories.includes(category),
+    );
+    return { ...entry, group, categories, subcommands: inGroup(group, entry.subcommands) };
+  });
+}
+
+/**
+ * Builds a table of top-level commands. A subcommand joins its parent, which is created if needed.
+ * A later command replaces an earlier one of the same name.
+ */
+export function mergeCommands(commands: readonly RedisCommand[]): readonly RedisCommand[] {
+  const byName = new Map(withSubcommands(commands).map((entry) => [entry.name, entry]));
+  const entries = [...byName.values()];
+  const names = new Set(entries.map(({ name }) => name.split('|')[0]!));
+  return [...names].map((name) => {
+    const subcommands = entries.filter((entry) => entry.name.startsWith(`${name}|`));
+    const parent =
+      byName.get(name) ??
+      inGroup(subcommands[0]!.group, [container(name, -2, 'Has subcommands.', [])])[0]!;
+    return { ...parent, subcommands };
+  });
+}
+
+export function withSubcommands(commands: readonly RedisCommand[]): readonly RedisCommand[] {
+  return commands.flatMap((entry) => [entry, ...entry.subcommands]);
+}
+
+/** Returns the requested subcommand, or `parent` if it has none or the request names none. */
+export function subcommandOf(parent: RedisCommand, request: Request): RedisCommand | undefined {
+  if (parent.subcommands.length === 0 || request.count === 1) return parent;
+  const name = `${parent.name}|${keyword(request, 1)}`;
+  return parent.subcommands.find((entry) => entry.name === name);
+}
+
+/** Encodes a request for a command of the store's table, and submits it. */
+export function submit(record: StoreCommand, request: Request, session: RedisSession): void {
+  const encoded = record.encode(request, new SessionCaller(session));
+  if (encoded instanceof Uint8Array) {
+    if (encoded[0]! < firstQueryOpcode) session.execute(encoded);
+    else session.query(encoded);
+  } else if ('reply' in encoded) session.reply(encoded.reply);
+  else if (encoded.command[0]! < firstQueryOpcode) session.execute(encoded.command, encoded);
+  else session.query(encoded.command, encoded);
+}
+
+/** Encodes a request for a command of `defineCommand`. May overwrite a long request. */
+export function encodeFor(
+  record: StoreCommand,
+  request: Request,
+  session: RedisSession,
+): Uint8Array {
+  return record.encode(request, new SessionCaller(session)) as Uint8Array;
+}
+
+class SessionCaller implements Caller {
+  readonly #session: RedisSession;
+
+  constructor(session: RedisSession) {
+    this.#session = session;
+  }
+
+  nowMs(): number {
+    return this.#session.frontEnd.port.wallMs();
+  }
+
+  random(): number {
+    return this.#session.frontEnd.random();
+  }
+
+  /**
+   * A cluster-aware client queries every process and merges the results, so for such a client a
+   * process covers only the slots that it leads.
+   */
+  ownSlots(): ReturnType<Caller['ownSlots']> {
+    const { client, frontEnd } = this.#session;
+    return client.isClusterAware ? frontEnd.port.slots?.ownSlots(client.location) : undefined;
+  }
+
+  aclRules(): string | undefined {
+    return undefined;
+  }
+
+  isMemoryFull(): boolean {
+    return this.#session.frontEnd.port.memory?.isFull === true;
+  }
 }

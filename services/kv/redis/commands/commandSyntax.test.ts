@@ -12,13 +12,16 @@ function wordCountMin({ type, token, parts = [], isOptional = false }: ArgumentS
   return token === undefined || type === 'pure-token' ? 1 : 2;
 }
 
+const argumentsOf = (name: string) =>
+  commandArguments(redisCommands.find((command) => command.name === name)!.syntax);
+
 const manual = readFileSync(new URL('../../../../docs/redis.md', import.meta.url), 'utf8');
 
 describe('the documented arguments', () => {
   it("match each command's arity", () => {
     for (const command of redisCommands.flatMap((parent) => [parent, ...parent.subcommands])) {
       if (command.run === undefined) continue;
-      const words = commandArguments(command.name).reduce(
+      const words = commandArguments(command.syntax).reduce(
         (sum, part) => sum + wordCountMin(part),
         0,
       );
@@ -28,7 +31,7 @@ describe('the documented arguments', () => {
   });
 
   it('are parsed from brackets, bars and ellipses', () => {
-    expect(commandArguments('mset')).toEqual([
+    expect(argumentsOf('mset')).toEqual([
       {
         name: 'group',
         type: 'block',
@@ -39,13 +42,13 @@ describe('the documented arguments', () => {
         isMultiple: true,
       },
     ]);
-    expect(commandArguments('copy')[2]).toEqual({
+    expect(argumentsOf('copy')[2]).toEqual({
       name: 'destination-db',
       type: 'integer',
       token: 'DB',
       isOptional: true,
     });
-    expect(commandArguments('flushall')).toEqual([
+    expect(argumentsOf('flushall')).toEqual([
       {
         name: 'choice',
         type: 'oneof',

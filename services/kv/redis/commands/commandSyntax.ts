@@ -1,6 +1,5 @@
 /**
- * The argument syntax of each command, and the translation of that syntax for COMMAND DOCS.
- * redis-cli uses COMMAND DOCS to show hints.
+ * Translates the syntax in a command's record for COMMAND DOCS, from which redis-cli shows hints.
  *
  * Notation: lower-case words are placeholders and upper-case words are literals. `[]` marks an
  * optional part, `{}` a group, `|` alternatives, and `...` repetition.
@@ -13,91 +12,6 @@ import {
   setReply,
   statusReply,
 } from '../../protocol/reply.js';
-
-const expiryOptions =
-  'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';
-const expiryConditions = '[NX|XX|GT|LT]';
-const flushModes = '[ASYNC|SYNC]';
-
-/** Syntax by command name. Commands that are not listed take no arguments. */
-const commandSyntax: Readonly<Record<string, string>> = {
-  set: `key value [NX|XX] [GET] [${expiryOptions}|KEEPTTL]`,
-  get: 'key',
-  append: 'key value',
-  strlen: 'key',
-  mget: 'key...',
-  mset: '{key value}...',
-  msetnx: '{key value}...',
-  setnx: 'key value',
-  setex: 'key seconds value',
-  psetex: 'key milliseconds value',
-  getset: 'key value',
-  getdel: 'key',
-  getex: `key [${expiryOptions}|PERSIST]`,
-  getrange: 'key start end',
-  substr: 'key start end',
-  setrange: 'key offset value',
-  incr: 'key',
-  decr: 'key',
-  incrby: 'key increment',
-  decrby: 'key decrement',
-  incrbyfloat: 'key amount',
-  del: 'key...',
-  unlink: 'key...',
-  exists: 'key...',
-  touch: 'key...',
-  type: 'key',
-  expire: `key seconds ${expiryConditions}`,
-  pexpire: `key milliseconds ${expiryConditions}`,
-  expireat: `key unix-time-seconds ${expiryConditions}`,
-  pexpireat: `key unix-time-milliseconds ${expiryConditions}`,
-  persist: 'key',
-  ttl: 'key',
-  pttl: 'key',
-  expiretime: 'key',
-  pexpiretime: 'key',
-  rename: 'key newkey',
-  renamenx: 'key newkey',
-  copy: 'source destination [DB destination-db] [REPLACE]',
-  scan: 'cursor [MATCH pattern] [COUNT count] [TYPE type]',
-  keys: 'pattern',
-  flushall: flushModes,
-  flushdb: flushModes,
-  watch: 'key...',
-  hello: '[protover] [AUTH username password] [SETNAME clientname]',
-  auth: '[username] password',
-  select: 'index',
-  'client|list': '[TYPE type] [ID client-id...]',
-  'client|setname': 'connection-name',
-  'client|setinfo': 'LIB-NAME libname|LIB-VER libver',
-  'client|kill': 'ip:port|ID client-id|TYPE type|ADDR ip:port|LADDR ip:port|SKIPME yes/no',
-  'client|reply': 'ON|OFF|SKIP',
-  'client|no-evict': 'ON|OFF',
-  'client|no-touch': 'ON|OFF',
-  ping: '[message]',
-  echo: 'message',
-  info: '[section...]',
-  'config|get': 'parameter...',
-  'config|set': '{parameter value}...',
-  'function|flush': flushModes,
-  debug: 'word...',
-  'command|docs': '[command-name...]',
-  'command|info': '[command-name...]',
-  'command|list': '[FILTERBY filter]',
-  'command|getkeys': 'command [arg...]',
-  'cluster|keyslot': 'key',
-  'cluster|countkeysinslot': 'slot',
-  'cluster|getkeysinslot': 'slot count',
-  'cluster|replicas': 'node-id',
-  'cluster|count-failure-reports': 'node-id',
-  'raftchart|status': '[group]',
-  'raftchart|snapshot': '[group]',
-  'raftchart|members': '[group]',
-  'raftchart|transfer': '[server] [group]',
-  'raftchart|change': 'change [group]',
-  'raftchart|plan': 'event',
-  'raftchart|preview': 'event',
-};
 
 /**
  * The Redis argument type of each placeholder in the syntax. A placeholder that is not listed here
@@ -136,9 +50,9 @@ export interface ArgumentSpec {
   readonly isMultiple?: boolean;
 }
 
-/** Returns the parsed arguments of a command. */
-export function commandArguments(name: string): readonly ArgumentSpec[] {
-  return new SyntaxReader(commandSyntax[name]?.match(tokenPattern) ?? []).parseAlternatives();
+/** Returns the arguments that a syntax describes. */
+export function commandArguments(syntax: string): readonly ArgumentSpec[] {
+  return new SyntaxReader(syntax.match(tokenPattern) ?? []).parseAlternatives();
 }
 
 /** Formats arguments for COMMAND DOCS. */

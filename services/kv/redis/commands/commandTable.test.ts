@@ -581,7 +581,7 @@ describe('the server', () => {
     expect(send('COMMAND')).toMatch(new RegExp(`^\\*${redisCommands.length}\r\n\\*10\r\n`));
     expect(send('COMMAND INFO get nosuch')).toBe(
       '*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n' +
-        '*2\r\n+@fast\r\n+@read\r\n*0\r\n*0\r\n*0\r\n$-1',
+        '*3\r\n+@read\r\n+@string\r\n+@fast\r\n*0\r\n*0\r\n*0\r\n$-1',
     );
     expect(send('COMMAND DOCS get nosuch')).toMatch(
       /^\*2\r\n\$3\r\nget\r\n\*6\r\n\$7\r\nsummary.*group\r\n\$6\r\nstring.*arguments\r\n\*1\r\n/s,

@@ -1,5 +1,6 @@
 /**
- * The command table and the dispatcher. The dispatcher looks up a request's command. Before running
+ * The front end's command table, which extends the store's, and the dispatcher.
+ * The dispatcher looks up a request's command. Before running
  * the command, it checks the arity, the client's authentication and the memory limit.
  */
 
@@ -12,37 +13,33 @@ import {
 } from '../../protocol/errors.js';
 import { array, errorReply, type Reply, replyType, statusReply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
+import { hasArity, runsInStore } from '../../store/commands/commandInfo.js';
+import { storeCommands } from '../../store/commands/commandTable.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { clientCommands, recordSelect } from './clientCommands.js';
 import { clusterCommands } from './clusterCommands.js';
-import type { RedisCommand } from './command.js';
+import {
+  inGroup,
+  mergeCommands,
+  type RedisCommand,
+  subcommandOf,
+  submit,
+  withHandler,
+} from './command.js';
 import { introspectionCommands } from './introspectionCommands.js';
-import { keyCommands } from './keyCommands.js';
-import { keyspaceCommands } from './keyspaceCommands.js';
 import { serverCommands } from './serverCommands.js';
-import { stringCommands } from './stringCommands.js';
 import { endTransaction, transactionCommands, tryQueue } from './transactionCommands.js';
 
-/** Commands by their Redis documentation group. */
-const commandsByGroup: Readonly<Record<string, readonly RedisCommand[]>> = {
-  string: stringCommands,
-  generic: [...keyCommands, ...keyspaceCommands],
-  transactions: transactionCommands,
-  connection: clientCommands,
-  cluster: clusterCommands,
-  server: [...serverCommands, ...introspectionCommands(() => redisCommands, docGroupOf)],
-};
-
-function docGroupOf({ name }: RedisCommand): string {
-  const [parent] = name.split('|');
-  const match = Object.entries(commandsByGroup).find(([, members]) =>
-    members.some((entry) => entry.name === parent),
-  );
-  return match![0];
-}
-
-/** All top-level commands. */
-export const redisCommands: readonly RedisCommand[] = Object.values(commandsByGroup).flat();
+/** All top-level commands. A command of the front end replaces the store's of the same name. */
+export const redisCommands: readonly RedisCommand[] = mergeCommands([
+  ...storeCommands.map((record) =>
+    withHandler(record, (request, session) => submit(record, request, session)),
+  ),
+  ...inGroup('transactions', transactionCommands),
+  ...inGroup('connection', clientCommands),
+  ...inGroup('cluster', clusterCommands),
+  ...inGroup('server', [...serverCommands, ...introspectionCommands(() => redisCommands)]),
+]);
 
 /** Runs the request's command, or replies with an error. */
 export function runCommand(request: Request, session: RedisSession): void {
@@ -52,9 +49,7 @@ export function runCommand(request: Request, session: RedisSession): void {
   if (command === undefined) return reject(unknownSubcommand(parent, request), session);
   const { client } = session;
   if (command.name === 'select' && request.count > 1) recordSelect(request, client);
-  const { arity } = command;
-  const hasWrongArity = arity > 0 ? request.count !== arity : request.count < -arity;
-  if (hasWrongArity || command.run === undefined)
+  if (!hasArity(command, request.count) || command.run === undefined)
     return rejectCommand(command, wrongArity(command.name), session);
   client.lastCommand = command.name;
   if (!client.isAuthenticated && !command.flags.includes('no_auth')) {
@@ -89,9 +84,9 @@ function rejectCommand({ name }: RedisCommand, error: Reply, session: RedisSessi
 }
 
 /** Whether a command would read or write keys that the client expects in another database. */
-function usesOtherDatabase({ name, flags }: RedisCommand, client: ClientState): boolean {
+function usesOtherDatabase(command: RedisCommand, client: ClientState): boolean {
   if (!client.wantsOtherDatabase || client.transaction?.selectsDatabaseZero === true) return false;
-  return flags.includes('write') || flags.includes('readonly') || name === 'watch';
+  return (runsInStore(command) && command.group !== 'pubsub') || command.name === 'watch';
 }
 
 /**
@@ -101,16 +96,6 @@ function usesOtherDatabase({ name, flags }: RedisCommand, client: ClientState): 
  */
 function mayGrow({ name, flags }: RedisCommand, { transaction }: ClientState): boolean {
   return flags.includes('denyoom') || (name === 'exec' && transaction?.mayGrow === true);
-}
-
-/**
- * Returns the requested subcommand. Returns `parent` itself if it has no subcommands, or if the
- * request names no subcommand.
- */
-function subcommandOf(parent: RedisCommand, request: Request): RedisCommand | undefined {
-  if (parent.subcommands.length === 0 || request.count === 1) return parent;
-  const name = `${parent.name}|${keyword(request, 1)}`;
-  return parent.subcommands.find((entry) => entry.name === name);
 }
 
 function unknownSubcommand(parent: RedisCommand, request: Request): Reply {

@@ -124,25 +124,32 @@ const asyncFlags = `${adminFlags} no_multi`;
 export const operatorCommands: readonly RedisCommand[] = [
   container('raftchart', -2, 'Administers this server.', [
     command(
-      'raftchart|status',
+      'raftchart|status [group]',
       -2,
       adminFlags,
       noKeys,
       'Returns the status as JSON.',
       reportStatus,
     ),
-    command('raftchart|snapshot', -2, adminFlags, noKeys, 'Starts a snapshot.', snapshot),
+    command('raftchart|snapshot [group]', -2, adminFlags, noKeys, 'Starts a snapshot.', snapshot),
     command(
-      'raftchart|transfer',
+      'raftchart|transfer [server] [group]',
       -2,
       adminFlags,
       noKeys,
       'Starts a leadership transfer, to the given server or to the most up-to-date one.',
       transfer,
     ),
-    command('raftchart|members', -2, adminFlags, noKeys, 'Returns the members as JSON.', members),
     command(
-      'raftchart|change',
+      'raftchart|members [group]',
+      -2,
+      adminFlags,
+      noKeys,
+      'Returns the members as JSON.',
+      members,
+    ),
+    command(
+      'raftchart|change change [group]',
       -3,
       asyncFlags,
       noKeys,
@@ -166,7 +173,7 @@ export const operatorCommands: readonly RedisCommand[] = [
       clusterReport('groups'),
     ),
     command(
-      'raftchart|preview',
+      'raftchart|preview event',
       3,
       asyncFlags,
       noKeys,
@@ -182,7 +189,7 @@ export const operatorCommands: readonly RedisCommand[] = [
       clusterReport('check'),
     ),
     command(
-      'raftchart|plan',
+      'raftchart|plan event',
       3,
       asyncFlags,
       noKeys,

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { localPort } from '../commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
+import { noKeys } from './command.js';
 import { redisCommands } from './commandTable.js';
 
 const rejected = /^-ERR this connection asked for a database other than 0/;
@@ -23,7 +24,7 @@ describe('after a SELECT of another database', () => {
   it('every command on keys is rejected, and others work', () => {
     const { send } = connect();
     send('SELECT 1');
-    const onKeys = redisCommands.filter(({ keys }) => keys[0] > 0);
+    const onKeys = redisCommands.filter(({ keys, group }) => keys !== noKeys && group !== 'pubsub');
     const lines = onKeys.map(({ name, arity }) => name + ' 1'.repeat(Math.abs(arity) - 1));
     const onAllKeys = ['FLUSHDB', 'FLUSHALL', 'DBSIZE', 'KEYS *', 'SCAN 0', 'RANDOMKEY'];
     for (const line of [...lines, ...onAllKeys, 'CLUSTER GETKEYSINSLOT 1 1'])

@@ -1,4 +1,4 @@
-/** Server commands: TIME, ROLE, INFO, CONFIG, and stubs that tools expect. */
+/** Server commands: ROLE, INFO, CONFIG, and stubs that tools expect. */
 
 import { syntaxError, wrongArity } from '../../protocol/errors.js';
 import {
@@ -126,12 +126,6 @@ function formatSize(bytes: number): string {
 
 const toSingleLine = (value: string | number) => String(value).replaceAll(/[\r\n]+/gu, ' ');
 
-const time: CommandHandler = (_request, session) => {
-  const ms = Math.floor(session.frontEnd.port.wallMs());
-  const microseconds = (ms % 1000) * 1000;
-  session.reply(array([bulkText(String(Math.floor(ms / 1000))), bulkText(String(microseconds))]));
-};
-
 /** Handles ROLE. It always reports a master without replicas. */
 const role: CommandHandler = (_request, session) =>
   session.reply(array([bulkText('master'), integer(0), emptyArray]));
@@ -179,16 +173,43 @@ function argumentTexts(request: Request, from: number): string[] {
 
 const toLowerCase = (text: string) => text.toLowerCase();
 
-const infoFlags = 'loading stale';
+const infoFlags = 'loading stale @dangerous';
 const adminFlags = 'admin noscript loading stale';
 
 export const serverCommands: readonly RedisCommand[] = [
-  command('time', 1, 'loading stale fast', noKeys, "This server's wall clock.", time),
-  command('role', 1, 'noscript loading stale fast', noKeys, 'Always reports a master.', role),
-  command('info', -1, infoFlags, noKeys, 'Returns information about this server.', info),
+  command(
+    'role',
+    1,
+    'noscript loading stale fast @admin @dangerous',
+    noKeys,
+    'Always reports a master.',
+    role,
+  ),
+  command(
+    'info [section...]',
+    -1,
+    infoFlags,
+    noKeys,
+    'Returns information about this server.',
+    info,
+  ),
   container('config', -2, 'Settings, which are stored but have no effect.', [
-    command('config|get', -3, adminFlags, noKeys, 'Returns the matching settings.', configGet),
-    command('config|set', -4, adminFlags, noKeys, 'Stores settings.', configSet),
+    command(
+      'config|get parameter...',
+      -3,
+      adminFlags,
+      noKeys,
+      'Returns the matching settings.',
+      configGet,
+    ),
+    command(
+      'config|set {parameter value}...',
+      -4,
+      adminFlags,
+      noKeys,
+      'Stores settings.',
+      configSet,
+    ),
     command(
       'config|resetstat',
       2,
@@ -199,8 +220,15 @@ export const serverCommands: readonly RedisCommand[] = [
     ),
   ]),
   container('function', -2, 'There are no functions.', [
-    command('function|flush', -2, 'write noscript', noKeys, 'Does nothing.', flushFunctions),
+    command(
+      'function|flush [ASYNC|SYNC]',
+      -2,
+      'write noscript @scripting',
+      noKeys,
+      'Does nothing.',
+      flushFunctions,
+    ),
   ]),
-  command('debug', -2, adminFlags, noKeys, 'Does nothing.', debug),
+  command('debug word...', -2, adminFlags, noKeys, 'Does nothing.', debug),
   ...operatorCommands,
 ];

@@ -13,6 +13,7 @@ import {
   statusReply,
 } from '../../protocol/reply.js';
 import { copyRequest, type Request } from '../../protocol/request.js';
+import { runsInStore } from '../../store/commands/commandInfo.js';
 import { commandFromRequest, operation } from '../../store/kvCommand.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { QueuedTransaction, WatchedKeys } from '../transaction.js';
@@ -66,12 +67,13 @@ export function tryQueue(
  */
 function addToTransaction(
   transaction: QueuedTransaction,
-  { run, flags }: RedisCommand,
+  definition: RedisCommand,
   request: Request,
   session: RedisSession,
 ): void {
+  const { run, flags } = definition;
   if (flags.includes('denyoom')) transaction.mayGrow = true;
-  if (flags.includes('write') || flags.includes('readonly')) {
+  if (runsInStore(definition)) {
     const recordCommand: RedisSession['execute'] = (command, hooks) =>
       transaction.add(command, hooks?.transformReply);
     const onReply = (reply: Reply) => transaction.defer(() => reply, reply.length);
@@ -201,7 +203,7 @@ export const transactionCommands: readonly RedisCommand[] = [
   ),
   command('discard', 1, flags, noKeys, 'Discards the queued commands.', discard),
   command(
-    'watch',
+    'watch key...',
     -2,
     flags,
     allArgumentsKeys,

@@ -38,6 +38,11 @@ export * from './keyPositions.js';
 export const stringBytesMax = 8 * 1024 * 1024;
 /** Maximum size of a reply. It fits in one message, so it can be forwarded between servers. */
 export const replyBytesMax = 15 * 1024 * 1024;
+/**
+ * Size of each group's range of key versions. The ranges are disjoint, so a migrated key never gets
+ * a version that it had in another group.
+ */
+export const versionsPerGroup = 2 ** 45;
 /** An operation on many keys or elements pauses after this many. */
 export const keysPerStep = 256;
 
@@ -88,6 +93,8 @@ export type Work = (args: Arguments, keyspace: Keyspace) => number;
 
 export const constantWork: Work = () => 0;
 export const perArgument: Work = (args) => args.count - 1;
+/** The work of a command that may copy a value of several megabytes. */
+export const valueCopyWork: Work = () => 256;
 
 /** What the store, the routing and the pipeline know about one opcode. */
 export interface Operation {
@@ -107,9 +114,11 @@ export interface Operation {
   readonly acrossGroups?: 'sum' | 'list' | Reply;
   /** Set if the command's flags may announce trailing fields; see `callerFlag`. */
   readonly hasRawArguments?: true;
-  /** Must be deterministic, and must read all its arguments before it changes anything. */
-  readonly run: (command: CommandReader, context: CommandContext) => Result;
+  readonly run: Run;
 }
+
+/** Must be deterministic, and must read all its arguments before it changes anything. */
+export type Run = (command: CommandReader, context: CommandContext) => Result;
 
 export interface SlotScope {
   /** Returns the slots that the command is restricted to; none if it has no restriction. */

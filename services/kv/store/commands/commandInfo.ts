@@ -18,7 +18,15 @@ const categoryByGroup = {
   server: undefined,
 } as const;
 
+/** Redis's ACL categories, in its order. */
+export const aclCategories: readonly string[] = (
+  'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin ' +
+  'fast slow blocking dangerous connection transaction scripting'
+).split(' ');
+
 export type CommandGroup = keyof typeof categoryByGroup;
+
+export const categoryOfGroup = (group: CommandGroup): string | undefined => categoryByGroup[group];
 
 export interface CommandInfo {
   /** The name in lower case. A subcommand's name starts with its parent's, as in `client|id`. */
@@ -50,7 +58,7 @@ export interface CommandDescription
 export function describeCommand(description: CommandDescription): CommandInfo {
   const { name, arity, group, keys, channels, syntax, summary } = description;
   const flags = wordsOf(description.flags);
-  const categories = [
+  const memberships = [
     categoryByGroup[group],
     flags.includes('write') && 'write',
     // The read-only variants of EVAL are not in Redis's category `read` either.
@@ -60,7 +68,8 @@ export function describeCommand(description: CommandDescription): CommandInfo {
     flags.includes('blocking') && 'blocking',
     flags.includes('admin') && 'dangerous',
     ...wordsOf(description.categories ?? ''),
-  ].filter((category) => typeof category === 'string');
+  ];
+  const categories = aclCategories.filter((category) => memberships.includes(category));
   return { name, arity, flags, group, categories, keys, channels, syntax, summary };
 }
 

@@ -1,5 +1,6 @@
 /** Operations on the whole keyspace or on slot ranges. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
+import type { Shards } from '../../../shardable/shardRanges.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import { globFilter } from '../../protocol/globMatch.js';
 import { latin1 } from '../../protocol/latin1.js';
@@ -7,16 +8,22 @@ import { array, bulk, bulkText, errorReply, integer, nil, ok } from '../../proto
 import { KeyCreations } from '../keyCreations.js';
 import { slotCount } from '../keySlot.js';
 import type { Keyspace } from '../keyspace.js';
-import type { ByteSpan } from '../record.js';
-import { countKeysIn, hashRangeOf, keyAtRank, readRanges } from '../slotRanges.js';
-import { dropSlots } from '../slots.js';
+import { operation, scanFlag, scannedTypeOf } from '../kvCommand.js';
+import { type ByteSpan, typeName } from '../record.js';
+import { countKeysIn, hashRangeOf, keyAtRank, readRanges, slotOfHash } from '../slotRanges.js';
+import { measureSlots } from '../slotSizes.js';
+import { dropSlots } from '../slotTransfer.js';
 import {
-  type KvOperation,
+  constantWork,
   keysPerStep,
-  readArgument,
+  type Operation,
+  type Run,
   replyBytesMax,
+  type SlotScope,
   versionsPerGroup,
-} from './operation.js';
+  type Work,
+} from './command.js';
+import { readArgument } from './encodedFields.js';
 
 /**
  * Maximum number of keys that one SCAN examines, whatever its COUNT, so that it does not hold up
@@ -28,7 +35,7 @@ const scanBytesMax = 1024 * 1024;
 
 const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
-export const clear: KvOperation = (keyspace) => {
+const clear: Run = (_command, { keyspace }) => {
   keyspace.clear();
   return ok;
 };
@@ -37,7 +44,7 @@ export const clear: KvOperation = (keyspace) => {
  * Removes the keys in the given slot ranges. If the ranges contain all of the store's keys, clears
  * the whole store in one step.
  */
-export const clearSlots: KvOperation = (keyspace, command) => {
+const clearSlots: Run = (command, { keyspace }) => {
   const ranges = readRanges(command) ?? [];
   if (countKeysIn(keyspace, ranges) === keyspace.size) keyspace.clear();
   else for (const range of ranges) dropSlots(keyspace, range);
@@ -49,14 +56,14 @@ export const clearSlots: KvOperation = (keyspace, command) => {
  * version range. Stored keys never get such versions, because their versions come from log indexes,
  * which stay far lower.
  */
-export const trackCreations: KvOperation = (keyspace, _command, version) => {
+const trackCreations: Run = (_command, { keyspace, version }) => {
   keyspace.creations ??= new KeyCreations(version + versionsPerGroup / 2);
   return ok;
 };
 
-export const count: KvOperation = (keyspace) => integer(keyspace.size);
+const count: Run = (_command, { keyspace }) => integer(keyspace.size);
 
-export const countSlots: KvOperation = (keyspace, command) =>
+const countSlots: Run = (command, { keyspace }) =>
   integer(countKeysIn(keyspace, readRanges(command) ?? []));
 
 /**
@@ -64,10 +71,11 @@ export const countSlots: KvOperation = (keyspace, command) =>
  * So a key that exists throughout a scan is returned, even if different servers answer the calls.
  * Keys with equal hashes are returned together.
  */
-export const scan: KvOperation = function* (keyspace, command) {
+const scan: Run = function* (command, { keyspace }) {
   const from = Number(command.integer());
   const countMax = Math.min(Number(command.integer()), scanKeysMax);
   const isMatch = globFilter(spanText(readArgument(command)));
+  const type = scannedTypeOf(command.flags);
   const lastSlot = command.hasMore ? Number(command.integer()) : slotCount - 1;
   const { end } = hashRangeOf({ first: lastSlot, last: lastSlot });
   const matches = new ArrayBuilder();
@@ -81,6 +89,7 @@ export const scan: KvOperation = function* (keyspace, command) {
     previousHash = hash;
     examinedCount++;
     if (!isMatch(spanText(key))) return true;
+    if (type !== undefined && typeName(keyspace.get(key)!) !== type) return true;
     matches.push(keyReply(key));
     replyByteCount += key.end - key.start;
     return true;
@@ -90,7 +99,7 @@ export const scan: KvOperation = function* (keyspace, command) {
 };
 
 /** KEYS: returns all keys that match a pattern. */
-export const keys: KvOperation = function* (keyspace, command) {
+const keys: Run = function* (command, { keyspace }) {
   const isMatch = globFilter(spanText(readArgument(command)));
   const ranges = readRanges(command) ?? [allSlots];
   const matches = new ArrayBuilder();
@@ -130,12 +139,21 @@ function* visitInSteps(
  * Implements RANDOMKEY. The argument divided by 2^32 gives the relative position, between 0 and 1,
  * of the key to return.
  */
-export const randomKey: KvOperation = (keyspace, command) => {
+const randomKey: Run = (command, { keyspace }) => {
   const fraction = Number(command.integer()) / 2 ** 32;
   const ranges = readRanges(command) ?? [allSlots];
   const key = keyAtRank(keyspace, ranges, Math.floor(fraction * countKeysIn(keyspace, ranges)));
   return key === undefined ? nil : keyReply(key);
 };
+
+/** Returns the number of keys and their bytes for each range. */
+const slotSizes: Run = (command, { keyspace }) =>
+  array(
+    (readRanges(command) ?? []).flatMap((range) => {
+      const size = measureSlots(keyspace, range);
+      return [integer(size.keys), integer(size.bytes)];
+    }),
+  );
 
 const allSlots = { first: 0, last: slotCount - 1 };
 
@@ -144,3 +162,109 @@ const keyFramingBytes = 5;
 
 const keyReply = ({ bytes, start, end }: ByteSpan) => bulk(bytes, start, end);
 const spanText = ({ bytes, start, end }: ByteSpan) => latin1(bytes, start, end);
+
+function slotsIn(ranges: readonly Shards[]): readonly number[] {
+  const slots: number[] = [];
+  for (const { first, last } of ranges)
+    for (let slot = first; slot <= Math.min(last, slotCount - 1); slot++) slots.push(slot);
+  return slots;
+}
+
+/** The scope of an operation whose optional slot ranges follow `skippedCount` arguments. */
+const rangesAfter = (skippedCount: number): SlotScope => ({
+  coversKeyspace: true,
+  slotsOf(command) {
+    for (let remaining = skippedCount; remaining > 0; remaining--) command.next();
+    return slotsIn(readRanges(command) ?? []);
+  },
+});
+
+const scannedSlots: SlotScope = {
+  coversKeyspace: true,
+  slotsOf(command) {
+    const first = slotOfHash(Number(command.integer()));
+    command.next();
+    command.next();
+    if (!command.hasMore || command.hasFlag(scanFlag.ranges)) return [];
+    return slotsIn([{ first, last: Number(command.integer()) }]);
+  },
+};
+
+const everySlot: SlotScope = { coversKeyspace: true, slotsOf: () => 'all' };
+const ownedSlots: SlotScope = { coversKeyspace: true, slotsOf: () => [] };
+/** Any group serves the operation, whichever slots it owns. */
+const anyGroup: SlotScope = { coversKeyspace: false, slotsOf: () => [] };
+
+const keysPerLeafVisit = 64;
+const oneLeaf: Work = () => keysPerLeafVisit;
+const perLeaf: Work = (_args, keyspace) => keyspace.size / keysPerLeafVisit;
+const perKey: Work = (_args, keyspace) => keyspace.size;
+const perCount: Work = (args, keyspace) => Math.min(Number(args.integer(2) ?? 0), keyspace.size);
+
+export const keyspaceOperations: readonly Operation[] = [
+  { opcode: operation.clear, level: 1, keys: everySlot, reply: 'short', work: oneLeaf, run: clear },
+  {
+    opcode: operation.clearSlots,
+    level: 2,
+    keys: rangesAfter(0),
+    reply: 'short',
+    work: perLeaf,
+    run: clearSlots,
+  },
+  {
+    opcode: operation.trackCreations,
+    level: 4,
+    keys: anyGroup,
+    reply: 'short',
+    work: constantWork,
+    run: trackCreations,
+  },
+  {
+    opcode: operation.count,
+    level: 1,
+    keys: ownedSlots,
+    reply: 'short',
+    work: constantWork,
+    run: count,
+  },
+  {
+    opcode: operation.scan,
+    level: 1,
+    keys: scannedSlots,
+    reply: 'long',
+    work: perCount,
+    run: scan,
+  },
+  {
+    opcode: operation.keys,
+    level: 1,
+    keys: rangesAfter(1),
+    reply: 'long',
+    work: perKey,
+    run: keys,
+  },
+  {
+    opcode: operation.randomKey,
+    level: 1,
+    keys: rangesAfter(1),
+    reply: 'long',
+    work: perLeaf,
+    run: randomKey,
+  },
+  {
+    opcode: operation.countSlots,
+    level: 1,
+    keys: rangesAfter(0),
+    reply: 'short',
+    work: perLeaf,
+    run: countSlots,
+  },
+  {
+    opcode: operation.slotSizes,
+    level: 1,
+    keys: anyGroup,
+    reply: 'short',
+    work: perLeaf,
+    run: slotSizes,
+  },
+];

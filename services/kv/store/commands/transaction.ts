@@ -10,22 +10,13 @@ import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
 import { fieldSize, MalformedDataError } from '../../protocol/fields.js';
 import { errorReply, nilArray, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
-import { CommandReader, firstQueryOpcode, operation, setFlag } from '../kvCommand.js';
+import { CommandReader, firstQueryOpcode, isContainer, operation } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
-import {
-  countArguments,
-  type KvOperation,
-  readArgument,
-  readArguments,
-  replyBytesMax,
-  zeroReply,
-} from './operation.js';
+import { type Result, replyBytesMax, replyTooLong, zeroReply } from './command.js';
+import { countArguments, readArgument, readArguments } from './encodedFields.js';
 
-type StartOperation = (
-  keyspace: Keyspace,
-  command: Uint8Array,
-  version: number,
-) => Reply | Steps<Reply>;
+/** Starts a command. A write whose reply would exceed `replyBytesMax` changes nothing. */
+type StartCommand = (command: Uint8Array, replyBytesMax: number) => Result;
 
 /** The number of commands after which a transaction or batch pauses. Each may copy megabytes. */
 const commandsPerStep = 8;
@@ -35,33 +26,25 @@ const repliesTooLongError = errorReply(
 );
 const nestedTransactionError = errorReply('ERR transactions cannot be nested');
 
-/** Creates the EXEC operation, which executes each command with `start`. */
-export const transaction =
-  (start: StartOperation): KvOperation =>
-  (keyspace, command, version) =>
-    areWatchedKeysUnchanged(command, keyspace)
-      ? runCommands(start, keyspace, command, version)
-      : nilArray;
-
 /**
- * Creates the batch operation: independent commands that share one log entry. It stops before the
- * first command whose reply would make the total too long. The caller must resubmit the rest.
+ * Runs a transaction, or a batch: independent commands that share one log entry. A batch stops
+ * before the first command whose reply would make the total too long. The caller resubmits the rest.
  */
-export const batch =
-  (start: StartOperation): KvOperation =>
-  (keyspace, command, version) =>
-    runCommands(start, keyspace, command, version);
+export function runContainer(
+  container: CommandReader,
+  keyspace: Keyspace,
+  start: StartCommand,
+): Result {
+  const mayRun =
+    container.opcode === operation.batch || areWatchedKeysUnchanged(container, keyspace);
+  return mayRun ? runCommands(container, start) : nilArray;
+}
 
 /**
  * Runs the remaining fields as commands. A command whose reply would make the total too long
  * changes nothing. It ends a batch, and gets an error in a transaction.
  */
-function* runCommands(
-  start: StartOperation,
-  keyspace: Keyspace,
-  commands: CommandReader,
-  version: number,
-): Steps<Reply> {
+function* runCommands(commands: CommandReader, start: StartCommand): Steps<Reply> {
   const isBatch = commands.opcode === operation.batch;
   const replies = new ArrayBuilder();
   let bytesLeft = isBatch ? Number.POSITIVE_INFINITY : replyBytesMax;
@@ -69,14 +52,15 @@ function* runCommands(
     const command = commands.field();
     const opcode = command[0] ?? 0;
     let reply: Reply | undefined;
-    if (opcode === operation.transaction || opcode === operation.batch) {
+    if (isContainer(opcode)) {
       reply = nestedTransactionError;
-    } else if (returnedValueBytes(keyspace, command) <= bytesLeft) {
-      // A write's reply size must be checked before the write runs. A read changes nothing, so its
-      // reply size can be checked afterwards.
-      const started = start(keyspace, command, version);
+    } else if (bytesLeft >= 0) {
+      // A write checks the size of its reply before it runs. A read can be checked afterwards.
+      const isRead = opcode >= firstQueryOpcode;
+      const started = start(command, isRead ? replyBytesMax : Math.min(bytesLeft, replyBytesMax));
       reply = started instanceof Uint8Array ? started : yield* started;
-      if (opcode >= firstQueryOpcode && reply.length > bytesLeft) reply = undefined;
+      const isRefused = reply === replyTooLong && bytesLeft !== Number.POSITIVE_INFINITY;
+      if (isRead ? reply.length > bytesLeft : isRefused) reply = undefined;
     }
     if (reply === undefined && isBatch) break;
     replies.push(reply ?? repliesTooLongError);
@@ -131,14 +115,4 @@ export function needsCreationTracking(keyspace: Keyspace, query: Uint8Array): bo
     if (error instanceof MalformedDataError) return false;
     throw error;
   }
-}
-
-/** Length of the old value that a write returns (SET GET, GETDEL, GETEX); 0 for other commands. */
-function returnedValueBytes(keyspace: Keyspace, command: Uint8Array): number {
-  const opcode = command[0];
-  const returnsOldValue = opcode === operation.set && (command[1]! & setFlag.returnOld) !== 0;
-  if (!returnsOldValue && opcode !== operation.getAndRemove && opcode !== operation.getAndExpire)
-    return 0;
-  const item = keyspace.get(readArgument(new CommandReader(command)));
-  return item === undefined ? 0 : item.end - item.start;
 }

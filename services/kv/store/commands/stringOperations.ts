@@ -1,4 +1,4 @@
-/** Operations on strings. */
+/** The operations that `stringCommands.ts` encodes. */
 
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { ArrayBuilder } from '../../protocol/arrayBuilder.js';
@@ -6,16 +6,18 @@ import {
   notAFloat,
   notAnInteger,
   offsetOutOfRange,
+  ReplyError,
   stringTooLong,
   wouldBeInfinite,
   wouldOverflow,
+  wrongType,
 } from '../../protocol/errors.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import { addIntegers, parseInteger } from '../../protocol/integer.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
-import { type CommandReader, setFlag } from '../kvCommand.js';
+import { type CommandReader, getFlag, operation, setFlag } from '../kvCommand.js';
 import {
   type ByteSpan,
   noExpiry,
@@ -24,31 +26,55 @@ import {
   type Value,
   valueFromCommand,
 } from '../record.js';
-import { addDecimals, parseDecimal } from './decimal.js';
 import {
-  countArguments,
-  type KvOperation,
+  allArgumentsKeys,
+  type CommandContext,
+  constantWork,
+  keysAndValues,
   keysPerStep,
+  type Operation,
+  oneKey,
   oneReply,
-  readArgument,
-  readExpiry,
+  perArgument,
+  type Run,
   replyBytesMax,
   replyTooLong,
   stringBytesMax,
+  valueCopyWork,
+  type Work,
   zeroReply,
-} from './operation.js';
+} from './command.js';
+import { addDecimals, parseDecimal } from './decimal.js';
+import { countArguments, readArgument, readExpiry } from './encodedFields.js';
 
 /** APPEND doubles a string's capacity, but adds at most this many spare bytes. */
 const spareBytesMax = 1024 * 1024;
 
-export const set: KvOperation = (keyspace, command, version) => {
+/** Returns a key's value. Throws WRONGTYPE if the value is not a string. */
+function stringAt(keyspace: Keyspace, key: ByteSpan): StoredValue | undefined {
+  const item = keyspace.get(key);
+  if (item?.isString === false) throw new ReplyError(wrongType);
+  return item;
+}
+
+/** Like `stringAt`, for a write that replies with the value. */
+function returnedString(context: CommandContext, key: ByteSpan): StoredValue | undefined {
+  const item = stringAt(context.keyspace, key);
+  if (item !== undefined && item.end - item.start > context.replyBytesMax)
+    throw new ReplyError(replyTooLong);
+  return item;
+}
+
+const set: Run = (command, context) => {
+  const { keyspace, version } = context;
   const key = readArgument(command);
   const value = valueFromCommand(readArgument(command));
   if (command.flags === 0) {
     keyspace.put(key, value, version);
     return ok;
   }
-  const existing = keyspace.get(key);
+  const returnsOld = command.hasFlag(setFlag.returnOld);
+  const existing = returnsOld ? returnedString(context, key) : keyspace.get(key);
   let expiresAt = noExpiry;
   if (command.hasFlag(setFlag.expiresAt)) expiresAt = readExpiry(command, 0);
   else if (command.hasFlag(setFlag.expiresIn)) expiresAt = readExpiry(command, keyspace.now);
@@ -57,15 +83,15 @@ export const set: KvOperation = (keyspace, command, version) => {
     (command.hasFlag(setFlag.ifAbsent) && existing !== undefined) ||
     (command.hasFlag(setFlag.ifPresent) && existing === undefined);
   if (!isConditionUnmet) keyspace.put(key, value, version, expiresAt);
-  if (command.hasFlag(setFlag.returnOld)) return existing?.detachedValue ?? nil;
+  if (returnsOld) return existing?.detachedValue ?? nil;
   if (command.hasFlag(setFlag.integerReply)) return isConditionUnmet ? zeroReply : oneReply;
   return isConditionUnmet ? nil : ok;
 };
 
-export const append: KvOperation = (keyspace, command, version) => {
+const append: Run = (command, { keyspace, version }) => {
   const key = readArgument(command);
   const suffix = readArgument(command);
-  const existing = keyspace.get(key);
+  const existing = stringAt(keyspace, key);
   const length =
     suffix.end - suffix.start + (existing === undefined ? 0 : existing.end - existing.start);
   if (length > stringBytesMax) return stringTooLong;
@@ -93,10 +119,10 @@ function concatenate(item: StoredValue, suffix: ByteSpan, length: number): Value
   return { bytes, start: 1, end: 1 + length, isOutOfLine };
 }
 
-export const increment: KvOperation = (keyspace, command, version) => {
+const increment: Run = (command, { keyspace, version }) => {
   const key = readArgument(command);
   const amount = command.integer();
-  const existing = keyspace.get(key);
+  const existing = stringAt(keyspace, key);
   const value =
     existing === undefined ? 0 : parseInteger(existing.bytes, existing.start, existing.end);
   if (value === undefined) return notAnInteger;
@@ -108,11 +134,11 @@ export const increment: KvOperation = (keyspace, command, version) => {
 };
 
 /** Implements INCRBYFLOAT. The sum is stored as exact decimal text. */
-export const incrementDecimal: KvOperation = (keyspace, command, version) => {
+const incrementDecimal: Run = (command, { keyspace, version }) => {
   const key = readArgument(command);
   const { bytes, start, end } = readArgument(command);
   const amount = parseDecimal(bytes, start, end);
-  const existing = keyspace.get(key);
+  const existing = stringAt(keyspace, key);
   const value = existing === undefined ? parseDecimal(zeroText) : decimalOf(existing);
   if (value === undefined || amount === undefined) return notAFloat;
   const sum = addDecimals(value, amount);
@@ -122,7 +148,7 @@ export const incrementDecimal: KvOperation = (keyspace, command, version) => {
   return bulk(text);
 };
 
-export const setAll: KvOperation = function* (keyspace, command, version) {
+const setAll: Run = function* (command, { keyspace, version }) {
   const count = countArguments(command);
   if (count % 2 !== 0) throw new MalformedDataError('a number is truncated or too large');
   yield* putPairs(keyspace, command, count / 2, version);
@@ -130,7 +156,7 @@ export const setAll: KvOperation = function* (keyspace, command, version) {
 };
 
 /** MSETNX: sets all keys, or none if any of them exists. */
-export const setAllIfAbsent: KvOperation = function* (keyspace, command, version) {
+const setAllIfAbsent: Run = function* (command, { keyspace, version }) {
   const count = countArguments(command);
   const { offset } = command;
   for (let index = 0; index < count; index++) {
@@ -156,14 +182,14 @@ function* putPairs(
 }
 
 /** SETRANGE: overwrites part of a string, padding with zero bytes if necessary. */
-export const setRange: KvOperation = (keyspace, command, version) => {
+const setRange: Run = (command, { keyspace, version }) => {
   const key = readArgument(command);
   const offset = Number(command.integer());
   const patch = readArgument(command);
-  const existing = keyspace.get(key);
+  if (offset < 0) return offsetOutOfRange;
+  const existing = stringAt(keyspace, key);
   const length = existing === undefined ? 0 : existing.end - existing.start;
   const patchLength = patch.end - patch.start;
-  if (offset < 0) return offsetOutOfRange;
   if (patchLength === 0) return integer(length);
   if (offset + patchLength > stringBytesMax) return stringTooLong;
   const bytes = new Uint8Array(Math.max(length, offset + patchLength));
@@ -173,37 +199,41 @@ export const setRange: KvOperation = (keyspace, command, version) => {
   return integer(bytes.length);
 };
 
-export const getAndRemove: KvOperation = (keyspace, command) => {
+const getAndRemove: Run = (command, context) => {
   const key = readArgument(command);
-  const item = keyspace.get(key);
+  const item = returnedString(context, key);
   if (item === undefined) return nil;
-  keyspace.remove(key);
+  context.keyspace.remove(key);
   return item.detachedValue;
 };
 
 /** GETEX: returns a value, and sets or removes its expiry. */
-export const getAndExpire: KvOperation = (keyspace, command, version) => {
+const getAndExpire: Run = (command, context) => {
+  const { keyspace, version } = context;
   const key = readArgument(command);
   let expiresAt = noExpiry;
   if (command.hasFlag(setFlag.expiresAt)) expiresAt = readExpiry(command, 0);
   else if (command.hasFlag(setFlag.expiresIn)) expiresAt = readExpiry(command, keyspace.now);
-  const item = keyspace.get(key);
+  const item = returnedString(context, key);
   if (item === undefined) return nil;
   if (item.expiresAt !== expiresAt) keyspace.put(key, item, version, expiresAt);
   return item.detachedValue;
 };
 
-export const get: KvOperation = (keyspace, command) =>
-  keyspace.get(readArgument(command))?.value ?? nil;
-
-export const length: KvOperation = (keyspace, command) => {
+const get: Run = (command, { keyspace }) => {
   const item = keyspace.get(readArgument(command));
+  if (item?.isString) return item.value;
+  return item === undefined || command.hasFlag(getFlag.nilIfWrongType) ? nil : wrongType;
+};
+
+const length: Run = (command, { keyspace }) => {
+  const item = stringAt(keyspace, readArgument(command));
   return item === undefined ? zeroReply : integer(item.end - item.start);
 };
 
 /** Implements GETRANGE. Both bounds are inclusive, and negative bounds count from the end. */
-export const getRange: KvOperation = (keyspace, command) => {
-  const item = keyspace.get(readArgument(command));
+const getRange: Run = (command, { keyspace }) => {
+  const item = stringAt(keyspace, readArgument(command));
   const first = Number(command.integer());
   const last = Number(command.integer());
   if (item === undefined || (first < 0 && last < first)) return emptyString;
@@ -213,11 +243,12 @@ export const getRange: KvOperation = (keyspace, command) => {
   return from > to ? emptyString : bulk(item.bytes, item.start + from, item.start + to + 1);
 };
 
-export const getAll: KvOperation = function* (keyspace, command) {
+const getAll: Run = function* (command, { keyspace }) {
   const values = new ArrayBuilder();
   let replyByteCount = 0;
   for (let remaining = countArguments(command); remaining > 0; remaining--) {
-    const value = keyspace.get(readArgument(command))?.value ?? nil;
+    const item = keyspace.get(readArgument(command));
+    const value = item?.isString ? item.value : nil;
     replyByteCount += value.length;
     if (replyByteCount > replyBytesMax) return replyTooLong;
     values.push(value);
@@ -230,3 +261,110 @@ const zeroText = latin1Bytes('0');
 const emptyString: Reply = bulk(new Uint8Array(0));
 
 const decimalOf = ({ bytes, start, end }: ByteSpan) => parseDecimal(bytes, start, end);
+
+const replyOfSet: Operation['reply'] = (flags) => (flags & setFlag.returnOld ? 'long' : 'short');
+const getAllWork: Work = (args, keyspace) => valueCopyWork(args, keyspace) + args.count - 1;
+
+export const stringOperations: readonly Operation[] = [
+  {
+    opcode: operation.set,
+    level: 1,
+    keys: oneKey,
+    reply: replyOfSet,
+    work: constantWork,
+    run: set,
+  },
+  {
+    opcode: operation.append,
+    level: 1,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: append,
+  },
+  {
+    opcode: operation.increment,
+    level: 1,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: increment,
+  },
+  {
+    opcode: operation.setAll,
+    level: 1,
+    keys: keysAndValues,
+    reply: 'short',
+    work: perArgument,
+    acrossGroups: ok,
+    run: setAll,
+  },
+  {
+    opcode: operation.getAndRemove,
+    level: 1,
+    keys: oneKey,
+    reply: 'long',
+    work: constantWork,
+    run: getAndRemove,
+  },
+  {
+    opcode: operation.setAllIfAbsent,
+    level: 2,
+    keys: keysAndValues,
+    reply: 'short',
+    work: perArgument,
+    acrossGroups: oneReply,
+    run: setAllIfAbsent,
+  },
+  {
+    opcode: operation.incrementDecimal,
+    level: 2,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: incrementDecimal,
+  },
+  {
+    opcode: operation.setRange,
+    level: 2,
+    keys: oneKey,
+    reply: 'short',
+    work: valueCopyWork,
+    run: setRange,
+  },
+  {
+    opcode: operation.getAndExpire,
+    level: 2,
+    keys: oneKey,
+    reply: 'long',
+    work: constantWork,
+    run: getAndExpire,
+  },
+  // The reply to GET shares its bytes with the store, so it takes no memory.
+  { opcode: operation.get, level: 1, keys: oneKey, reply: 'short', work: constantWork, run: get },
+  {
+    opcode: operation.length,
+    level: 1,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: length,
+  },
+  {
+    opcode: operation.getAll,
+    level: 1,
+    keys: allArgumentsKeys,
+    reply: 'long',
+    work: getAllWork,
+    acrossGroups: 'list',
+    run: getAll,
+  },
+  {
+    opcode: operation.getRange,
+    level: 1,
+    keys: oneKey,
+    reply: 'long',
+    work: valueCopyWork,
+    run: getRange,
+  },
+];

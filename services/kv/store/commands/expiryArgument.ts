@@ -17,6 +17,9 @@ export interface ExpiryRules {
   readonly command: string;
 }
 
+export const expirySyntax =
+  'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';
+
 const expiryMaxMs = Number.MAX_SAFE_INTEGER;
 /** The lowest expiry in seconds. Lower values overflow 64 bits when converted to ms. */
 const expiryMinSeconds = integerMin / 1000n;
@@ -26,13 +29,13 @@ export function parseExpiry(
   request: Request,
   index: number,
   rules: ExpiryRules,
-): { digits: Uint8Array } | { error: Reply } {
+): { digits: Uint8Array } | { reply: Reply } {
   const value = integerArgument(request, index);
-  if (value === undefined) return { error: notAnInteger };
+  if (value === undefined) return { reply: notAnInteger };
   const ms = Number(value) * rules.unitMs;
   const isTooEarly = rules.unitMs === 1000 && value < expiryMinSeconds;
   if (isTooEarly || (ms <= 0 && !rules.mayBePast) || rules.originMs + ms > expiryMaxMs) {
-    return { error: invalidExpireTime(rules.command) };
+    return { reply: invalidExpireTime(rules.command) };
   }
   return { digits: latin1Bytes(String(Math.max(ms, -expiryMaxMs))) };
 }

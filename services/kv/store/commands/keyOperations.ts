@@ -1,25 +1,32 @@
-/** Operations on keys, independent of their values. */
+/** The operations that `keyCommands.ts` encodes, and the one behind WATCH. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { noSuchKey } from '../../protocol/errors.js';
 import { array, integer, ok, type Reply, statusReply } from '../../protocol/reply.js';
-import { type CommandReader, copyFlag, expireFlag, expiryFlag, renameFlag } from '../kvCommand.js';
-import { type ByteSpan, noExpiry } from '../record.js';
 import {
-  countArguments,
-  type KvOperation,
+  type CommandReader,
+  copyFlag,
+  expireFlag,
+  expiryFlag,
+  operation,
+  renameFlag,
+} from '../kvCommand.js';
+import { type ByteSpan, duplicateValue, noExpiry, typeName } from '../record.js';
+import {
+  allArgumentsKeys,
+  constantWork,
   keysPerStep,
+  type Operation,
+  oneKey,
   oneReply,
-  readArgument,
-  readArguments,
-  readExpiry,
+  perArgument,
+  type Run,
+  twoKeys,
+  valueCopyWork,
   zeroReply,
-} from './operation.js';
+} from './command.js';
+import { countArguments, readArgument, readArguments, readExpiry } from './encodedFields.js';
 
-const stringTypeReply = statusReply('string');
-const noneTypeReply = statusReply('none');
-
-export const remove: KvOperation = (keyspace, command) =>
-  countKeys(command, (key) => keyspace.remove(key));
+const remove: Run = (command, { keyspace }) => countKeys(command, (key) => keyspace.remove(key));
 
 /** Calls `isCounted` for each argument, and replies with how often it returned true. */
 function* countKeys(command: CommandReader, isCounted: (key: ByteSpan) => boolean): Steps<Reply> {
@@ -31,7 +38,7 @@ function* countKeys(command: CommandReader, isCounted: (key: ByteSpan) => boolea
   return integer(count);
 }
 
-export const expire: KvOperation = (keyspace, command, version) => {
+const expire: Run = (command, { keyspace, version }) => {
   const key = readArgument(command);
   const item = keyspace.get(key);
   const expiresAt = readExpiry(command, command.hasFlag(expireFlag.relative) ? keyspace.now : 0);
@@ -47,7 +54,7 @@ export const expire: KvOperation = (keyspace, command, version) => {
   return oneReply;
 };
 
-export const persist: KvOperation = (keyspace, command, version) => {
+const persist: Run = (command, { keyspace, version }) => {
   const key = readArgument(command);
   const item = keyspace.get(key);
   if (item === undefined || item.expiresAt === noExpiry) return zeroReply;
@@ -56,7 +63,7 @@ export const persist: KvOperation = (keyspace, command, version) => {
 };
 
 /** Implements RENAME and RENAMENX. The new key keeps the old key's expiry. */
-export const rename: KvOperation = (keyspace, command, version) => {
+const rename: Run = (command, { keyspace, version }) => {
   const from = readArgument(command);
   const to = readArgument(command);
   const ifAbsent = command.hasFlag(renameFlag.ifAbsent);
@@ -68,29 +75,24 @@ export const rename: KvOperation = (keyspace, command, version) => {
   return ifAbsent ? oneReply : ok;
 };
 
-/**
- * Implements COPY. It duplicates the bytes even of long values, because APPEND would otherwise
- * extend a buffer that both keys share.
- */
-export const copy: KvOperation = (keyspace, command, version) => {
+const copy: Run = (command, { keyspace, version }) => {
   const from = readArgument(command);
   const to = readArgument(command);
   const item = keyspace.get(from);
   const isConditionUnmet = !command.hasFlag(copyFlag.replace) && keyspace.get(to) !== undefined;
   if (item === undefined || isConditionUnmet) return zeroReply;
-  const { bytes, start, end, expiresAt } = item;
-  keyspace.put(to, { bytes, start, end }, version, expiresAt);
+  keyspace.put(to, duplicateValue(item), version, item.expiresAt);
   return oneReply;
 };
 
-export const exists: KvOperation = (keyspace, command) =>
+const exists: Run = (command, { keyspace }) =>
   countKeys(command, (key) => keyspace.get(key) !== undefined);
 
 /**
  * Implements TTL and related commands. The remaining time is measured from log time or from the
  * caller's clock, whichever is later, because log time does not advance without writes.
  */
-export const expiry: KvOperation = (keyspace, command) => {
+const expiry: Run = (command, { keyspace }) => {
   const item = keyspace.get(readArgument(command));
   const callerTimeMs = Number(command.integer());
   if (item === undefined) return integer(-2);
@@ -102,15 +104,88 @@ export const expiry: KvOperation = (keyspace, command) => {
   return integer(command.hasFlag(expiryFlag.seconds) ? Math.floor((ms + 500) / 1000) : ms);
 };
 
-export const type: KvOperation = (keyspace, command) =>
-  keyspace.get(readArgument(command)) === undefined ? noneTypeReply : stringTypeReply;
+const type: Run = (command, { keyspace }) => {
+  const item = keyspace.get(readArgument(command));
+  return statusReply(item === undefined ? 'none' : typeName(item));
+};
 
 /**
  * Returns each key's version, which WATCH records and EXEC compares. A missing key has version 0
  * unless creations are tracked.
  */
-export const versions: KvOperation = (keyspace, command) => {
+const versions: Run = (command, { keyspace }) => {
   const missingVersion = keyspace.creations?.version ?? 0;
   const keys = readArguments(command);
   return array(keys.map((key) => integer(keyspace.get(key)?.version ?? missingVersion)));
 };
+
+export const keyOperations: readonly Operation[] = [
+  {
+    opcode: operation.remove,
+    level: 1,
+    keys: allArgumentsKeys,
+    reply: 'short',
+    work: perArgument,
+    acrossGroups: 'sum',
+    run: remove,
+  },
+  {
+    opcode: operation.expire,
+    level: 1,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: expire,
+  },
+  {
+    opcode: operation.persist,
+    level: 1,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: persist,
+  },
+  {
+    opcode: operation.rename,
+    level: 2,
+    keys: twoKeys,
+    reply: 'short',
+    work: constantWork,
+    run: rename,
+  },
+  {
+    opcode: operation.copy,
+    level: 2,
+    keys: twoKeys,
+    reply: 'short',
+    work: valueCopyWork,
+    run: copy,
+  },
+  {
+    opcode: operation.exists,
+    level: 1,
+    keys: allArgumentsKeys,
+    reply: 'short',
+    work: perArgument,
+    acrossGroups: 'sum',
+    run: exists,
+  },
+  {
+    opcode: operation.expiry,
+    level: 1,
+    keys: oneKey,
+    reply: 'short',
+    work: constantWork,
+    run: expiry,
+  },
+  { opcode: operation.type, level: 1, keys: oneKey, reply: 'short', work: constantWork, run: type },
+  {
+    opcode: operation.versions,
+    level: 1,
+    keys: allArgumentsKeys,
+    reply: 'short',
+    work: perArgument,
+    acrossGroups: 'list',
+    run: versions,
+  },
+];

@@ -1,0 +1,181 @@
+/** Reads from the command table what the pipeline, the routing and the log need to know. */
+import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
+import { decodeShardOrder } from '../../../shards/controlCommands.js';
+import { MalformedDataError } from '../../protocol/fields.js';
+import type { Keyspace } from '../keyspace.js';
+import {
+  CommandReader,
+  commandHeaderBytes,
+  firstQueryOpcode,
+  isContainer,
+  operation,
+  reservedOpcodes,
+} from '../kvCommand.js';
+import { hasCollections } from '../migratedRecords.js';
+import { Arguments } from './arguments.js';
+import {
+  constantWork,
+  type Operation,
+  perArgument,
+  rawArguments,
+  type SlotScope,
+} from './command.js';
+import { operationsByOpcode } from './commandTable.js';
+import { countArguments } from './encodedFields.js';
+
+/** Returns `fallback` if `read` finds malformed data. Such a command fails when it is executed. */
+export function unlessMalformed<T>(fallback: T, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof MalformedDataError) return fallback;
+    throw error;
+  }
+}
+
+/** Returns a reader at the first command of a transaction or batch, after the watched keys. */
+export function nestedCommandReader(container: Uint8Array): CommandReader {
+  const reader = new CommandReader(container);
+  if (reader.opcode === operation.batch) return reader;
+  for (let remaining = reader.varint(); remaining > 0; remaining--) {
+    reader.next();
+    reader.varint();
+  }
+  return reader;
+}
+
+/** Whether `test` holds for the opcode of any command in a transaction or batch. */
+function hasNestedOpcode(container: Uint8Array, test: (opcode: number) => boolean): boolean {
+  for (const reader = nestedCommandReader(container); reader.hasMore; ) {
+    reader.next();
+    if (test(reader.start < reader.end ? container[reader.start]! : 0)) return true;
+  }
+  return false;
+}
+
+/** Returns an operation's fields, numbered from 1. Throws `MalformedDataError`. */
+export function argumentsOf({ hasRawArguments }: Operation, command: Uint8Array): Arguments {
+  return hasRawArguments
+    ? rawArguments(command)
+    : Arguments.fromFields(command, commandHeaderBytes);
+}
+
+/** Returns the scope of an operation that names slots instead of keys. */
+export function slotScopeOf(opcode: number | undefined): SlotScope | undefined {
+  const keys = operationsByOpcode[opcode ?? 0]?.keys;
+  return keys !== undefined && 'slotsOf' in keys ? keys : undefined;
+}
+
+/** Whether a command is read-only: a query, or a transaction that contains only queries. */
+export function onlyReads(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  if (opcode !== operation.transaction) return opcode >= firstQueryOpcode;
+  // A transaction with watched keys counts as a write: its log entry checks the versions.
+  return unlessMalformed(
+    false,
+    () =>
+      new CommandReader(command).varint() === 0 &&
+      !hasNestedOpcode(command, (nested) => nested < firstQueryOpcode),
+  );
+}
+
+/** Whether a command's reply can contain copies of stored values or keys, of any length. */
+export function mayHaveLongReply(command: Uint8Array): boolean {
+  const reply = operationsByOpcode[command[0]!]?.reply ?? 'long';
+  return (typeof reply === 'function' ? reply(command[1]!) : reply) === 'long';
+}
+
+const isLevel4Opcode = (opcode: number): boolean => operationsByOpcode[opcode]?.level === 4;
+const isUnknownOpcode = (opcode: number): boolean => operationsByOpcode[opcode] === undefined;
+
+/**
+ * Whether a server of 0.2.0 would apply a command differently. A client's command with an unknown
+ * opcode never counts, so that it gets an error reply and cannot stop the servers.
+ */
+export function needsLevel4(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  if (opcode === reservedOpcodes.shardControl) return movesCollections(command);
+  if (!isContainer(opcode)) return isLevel4Opcode(opcode);
+  return unlessMalformed(
+    false,
+    () => hasNestedOpcode(command, isLevel4Opcode) && !hasNestedOpcode(command, isUnknownOpcode),
+  );
+}
+
+function movesCollections(control: Uint8Array): boolean {
+  try {
+    const { bytes } = decodeShardOrder(control) as { readonly bytes?: Uint8Array };
+    return bytes !== undefined && hasCollections(bytes);
+  } catch {
+    return false;
+  }
+}
+
+/** Whether a command is a write that a server of 0.1.0 would skip. */
+export function isNewerCommand(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  return (operationsByOpcode[opcode]?.level ?? (opcode < firstQueryOpcode ? 2 : 1)) > 1;
+}
+
+/** Returns the kind of request, and of log entry, that keeps releases out that are too old. */
+export function requestKindOf(command: Uint8Array): 'command' | 'newerCommand' | 'level4Command' {
+  return commandKindOf(featureLevelTests, command);
+}
+
+export const featureLevelTests = { isNewer: isNewerCommand, needsLevel4 };
+
+/** The maximum size of a query that goes through the log, and so to every disk, in bytes. */
+export const loggedQueryBytesMax = 4 * 1024;
+/** The highest COUNT of a SCAN that is cheap enough for every server to run. */
+const cheapScanCountMax = 1000;
+
+/**
+ * Whether a query may go through the log as an entry that changes nothing. The log then orders the
+ * query relative to the surrounding writes. If the query takes long, only the servers that respond
+ * evaluate it (`../storeSlicing.ts`). `hasOneLog` says whether one group holds all keys.
+ */
+export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
+  // For WATCH, it depends on the keys; see `../../redis/watchPlacement.ts`.
+  if (query.length > loggedQueryBytesMax || query[0] === operation.versions) return false;
+  // With several groups, no single log could order a read of all keys relative to all writes.
+  return hasOneLog || slotScopeOf(query[0])?.coversKeyspace !== true;
+}
+
+/** Whether a query's cost grows with the number of keys. */
+export function examinesManyKeys(query: Uint8Array): boolean {
+  if (query[0] !== operation.scan) return query[0] === operation.keys;
+  const reader = new CommandReader(query);
+  reader.next();
+  return reader.integer() > cheapScanCountMax;
+}
+
+/**
+ * Whether a command must be its connection's only write in flight. Clearing keys can span several
+ * groups, whose logs are not ordered relative to each other.
+ */
+export function isExclusive(command: Uint8Array): boolean {
+  const opcode = command[0] ?? 0;
+  return opcode < firstQueryOpcode && slotScopeOf(opcode)?.coversKeyspace === true;
+}
+
+/** Estimates a command's work; see `Work`. Returns 0 for a malformed command. */
+export function workOf(keyspace: Keyspace, command: Uint8Array): number {
+  const known = operationsByOpcode[command[0] ?? 0];
+  if (known === undefined ? !isContainer(command[0]) : known.work === constantWork) return 0;
+  return unlessMalformed(0, () => {
+    if (known === undefined) return workOfContainer(keyspace, command);
+    if (known.work === perArgument) return countArguments(new CommandReader(command));
+    return known.work(argumentsOf(known, command), keyspace);
+  });
+}
+
+function workOfContainer(keyspace: Keyspace, container: Uint8Array): number {
+  let work = container[0] === operation.batch ? 0 : new CommandReader(container).varint();
+  for (const reader = nestedCommandReader(container); reader.hasMore; work++) {
+    reader.next();
+    // A nested transaction or batch is not run.
+    if ((operationsByOpcode[container[reader.start]!]?.work ?? constantWork) !== constantWork)
+      work += workOf(keyspace, container.subarray(reader.start, reader.end));
+  }
+  return work;
+}

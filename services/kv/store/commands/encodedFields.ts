@@ -1,0 +1,33 @@
+/** Reads the fields of the commands that the front end encodes; see `../kvCommand.ts`. */
+import type { CommandReader } from '../kvCommand.js';
+import type { ByteSpan } from '../record.js';
+
+/** Reads the next argument. */
+export function readArgument(command: CommandReader): ByteSpan {
+  command.next();
+  return { bytes: command.bytes, start: command.start, end: command.end };
+}
+
+/**
+ * Counts the remaining arguments without consuming them. Call it before the first change: it throws
+ * if one of them is malformed.
+ */
+export function countArguments(command: CommandReader): number {
+  const { offset } = command;
+  let count = 0;
+  for (; command.hasMore; count++) command.next();
+  command.offset = offset;
+  return count;
+}
+
+/** Reads all remaining arguments. */
+export function readArguments(command: CommandReader): ByteSpan[] {
+  const args: ByteSpan[] = [];
+  while (command.hasMore) args.push(readArgument(command));
+  return args;
+}
+
+/** Reads a time in ms and adds it to `origin`. The result is capped at the largest safe integer. */
+export function readExpiry(command: CommandReader, origin: number): number {
+  return Math.min(origin + Number(command.integer()), Number.MAX_SAFE_INTEGER);
+}

@@ -1,0 +1,294 @@
+/** Commands on keys, independent of their values. */
+
+import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import { errorReply, ok, type Reply, replyType } from '../../protocol/reply.js';
+import {
+  argument,
+  argumentText,
+  integerArgument,
+  keyword,
+  type Request,
+} from '../../protocol/request.js';
+import {
+  commandFromRequest,
+  copyFlag,
+  encodeCommand,
+  expireFlag,
+  expiryFlag,
+  operation,
+  renameFlag,
+} from '../kvCommand.js';
+import {
+  allArgumentsKeys,
+  type Encoder,
+  encodedCommand,
+  oneKey,
+  passTo,
+  type StoreCommand,
+  twoKeys,
+} from './command.js';
+import { parseExpiry } from './expiryArgument.js';
+
+/** Creates the encoder of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT. */
+const expireEncoder =
+  (name: string, unitMs: 1 | 1000, isRelative: boolean): Encoder =>
+  (request, caller) => {
+    const conditions = parseExpireConditions(request);
+    if ('reply' in conditions) return conditions;
+    const originMs = isRelative ? caller.nowMs() : 0;
+    const parsed = parseExpiry(request, 2, { unitMs, originMs, mayBePast: true, command: name });
+    if ('reply' in parsed) return parsed;
+    const flags = conditions.flags | (isRelative ? expireFlag.relative : 0);
+    const key = argument(request, 1);
+    return encodeCommand(operation.expire, flags, key, parsed.digits);
+  };
+
+const conditionFlags: Readonly<Record<string, number>> = {
+  nx: expireFlag.ifNoExpiry,
+  xx: expireFlag.ifHasExpiry,
+  gt: expireFlag.ifLater,
+  lt: expireFlag.ifEarlier,
+};
+
+function parseExpireConditions(request: Request): { flags: number } | { reply: Reply } {
+  let flags = 0;
+  for (let index = 3; index < request.count; index++) {
+    const word = keyword(request, index);
+    if (!Object.hasOwn(conditionFlags, word)) {
+      return { reply: errorReply(`ERR Unsupported option ${argumentText(request, index)}`) };
+    }
+    flags |= conditionFlags[word]!;
+  }
+  const { ifNoExpiry: ifNone, ifLater, ifEarlier } = expireFlag;
+  if ((flags & ifNone) !== 0 && flags !== ifNone) {
+    const message = 'NX and XX, GT or LT options at the same time are not compatible';
+    return { reply: errorReply(`ERR ${message}`) };
+  }
+  if ((flags & ifLater) !== 0 && (flags & ifEarlier) !== 0) {
+    const message = 'GT and LT options at the same time are not compatible';
+    return { reply: errorReply(`ERR ${message}`) };
+  }
+  return { flags };
+}
+
+/** Encodes TTL, PTTL, EXPIRETIME and PEXPIRETIME. The query includes the caller's time. */
+const ttlEncoder =
+  (flags: number): Encoder =>
+  (request, caller) => {
+    const wallMs = latin1Bytes(String(Math.floor(caller.nowMs())));
+    return encodeCommand(operation.expiry, flags, argument(request, 1), wallMs);
+  };
+
+const hasSameKeys = (request: Request) =>
+  latin1(argument(request, 1)) === latin1(argument(request, 2));
+
+/**
+ * Encodes RENAME. Renaming a key to itself is run as RENAMENX. That leaves the key's version
+ * unchanged, so WATCH sees no change.
+ */
+const rename: Encoder = (request) => {
+  if (!hasSameKeys(request)) return commandFromRequest(operation.rename, 0, request);
+  return {
+    command: commandFromRequest(operation.rename, renameFlag.ifAbsent, request),
+    transformReply: (reply) => (reply[0] === replyType.integer ? ok : reply),
+  };
+};
+
+/** COPY source destination [DB 0] [REPLACE]. */
+const copy: Encoder = (request) => {
+  let flags = 0;
+  for (let index = 3; index < request.count; index++) {
+    const word = keyword(request, index);
+    if (word === 'replace') {
+      flags = copyFlag.replace;
+    } else if (word === 'db' && index + 1 < request.count) {
+      const database = integerArgument(request, ++index);
+      if (database === undefined) return { reply: notAnInteger };
+      if (database !== 0) return { reply: databaseOutOfRange };
+    } else {
+      return { reply: syntaxError };
+    }
+  }
+  if (hasSameKeys(request)) {
+    return { reply: errorReply('ERR source and destination objects are the same') };
+  }
+  return commandFromRequest(operation.copy, flags, request, 1, 3);
+};
+
+const { seconds, absolute } = expiryFlag;
+const expiryConditions = '[NX|XX|GT|LT]';
+const conditionsHint = 'NX, XX, GT and LT add conditions.';
+
+export const keyCommands: readonly StoreCommand[] = [
+  encodedCommand({
+    name: 'del',
+    arity: -2,
+    flags: 'write',
+    group: 'generic',
+    keys: allArgumentsKeys,
+    syntax: 'key...',
+    summary: 'Removes keys.',
+    encode: passTo(operation.remove),
+  }),
+  encodedCommand({
+    name: 'unlink',
+    arity: -2,
+    flags: 'write fast',
+    group: 'generic',
+    keys: allArgumentsKeys,
+    syntax: 'key...',
+    summary: 'Removes keys.',
+    encode: passTo(operation.remove),
+  }),
+  encodedCommand({
+    name: 'exists',
+    arity: -2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: allArgumentsKeys,
+    syntax: 'key...',
+    summary: 'Counts the keys that exist.',
+    encode: passTo(operation.exists),
+  }),
+  encodedCommand({
+    name: 'touch',
+    arity: -2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: allArgumentsKeys,
+    syntax: 'key...',
+    summary: 'Counts the keys that exist.',
+    encode: passTo(operation.exists),
+  }),
+  encodedCommand({
+    name: 'type',
+    arity: 2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: 'key',
+    summary: 'Returns the type of a key.',
+    encode: passTo(operation.type),
+  }),
+  encodedCommand({
+    name: 'expire',
+    arity: -3,
+    flags: 'write fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: `key seconds ${expiryConditions}`,
+    summary: `Sets a time to live in seconds; ${conditionsHint}`,
+    encode: expireEncoder('expire', 1000, true),
+  }),
+  encodedCommand({
+    name: 'pexpire',
+    arity: -3,
+    flags: 'write fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: `key milliseconds ${expiryConditions}`,
+    summary: `Sets a time to live in ms; ${conditionsHint}`,
+    encode: expireEncoder('pexpire', 1, true),
+  }),
+  encodedCommand({
+    name: 'expireat',
+    arity: -3,
+    flags: 'write fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: `key unix-time-seconds ${expiryConditions}`,
+    summary: `Sets the expiry as a Unix time in seconds; ${conditionsHint}`,
+    encode: expireEncoder('expireat', 1000, false),
+  }),
+  encodedCommand({
+    name: 'pexpireat',
+    arity: -3,
+    flags: 'write fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: `key unix-time-milliseconds ${expiryConditions}`,
+    summary: `Sets the expiry as a Unix time in ms; ${conditionsHint}`,
+    encode: expireEncoder('pexpireat', 1, false),
+  }),
+  encodedCommand({
+    name: 'persist',
+    arity: 2,
+    flags: 'write fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: 'key',
+    summary: 'Removes the expiry of a key.',
+    encode: passTo(operation.persist),
+  }),
+  encodedCommand({
+    name: 'ttl',
+    arity: 2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: 'key',
+    summary: 'Seconds until a key expires.',
+    encode: ttlEncoder(seconds),
+  }),
+  encodedCommand({
+    name: 'pttl',
+    arity: 2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: 'key',
+    summary: 'Ms until a key expires.',
+    encode: ttlEncoder(0),
+  }),
+  encodedCommand({
+    name: 'expiretime',
+    arity: 2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: 'key',
+    summary: 'When a key expires, in seconds since 1970.',
+    encode: ttlEncoder(seconds | absolute),
+  }),
+  encodedCommand({
+    name: 'pexpiretime',
+    arity: 2,
+    flags: 'readonly fast',
+    group: 'generic',
+    keys: oneKey,
+    syntax: 'key',
+    summary: 'When a key expires, in ms since 1970.',
+    encode: ttlEncoder(absolute),
+  }),
+  encodedCommand({
+    name: 'rename',
+    arity: 3,
+    flags: 'write',
+    group: 'generic',
+    keys: twoKeys,
+    syntax: 'key newkey',
+    summary: 'Renames a key.',
+    encode: rename,
+  }),
+  encodedCommand({
+    name: 'renamenx',
+    arity: 3,
+    flags: 'write fast',
+    group: 'generic',
+    keys: twoKeys,
+    syntax: 'key newkey',
+    summary: 'Renames a key unless the new name exists.',
+    encode: passTo(operation.rename, renameFlag.ifAbsent),
+  }),
+  encodedCommand({
+    name: 'copy',
+    arity: -3,
+    flags: 'write denyoom',
+    group: 'generic',
+    keys: twoKeys,
+    syntax: 'source destination [DB destination-db] [REPLACE]',
+    summary: 'Copies a value to another key.',
+    encode: copy,
+  }),
+];

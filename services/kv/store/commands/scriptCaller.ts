@@ -1,0 +1,138 @@
+/** Runs the commands that a script calls, after the checks that a connection would make. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import { outOfMemoryError, ReplyError } from '../../protocol/errors.js';
+import { errorReply, type Reply } from '../../protocol/reply.js';
+import { keySlot } from '../keySlot.js';
+import { CommandReader } from '../kvCommand.js';
+import type { ByteSpan } from '../record.js';
+import { Arguments } from './arguments.js';
+import {
+  type Caller,
+  type CallerFields,
+  type CommandContext,
+  keyIndexes,
+  noKeys,
+  type Result,
+  type ScriptCaller,
+  type StoreCommand,
+} from './command.js';
+import { hasArity } from './commandInfo.js';
+import { operationsByOpcode, storeCommandsByName } from './commandTable.js';
+
+export interface StoreScriptCallerOptions extends CallerFields {
+  readonly context: CommandContext;
+  /** The keys whose slots the script may access, or undefined if it may access any. */
+  readonly declaredKeys: readonly ByteSpan[] | undefined;
+  readonly isReadOnly: boolean;
+}
+
+const unknownCommand = errorReply('ERR Unknown Redis command called from script');
+const wrongArgumentCount = errorReply('ERR Wrong number of args calling Redis command from script');
+const notAllowed = errorReply('ERR This Redis command is not allowed from script');
+const writeNotAllowed = errorReply('ERR Write commands are not allowed from read-only scripts.');
+const undeclaredSlot = errorReply(
+  'ERR Script attempted to access a non local key in a cluster node: ' +
+    'with several groups, a script may use only the slots of its KEYS',
+);
+
+/** No command has a longer name. */
+const nameLengthMax = 32;
+
+export class StoreScriptCaller implements ScriptCaller {
+  readonly #options: StoreScriptCallerOptions;
+  readonly #caller: Caller;
+  readonly #slots: ReadonlySet<number> | undefined;
+  #hasWritten = false;
+
+  constructor(options: StoreScriptCallerOptions) {
+    const { context, declaredKeys, aclRules, isMemoryFull } = options;
+    this.#options = options;
+    this.#slots =
+      declaredKeys &&
+      new Set(declaredKeys.map(({ bytes, start, end }) => keySlot(bytes, start, end)));
+    this.#caller = {
+      nowMs: () => context.keyspace.now,
+      random: () => context.random(),
+      ownSlots: () => undefined,
+      aclRules: () => aclRules,
+      isMemoryFull: () => isMemoryFull,
+    };
+  }
+
+  call(words: readonly string[]): Result {
+    const command = findCommand(words);
+    if (command === undefined) return unknownCommand;
+    const args = Arguments.fromWords(words);
+    const refusal = this.#refusalOf(command, args);
+    if (refusal !== undefined) return refusal;
+    this.#hasWritten ||= command.flags.includes('write');
+    try {
+      const started = this.#start(command, args);
+      return started instanceof Uint8Array ? started : catchReplyError(started);
+    } catch (error) {
+      return replyOf(error);
+    }
+  }
+
+  #refusalOf(command: StoreCommand, args: Arguments): Reply | undefined {
+    const { flags } = command;
+    const { isReadOnly, isMemoryFull } = this.#options;
+    if (!hasArity(command, args.count)) return wrongArgumentCount;
+    if (flags.includes('noscript')) return notAllowed;
+    if (isReadOnly && (flags.includes('write') || flags.includes('may_replicate')))
+      return writeNotAllowed;
+    // As in Redis, a script that has begun to write may finish.
+    if (isMemoryFull && !this.#hasWritten && flags.includes('denyoom')) return outOfMemoryError;
+    return this.#isWithinSlots(command, args) ? undefined : undeclaredSlot;
+  }
+
+  /** An undeclared slot may be migrating or locked, and reads across groups would miss a change. */
+  #isWithinSlots({ keys, flags }: StoreCommand, args: Arguments): boolean {
+    const slots = this.#slots;
+    if (slots === undefined) return true;
+    if (keys === noKeys) return !flags.includes('write') && !flags.includes('readonly');
+    return keyIndexes(keys, args).every((index) =>
+      slots.has(keySlot(args.bytes, args.starts[index], args.ends[index])),
+    );
+  }
+
+  #start(command: StoreCommand, args: Arguments): Result {
+    if (command.run !== undefined) return command.run(args, this.#options.context);
+    const encoded = command.encode(args, this.#caller);
+    if (encoded instanceof Uint8Array) return this.#startOperation(encoded);
+    if ('reply' in encoded) return encoded.reply;
+    const started = this.#startOperation(encoded.command);
+    if (started instanceof Uint8Array) return encoded.transformReply(started);
+    return transformSteps(started, encoded.transformReply);
+  }
+
+  #startOperation(command: Uint8Array): Result {
+    return operationsByOpcode[command[0]!]!.run(new CommandReader(command), this.#options.context);
+  }
+}
+
+function findCommand([name = '', subcommand = '']: readonly string[]): StoreCommand | undefined {
+  if (name.length > nameLengthMax || name.includes('|')) return undefined;
+  const lowerCaseName = name.toLowerCase();
+  return (
+    storeCommandsByName.get(lowerCaseName) ??
+    storeCommandsByName.get(`${lowerCaseName}|${subcommand.slice(0, nameLengthMax).toLowerCase()}`)
+  );
+}
+
+function* transformSteps(steps: Steps<Reply>, transform: (reply: Reply) => Reply): Steps<Reply> {
+  return transform(yield* steps);
+}
+
+function* catchReplyError(steps: Steps<Reply>): Steps<Reply> {
+  try {
+    return yield* steps;
+  } catch (error) {
+    return replyOf(error);
+  }
+}
+
+function replyOf(error: unknown): Reply {
+  if (error instanceof ReplyError) return error.reply;
+  throw error;
+}
