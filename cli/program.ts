@@ -7,7 +7,7 @@ import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import { addServerProtection, assertServerTls } from './cluster/securityOptions.js';
-import type { ServeCommandOptions } from './cluster/serve.js';
+import type { ServeOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
   addServerCommand,
@@ -188,7 +188,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addHelpText('after', `\n${environmentHelp}`);
   serve.options.find((option) => option.name() === 'id')!.makeOptionMandatory(false);
   addServerProtection(addFirstStartOptions(serve)).action(
-    (options: ServeCommandOptions, command: Command) => {
+    (options: ServeOptions, command: Command) => {
       const { id, waitForInit } = options;
       if (id !== undefined) assertListedInServers({ ...options, id }, command);
       else if (!waitForInit) command.error("error: required option '--id <id>' not specified");
@@ -222,7 +222,7 @@ function addFirstStartOptions(serve: Command): Command {
 }
 
 /** Fails with a usage error if the bootstrap or join options are incomplete. */
-function assertFirstStartOptions(options: ServeCommandOptions, command: Command): void {
+function assertFirstStartOptions(options: ServeOptions, command: Command): void {
   const { bootstrap, servers, join, address, listen, groups } = options;
   if (!bootstrap && groups !== undefined) command.error('error: --groups needs --bootstrap');
   if (bootstrap && servers === undefined) command.error('error: --bootstrap needs --servers');

@@ -39,7 +39,7 @@ const shutdownGraceMs = 5_000;
 /** What the log calls a server whose id is not known yet. */
 const unknownId = '?';
 
-export interface ServeOptions
+export interface ResolvedServeOptions
   extends Omit<InitOptions, 'servers'>,
     ProtectionOptions,
     ServeLogOptions {
@@ -76,7 +76,7 @@ export interface ServeOptions
 }
 
 /** The options before the id is known, which `--wait-for-init` reads from the data folder. */
-export type ServeCommandOptions = Omit<ServeOptions, 'id'> & { readonly id?: ServerId };
+export type ServeOptions = Omit<ResolvedServeOptions, 'id'> & { readonly id?: ServerId };
 
 /** The parts of the process around the server. */
 interface Surroundings {
@@ -89,7 +89,7 @@ interface Surroundings {
 }
 
 /** Resolves when the server has stopped. Rejects with a {@link CliError} if it fails. */
-export async function serve(options: ServeCommandOptions): Promise<void> {
+export async function serve(options: ServeOptions): Promise<void> {
   const { cluster: group } = options;
   let id = options.id ?? unknownId;
   const supervisor =
@@ -126,7 +126,7 @@ export async function serve(options: ServeCommandOptions): Promise<void> {
   }
 }
 
-function announceWait({ data }: ServeCommandOptions, { http, log }: Surroundings): void {
+function announceWait({ data }: ServeOptions, { http, log }: Surroundings): void {
   const activity =
     `waits for "raftchart init", because ${data} is empty: use --servers for a new cluster, ` +
     'or --join and a new --id if this server has lost its data';
@@ -135,7 +135,7 @@ function announceWait({ data }: ServeCommandOptions, { http, log }: Surroundings
 }
 
 async function serveFolder(
-  options: ServeOptions,
+  options: ResolvedServeOptions,
   createServer: (groups: readonly KvGroupOptions[]) => KvServer,
   surroundings: Surroundings,
 ): Promise<void> {
@@ -160,7 +160,7 @@ async function serveFolder(
 }
 
 /** Bootstraps, prepares or checks the folder. Returns the instructions for a joining server. */
-async function prepareFolder(options: ServeOptions): Promise<readonly string[]> {
+async function prepareFolder(options: ResolvedServeOptions): Promise<readonly string[]> {
   const { servers = {}, join, address = options.listen } = options;
   if (options.bootstrap === true) await bootstrapFolder({ ...options, servers });
   else if (join === undefined) await assertBootstrapped(options);
@@ -180,7 +180,7 @@ async function prepareFolder(options: ServeOptions): Promise<readonly string[]> 
 
 /** Returns a server factory. Reads the TLS and token files at once, to report errors early. */
 function serverFactory(
-  options: ServeCommandOptions,
+  options: ServeOptions,
 ): (id: ServerId, groups: readonly KvGroupOptions[]) => KvServer {
   const { cluster, servers = {}, listen, data, redis, password, drainMs } = options;
   const tls = tlsPathsOf(options);
@@ -221,7 +221,7 @@ function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | 
 async function runUntilStopped(
   server: KvServer,
   surroundings: Surroundings,
-  options: ServeOptions,
+  options: ResolvedServeOptions,
   instructions: readonly string[],
 ): Promise<void> {
   const { supervisor, http, log } = surroundings;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
-import type { Status } from '../../../actors/observing/status.js';
+import type { RaftEvent } from '../../actors/observing/raftEvents.js';
+import type { Status } from '../../actors/observing/status.js';
 import { EventNotices, noticeIntervalMs } from './eventLogging.js';
 
 function setUp() {
