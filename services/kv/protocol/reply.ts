@@ -12,6 +12,7 @@
  * - `*` array, `~` set, `>` push, `%` map (alternating keys and values): one length-prefixed reply
  *   per element
  * - `P` pairs, laid out like a map: a flat array in RESP2, an array of two-element arrays in RESP3
+ * - `M` nested map, laid out like a map: an array of two-element arrays in RESP2, a map in RESP3
  * - `F` an error that a command produced, which a router must not take for a redirect
  * - `V` a RESP version byte, then a reply to write in that version. HELLO inside a transaction
  *   can change the version between two elements.
@@ -39,6 +40,7 @@ export const replyType = {
   map: 0x25,
   push: 0x3e,
   pairs: 0x50,
+  nestedMap: 0x4d,
   double: 0x2c,
   boolean: 0x23,
   bigNumber: 0x28,
@@ -144,7 +146,7 @@ function withTypeByte(type: number, content: Uint8Array): Reply {
   return reply;
 }
 
-/** Returns an array, set, push, map or list of pairs. The last two take a flat list. */
+/** Returns an array, set, push, map or list of pairs. Maps and pairs take a flat list. */
 export function aggregate(type: number, elements: readonly Reply[]): Reply {
   let size = 1;
   for (const element of elements) size += fieldSize(element.length);

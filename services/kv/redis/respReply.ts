@@ -115,6 +115,7 @@ export class ReplyWriter {
       case replyType.map:
       case replyType.push:
       case replyType.pairs:
+      case replyType.nestedMap:
         return this.#writeAggregate(source.subarray(start, end), type, version, depth);
       case replyType.withRespVersion:
         return this.#write(source, start + 2, end, source[start + 1] === 3 ? 3 : 2, depth);
@@ -163,10 +164,12 @@ export class ReplyWriter {
     let count = 0;
     for (; countingReader.hasMore; count++) countingReader.next();
     this.#reserve(framingBytes);
-    const nestsPairs = version === 3 && type === replyType.pairs;
-    if (version === 2) this.#writeHeader(replyType.array, count);
-    else if (nestsPairs) this.#writeHeader(replyType.array, Math.floor(count / 2));
-    else this.#writeHeader(type, type === replyType.map ? Math.floor(count / 2) : count);
+    const nestsPairs = type === (version === 3 ? replyType.pairs : replyType.nestedMap);
+    const isMap = type === replyType.map || type === replyType.nestedMap;
+    if (nestsPairs) this.#writeHeader(replyType.array, Math.floor(count / 2));
+    else if (version === 2) this.#writeHeader(replyType.array, count);
+    else if (isMap) this.#writeHeader(replyType.map, Math.floor(count / 2));
+    else this.#writeHeader(type, count);
     const elements = new FieldReader(reply, 1);
     for (let index = 0; elements.hasMore; index++) {
       if (nestsPairs && index % 2 === 0) {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { localPort } from '../commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
+import { withSubcommands } from './command.js';
 import { findCommand, redisCommands } from './commandTable.js';
 
 /** A client on a local port. `send` strips the final line end from replies. */
@@ -597,7 +598,9 @@ describe('the server', () => {
     expect(send('COMMAND GETKEYS get')).toBe(
       '-ERR Invalid number of arguments specified for command',
     );
-    expect(send('COMMAND LIST')).toMatch(new RegExp(`^\\*${redisCommands.length}\r\n`));
+    expect(send('COMMAND LIST')).toMatch(
+      new RegExp(`^\\*${withSubcommands(redisCommands).length}\r\n`),
+    );
     expect(send('COMMAND LIST FILTERBY PATTERN g?t')).toBe('*1\r\n$3\r\nget');
     expect(send('COMMAND LIST FILTERBY ACLCAT read')).toMatch(/\r\nmget/);
     expect(send('COMMAND LIST FILTERBY MODULE x')).toBe('*0');

@@ -74,6 +74,7 @@ export function plainReply(reply: Reply): PlainReply {
     case replyType.set:
     case replyType.map:
     case replyType.pairs:
+    case replyType.nestedMap:
     case replyType.push: {
       const elements: PlainReply[] = [];
       for (const reader = new FieldReader(reply, 1); reader.hasMore; )
