@@ -89,10 +89,10 @@ export interface Shardable<C, R, Q = never, A = never>
   whenServing?(serves: (shard: number) => boolean, servesAll?: () => boolean): void;
   /**
    * Gives the machine a way to reach other groups. Called before each `lead`. `route` executes a
-   * command at least once in the group that owns its shards, and rejects if the outcome is unknown
-   * or this group owns them. A machine with this method must not have `refusal`.
+   * command at least once in the group that owns its shards. `done` gets false if the outcome is
+   * unknown or this group owns them. A machine with this method must not have `refusal`.
    */
-  whenRouting?(route: (command: C) => Promise<unknown>): void;
+  whenRouting?(route: (command: C, done: (isApplied: boolean) => void) => void): void;
   /**
    * Converts a redirect into the result of the rejected command or query. If absent, a {@link
    * ShardElsewhere} is thrown.
