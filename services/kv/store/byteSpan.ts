@@ -29,3 +29,8 @@ export function compareBytes(
 export function areSpansEqual(a: ByteSpan, b: ByteSpan): boolean {
   return a.end - a.start === b.end - b.start && compareBytes(a.bytes, a.start, a.end, b) === 0;
 }
+
+export function startsWith({ bytes, start, end }: ByteSpan, prefix: ByteSpan): boolean {
+  const prefixEnd = start + prefix.end - prefix.start;
+  return prefixEnd <= end && compareBytes(bytes, start, prefixEnd, prefix) === 0;
+}

@@ -1,0 +1,184 @@
+/** What the commands on collections share: their definition, opening a key, and pacing. */
+import { ReplyError, stringTooLong, wrongType } from '../../../protocol/errors.js';
+import type { ByteSpan } from '../../byteSpan.js';
+import { collectionValue, sequenceOf, writableSequenceOf } from '../../collections/collection.js';
+import { Sequence } from '../../collections/sequence.js';
+import type { Keyspace } from '../../keyspace.js';
+import { noExpiry, type StoredValue } from '../../record.js';
+import type { Arguments } from '../arguments.js';
+import {
+  type CommandContext,
+  type CommandDefinition,
+  defineCommand,
+  keysPerStep,
+  type StoreCommand,
+  stringBytesMax,
+  type Work,
+} from '../command.js';
+import type { CommandGroup } from '../commandInfo.js';
+import type { RankRange } from './parsing.js';
+
+export type CollectionDefinition = Omit<CommandDefinition, 'group'>;
+
+export function defineCommands(
+  group: CommandGroup,
+  definitions: readonly CollectionDefinition[],
+): StoreCommand[] {
+  return definitions.map(({ run, ...definition }) =>
+    defineCommand({
+      ...definition,
+      group,
+      run: definition.flags.includes('denyoom')
+        ? (args, context) => (isTooLong(args) ? stringTooLong : run(args, context))
+        : run,
+    }),
+  );
+}
+
+/** An entry must fit into one chunk of a move, also if a script has built it. */
+function isTooLong({ starts, ends, count }: Arguments): boolean {
+  if (ends[count - 1]! - starts[1]! <= stringBytesMax) return false;
+  let bytes = 0;
+  for (let index = 2; index < count; index++) bytes += ends[index]! - starts[index]!;
+  return bytes > stringBytesMax;
+}
+
+const noEntries = new Sequence(-1);
+
+function itemOfType(keyspace: Keyspace, key: ByteSpan, type: number): StoredValue | undefined {
+  const item = keyspace.get(key);
+  if (item !== undefined && item.type !== type) throw new ReplyError(wrongType);
+  return item;
+}
+
+/** Returns a key's entries, which are none if it is missing. Throws WRONGTYPE. */
+export function readSequence({ keyspace }: CommandContext, key: ByteSpan, type: number): Sequence {
+  const item = itemOfType(keyspace, key, type);
+  return item === undefined ? noEntries : sequenceOf(item);
+}
+
+/** A key that is open for writing. A command that changes `sequence` must call `save`. */
+export class OpenKey {
+  /** Empty if the key is missing. */
+  readonly sequence: Sequence;
+  readonly #context: CommandContext;
+  readonly #key: ByteSpan;
+  readonly #type: number;
+  readonly #expiresAt: number;
+
+  /** Throws WRONGTYPE. */
+  constructor(context: CommandContext, key: ByteSpan, type: number) {
+    const item = itemOfType(context.keyspace, key, type);
+    this.sequence = writableSequenceOf(item, context.keyspace.generation);
+    this.#context = context;
+    this.#key = key;
+    this.#type = type;
+    this.#expiresAt = item?.expiresAt ?? noExpiry;
+  }
+
+  save(): void {
+    storeSequence(this.#context, this.#key, this.#type, this.sequence, this.#expiresAt);
+  }
+}
+
+export const newSequence = ({ keyspace }: CommandContext): Sequence =>
+  new Sequence(keyspace.generation);
+
+/** Overwrites a key of any type. An empty sequence removes the key. */
+export function storeSequence(
+  { keyspace, version }: CommandContext,
+  key: ByteSpan,
+  type: number,
+  sequence: Sequence,
+  expiresAt = noExpiry,
+): void {
+  if (sequence.size === 0) keyspace.remove(key);
+  else keyspace.put(key, collectionValue(type, sequence), version, expiresAt);
+}
+
+/** The number of bytes that take as long to process as one more element. */
+const bytesPerWork = 256;
+
+/** Decides when a loop over elements pauses. That depends only on the elements. */
+export class Pacer {
+  #work = 0;
+
+  /** Counts an element, and returns whether the loop should yield. */
+  isDueAfter({ start, end }: ByteSpan): boolean {
+    this.#work += 1 + (end - start) / bytesPerWork;
+    if (this.#work < keysPerStep) return false;
+    this.#work = 0;
+    return true;
+  }
+}
+
+/** The work for an element that is searched or inserted, relative to one that is only visited. */
+export const searchWork = 8;
+
+/** The work of visiting at most `countMax` entries of a key. */
+export function workOnKey(keyspace: Keyspace, key: ByteSpan, countMax = Infinity): number {
+  const item = keyspace.get(key);
+  if (item === undefined || item.isString) return 0;
+  return workOnEntries(sequenceOf(item), countMax);
+}
+
+function workOnEntries({ size, contentBytes }: Sequence, countMax: number): number {
+  return Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWork);
+}
+
+/** The work of visiting a range of a key. `ranksIn` may parse arguments, and throw their error. */
+export function workOnRange(
+  keyspace: Keyspace,
+  key: ByteSpan,
+  type: number,
+  ranksIn: (sequence: Sequence) => RankRange,
+): number {
+  const item = keyspace.get(key);
+  if (item?.type !== type) return 0;
+  const sequence = sequenceOf(item);
+  // Searching the range is worth its cost only if the range can be long.
+  if (item.tree === undefined) return sequence.size;
+  try {
+    const { from, to } = ranksIn(sequence);
+    return workOnEntries(sequence, to - from);
+  } catch (error) {
+    if (error instanceof ReplyError) return 0;
+    throw error;
+  }
+}
+
+/** The work of LMPOP or ZMPOP, whose count is the last argument if there is one. */
+export function multiPopWork(workPerElement: number): Work {
+  return (args, keyspace) => {
+    const count = Number(args.integer(args.count - 1) ?? 1);
+    return count <= keysPerStep
+      ? args.count + workPerElement * count
+      : perElementOfAllKeys(args, keyspace);
+  };
+}
+
+export const perElement: Work = (args, keyspace) => workOnKey(keyspace, args.span(1));
+
+export const searchPerArgument: Work = ({ count, starts, ends }) =>
+  searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWork;
+
+/** The work of a command that handles as many elements as the argument at `index` says. */
+export function perCount(index: number, workPerElement: number): Work {
+  return (args, keyspace) => {
+    if (args.count <= index) return 0;
+    const count = Number(args.integer(index) ?? 0);
+    const repeats = Math.max(0, -count) * Math.max(1, workOnKey(keyspace, args.span(1), 1));
+    return workPerElement * (repeats || workOnKey(keyspace, args.span(1), count));
+  };
+}
+
+/** The work of a command that searches for all elements of its keys. Any argument may be a key. */
+export const perElementOfAllKeys: Work = (args, keyspace) => {
+  let work = args.count;
+  for (let index = 1; index < args.count && work < workEstimateMax; index++)
+    work += searchWork * workOnKey(keyspace, args.span(index));
+  return work;
+};
+
+/** From this much work on, an estimate need not be exact, and must itself be short. */
+const workEstimateMax = 16_384;

@@ -1,0 +1,71 @@
+/** Builds replies from the entries of a collection, within the limit on a reply's size. */
+import type { Steps } from '../../../../../actors/applying/slicing.js';
+import { ArrayBuilder } from '../../../protocol/arrayBuilder.js';
+import { fieldSize } from '../../../protocol/fields.js';
+import { bulk, nil, type Reply, replyType } from '../../../protocol/reply.js';
+import type { ByteSpan } from '../../byteSpan.js';
+import type { Cursor } from '../../collections/sequence.js';
+import type { Arguments } from '../arguments.js';
+import { type CommandContext, replyTooLong } from '../command.js';
+import { Pacer } from './access.js';
+import { fail } from './parsing.js';
+
+export const bulkOf = ({ bytes, start, end }: ByteSpan): Reply => bulk(bytes, start, end);
+
+export const bulkOrNil = (span: ByteSpan | undefined): Reply =>
+  span === undefined ? nil : bulkOf(span);
+
+/** An aggregate reply that throws `replyTooLong` as soon as it exceeds the context's limit. */
+export class BoundedReply extends ArrayBuilder {
+  #bytesLeft: number;
+
+  constructor(context: CommandContext, type: number = replyType.array) {
+    super(type);
+    this.#bytesLeft = context.replyBytesMax - 1;
+  }
+
+  override push(element: Reply): void {
+    this.#bytesLeft -= fieldSize(element.length);
+    if (this.#bytesLeft < 0) fail(replyTooLong);
+    super.push(element);
+  }
+}
+
+/** Returns a write's reply, or throws if it is too long. Call it before the first change. */
+export function checkLength(context: CommandContext, reply: Reply): Reply {
+  return reply.length > context.replyBytesMax ? fail(replyTooLong) : reply;
+}
+
+/** Adds the reply elements for one entry. */
+export type EntryFormat = (reply: ArrayBuilder, entry: ByteSpan) => void;
+
+/** Completes `reply` with the cursor's next `count` entries. */
+export function* listEntries(
+  reply: ArrayBuilder,
+  cursor: Cursor,
+  count: number,
+  format: EntryFormat,
+): Steps<Reply> {
+  const pacer = new Pacer();
+  for (let remaining = count; remaining > 0 && cursor.next(); remaining--) {
+    format(reply, cursor);
+    if (pacer.isDueAfter(cursor)) yield;
+  }
+  return reply.finish();
+}
+
+/** Replies with one element for each argument after the key. */
+export function* mapMembers(
+  args: Arguments,
+  context: CommandContext,
+  replyFor: (member: ByteSpan) => Reply,
+): Steps<Reply> {
+  const reply = new BoundedReply(context);
+  const pacer = new Pacer();
+  for (let index = 2; index < args.count; index++) {
+    const member = args.span(index);
+    reply.push(replyFor(member));
+    if (pacer.isDueAfter(member)) yield;
+  }
+  return reply.finish();
+}

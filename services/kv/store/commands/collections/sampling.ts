@@ -1,0 +1,102 @@
+/** Random elements, for HRANDFIELD, SRANDMEMBER, ZRANDMEMBER and SPOP. */
+import type { Steps } from '../../../../../actors/applying/slicing.js';
+import { syntaxError } from '../../../protocol/errors.js';
+import { integerMax } from '../../../protocol/integer.js';
+import { errorReply, nil, type Reply, replyType } from '../../../protocol/reply.js';
+import type { ByteSpan } from '../../byteSpan.js';
+import type { Arguments } from '../arguments.js';
+import { type CommandContext, keysPerStep, replyTooLong } from '../command.js';
+import { Pacer } from './access.js';
+import { fail, negatableAt } from './parsing.js';
+import { BoundedReply, bulkOf, type EntryFormat } from './replies.js';
+
+export interface Population {
+  readonly size: number;
+  at(rank: number): ByteSpan;
+}
+
+export interface SamplingOptions {
+  /** Opens the key. It is called once the arguments have been checked. */
+  readonly open: () => Population;
+  readonly memberOf: (entry: ByteSpan) => ByteSpan;
+  /** The keyword that asks for pairs, and their format. */
+  readonly pairs?: { readonly keyword: string; readonly format: EntryFormat };
+}
+
+const outOfRange = errorReply('ERR value is out of range');
+
+/** Implements `key [count [keyword]]`. A negative count allows repetitions. */
+export function* randomMembers(
+  args: Arguments,
+  context: CommandContext,
+  { open, memberOf, pairs }: SamplingOptions,
+): Steps<Reply> {
+  if (args.count === 2) {
+    const population = open();
+    if (population.size === 0) return nil;
+    return bulkOf(memberOf(population.at(randomRank(context, population.size))));
+  }
+  if (args.count > 3 && pairs === undefined) return syntaxError;
+  const count = negatableAt(args, 2);
+  const hasPairs = args.count > 3;
+  if (args.count > 4 || (hasPairs && args.keyword(3) !== pairs?.keyword)) return syntaxError;
+  const exactCount = args.integer(2)!;
+  if (hasPairs && (exactCount > integerMax / 2n || exactCount < -integerMax / 2n))
+    return outOfRange;
+  const population = open();
+  const reply = new BoundedReply(context, hasPairs ? replyType.pairs : replyType.array);
+  yield* visitSample(context, population, count, (entry) =>
+    hasPairs ? pairs!.format(reply, entry) : reply.push(bulkOf(memberOf(entry))),
+  );
+  return reply.finish();
+}
+
+export const randomRank = (context: CommandContext, size: number): number =>
+  Math.floor(context.random() * size);
+
+/** Visits `count` distinct entries, or all if there are fewer, or `-count` arbitrary ones. */
+export function* visitSample(
+  context: CommandContext,
+  population: Population,
+  count: number,
+  visit: (entry: ByteSpan) => void,
+): Steps<void> {
+  const { size } = population;
+  if (size === 0) return;
+  // An element takes at least two bytes of a reply.
+  if (-2 * count > context.replyBytesMax) fail(replyTooLong);
+  const pacer = new Pacer();
+  for (const rank of sampleRanks(context, size, count)) {
+    const entry = rank === undefined ? undefined : population.at(rank);
+    if (entry !== undefined) visit(entry);
+    if (entry === undefined || pacer.isDueAfter(entry)) yield;
+  }
+}
+
+/** Below this fraction of the population, drawing again after a duplicate beats a full pass. */
+const sparseFraction = 1 / 16;
+
+/** Yields undefined where the caller should pause. */
+function* sampleRanks(
+  context: CommandContext,
+  size: number,
+  count: number,
+): Generator<number | undefined> {
+  if (count < 0) {
+    for (let remaining = -count; remaining > 0; remaining--) yield randomRank(context, size);
+  } else if (count < size * sparseFraction) {
+    for (const drawn = new Set<number>(); drawn.size < count; ) {
+      const rank = randomRank(context, size);
+      if (!drawn.has(rank)) yield rank;
+      drawn.add(rank);
+    }
+  } else {
+    // Selection sampling (Knuth, Algorithm 3.4.2 S).
+    for (let rank = 0, missing = count; rank < size && missing > 0; rank++) {
+      if (randomRank(context, size - rank) < missing) {
+        missing--;
+        yield rank;
+      } else if (rank % keysPerStep === 0) yield;
+    }
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * HSCAN, SSCAN and ZSCAN. A small collection is returned at once, as in Redis. In a large one, the
+ * cursor is a member's hash, which is the same on every server and after every change. So a member
+ * that exists throughout a scan is returned. Members with equal hashes are returned together.
+ */
+import type { Steps } from '../../../../../actors/applying/slicing.js';
+import { syntaxError } from '../../../protocol/errors.js';
+import { globFilter } from '../../../protocol/globMatch.js';
+import { latin1 } from '../../../protocol/latin1.js';
+import { array, bulkText, emptyArray, errorReply, type Reply } from '../../../protocol/reply.js';
+import type { ByteSpan } from '../../byteSpan.js';
+import { newEntry, readUint32 } from '../../collections/entryBuilder.js';
+import { memberOfEntry } from '../../collections/memberTable.js';
+import type { Sequence } from '../../collections/sequence.js';
+import type { Arguments } from '../arguments.js';
+import type { CommandContext, Work } from '../command.js';
+import { Pacer, workOnKey } from './access.js';
+import { fail, integerAt } from './parsing.js';
+import { BoundedReply, bulkOf } from './replies.js';
+
+/** One call examines at most this many members, and about this many bytes, whatever its COUNT. */
+const scanCountMax = 50_000;
+const scanBytesMax = 1024 * 1024;
+
+export const scanSyntax = 'key cursor [MATCH pattern] [COUNT count]';
+
+export const scanWork: Work = (args, keyspace) =>
+  args.count > 3 ? workOnKey(keyspace, args.span(1), scanCountMax) : 0;
+
+/** The members of a small collection, in the order of the reply, each with its value's reply. */
+export type SmallScan = readonly (readonly [member: ByteSpan, value?: Reply])[];
+
+/** The first `size` entries of `sequence` hold `tag`, if any, then a hash and a member. */
+export interface LargeScan {
+  readonly sequence: Sequence;
+  readonly size: number;
+  readonly tag?: number;
+  readonly valueReply?: (entry: ByteSpan) => Reply;
+}
+
+const invalidCursor = errorReply('ERR invalid cursor');
+const scanReply = (cursor: number, elements: Reply): Reply =>
+  array([bulkText(String(cursor)), elements]);
+
+/** `open` is called once the cursor has been checked. */
+export function* scanMembers(
+  args: Arguments,
+  context: CommandContext,
+  open: () => SmallScan | LargeScan,
+): Steps<Reply> {
+  const from = parseCursor(args.text(2));
+  const source = open();
+  if ('length' in source && source.length === 0) return scanReply(0, emptyArray);
+  const { pattern, count } = parseOptions(args);
+  const isMatch = globFilter(pattern);
+  const reply = new BoundedReply(context);
+  const add = (member: ByteSpan, value: Reply | undefined): void => {
+    if (pattern !== '*' && !isMatch(latin1(member.bytes, member.start, member.end))) return;
+    reply.push(bulkOf(member));
+    if (value !== undefined) reply.push(value);
+  };
+  if ('length' in source) {
+    for (const [member, value] of source) add(member, value);
+    return scanReply(0, reply.finish());
+  }
+  const { sequence, size, tag, valueReply } = source;
+  const tagBytes = tag === undefined ? 0 : 1;
+  const key = (tag === undefined ? newEntry() : newEntry().byte(tag)).uint32(from);
+  const cursor = sequence.from(from < 2 ** 32 ? sequence.countBefore(key) : size);
+  const pacer = new Pacer();
+  let [examinedCount, examinedBytes, previousHash] = [0, 0, -1];
+  while (cursor.next() && cursor.rank < size) {
+    const hash = readUint32(cursor.bytes, cursor.start + tagBytes);
+    if (hash !== previousHash && (examinedCount >= count || examinedBytes > scanBytesMax))
+      return scanReply(hash, reply.finish());
+    previousHash = hash;
+    examinedCount++;
+    examinedBytes += cursor.end - cursor.start;
+    add(memberOfEntry(cursor, tagBytes), valueReply?.(cursor));
+    if (pacer.isDueAfter(cursor)) yield;
+  }
+  return scanReply(0, reply.finish());
+}
+
+/** Reads an unsigned 64-bit number as C's `strtoul` does, where a minus sign wraps around. */
+function parseCursor(text: string): number {
+  if (!/^(?:[+-]?0*\d{1,20})?$/u.test(text)) fail(invalidCursor);
+  const cursor = BigInt(text);
+  if (cursor >= 2n ** 64n || cursor <= -(2n ** 64n)) fail(invalidCursor);
+  return Number(BigInt.asUintN(64, cursor));
+}
+
+function parseOptions(args: Arguments): { pattern: string; count: number } {
+  let [pattern, count] = ['*', 10];
+  for (let index = 3; index < args.count; index += 2) {
+    const option = index + 1 < args.count ? args.keyword(index) : '';
+    if (option === 'match') pattern = args.text(index + 1);
+    else if (option === 'count') count = integerAt(args, index + 1);
+    else fail(syntaxError);
+    if (count < 1) fail(syntaxError);
+  }
+  return { pattern, count: Math.min(count, scanCountMax) };
+}

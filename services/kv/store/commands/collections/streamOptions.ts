@@ -1,0 +1,168 @@
+/** Parses stream ids, and the options of XADD, XTRIM and XREAD. */
+import { syntaxError } from '../../../protocol/errors.js';
+import { latin1 } from '../../../protocol/latin1.js';
+import { errorReply } from '../../../protocol/reply.js';
+import type { Request } from '../../../protocol/request.js';
+import { idMax, idPartMax, type StreamId, streamId } from '../../collections/stream.js';
+import type { Arguments } from '../arguments.js';
+import { fail, integerAt } from './parsing.js';
+
+const invalidId = errorReply('ERR Invalid stream ID specified as stream command argument');
+const idLengthMax = 127;
+
+function parseIdPart(text: string): bigint {
+  if (!/^[\t-\r ]*\+?\d+$/u.test(text)) fail(invalidId);
+  const part = BigInt(text);
+  return part > idPartMax ? fail(invalidId) : part;
+}
+
+/** Parses `ms-number`, or `ms`, which gets `defaultNumber`. */
+export function parseId(text: string, defaultNumber = 0n): StreamId {
+  if (text.length > idLengthMax) fail(invalidId);
+  const dash = text.indexOf('-');
+  if (dash < 0) return streamId(parseIdPart(text), defaultNumber);
+  return streamId(parseIdPart(text.slice(0, dash)), parseIdPart(text.slice(dash + 1)));
+}
+
+const invalidStart = errorReply('ERR invalid start ID for the interval');
+const invalidEnd = errorReply('ERR invalid end ID for the interval');
+
+/** Parses a bound of XRANGE, and returns the first or last id that it includes. */
+export function parseBound(text: string, isUpper: boolean): StreamId {
+  if (text === '-') return 0n;
+  if (text === '+') return idMax;
+  const defaultNumber = isUpper ? idPartMax : 0n;
+  if (!text.startsWith('(')) return parseId(text, defaultNumber);
+  const id = parseId(text.slice(1), defaultNumber);
+  if (isUpper) return id === 0n ? fail(invalidEnd) : id - 1n;
+  return id === idMax ? fail(invalidStart) : id + 1n;
+}
+
+export interface Trimming {
+  lengthMax?: number;
+  idMin?: StreamId;
+  isApproximate: boolean;
+  /** The most entries that an approximate trim removes. 0 means no limit. */
+  limit?: number;
+}
+
+/** The id of a new entry: all of it, only its time, or neither. */
+export interface WantedId {
+  readonly exact?: StreamId;
+  readonly timeMs?: bigint;
+}
+
+export interface AddOptions {
+  readonly trimming: Trimming;
+  readonly mustExist: boolean;
+  readonly id: WantedId;
+  /** The index of the first argument after the id. */
+  readonly fieldsIndex: number;
+}
+
+const syntaxErrorWith = (reason: string) => errorReply(`ERR syntax error, ${reason}`);
+const twoStrategies = syntaxErrorWith(
+  'MAXLEN and MINID options at the same time are not compatible',
+);
+const limitAlone = syntaxErrorWith('LIMIT cannot be used without specifying a trimming strategy');
+const noStrategy = syntaxErrorWith('XTRIM must be called with a trimming strategy');
+const exactLimit = syntaxErrorWith('LIMIT cannot be used without the special ~ option');
+
+function nonNegativeAt(args: Arguments, index: number, option: string): number {
+  const value = integerAt(args, index);
+  return value < 0 ? fail(errorReply(`ERR The ${option} argument must be >= 0.`)) : value;
+}
+
+const hasStrategy = ({ lengthMax, idMin }: Trimming): boolean =>
+  lengthMax !== undefined || idMin !== undefined;
+
+/** Parses MAXLEN or MINID at `from`, and returns the index of the threshold. */
+function parseStrategy(args: Arguments, from: number, trimming: Trimming): number {
+  if (hasStrategy(trimming)) fail(twoStrategies);
+  const precision = from + 2 < args.count ? args.text(from + 1) : '';
+  const index = precision === '~' || precision === '=' ? from + 2 : from + 1;
+  trimming.isApproximate = precision === '~';
+  if (args.keyword(from) === 'maxlen') trimming.lengthMax = nonNegativeAt(args, index, 'MAXLEN');
+  else trimming.idMin = parseId(args.text(index));
+  return index;
+}
+
+function parseWantedId(text: string): WantedId {
+  if (text === '*') return {};
+  return text.endsWith('-*')
+    ? { timeMs: parseIdPart(text.slice(0, -2)) }
+    : { exact: parseId(text) };
+}
+
+/** Parses XADD up to its id, or all of XTRIM. */
+export function parseAddOptions(args: Arguments, isAdd: boolean): AddOptions {
+  const trimming: Trimming = { isApproximate: false };
+  let mustExist = false;
+  let id: WantedId | undefined;
+  let index = 2;
+  for (; index < args.count && id === undefined; index++) {
+    const option = args.keyword(index);
+    const hasValue = index + 1 < args.count;
+    if ((option === 'maxlen' || option === 'minid') && hasValue)
+      index = parseStrategy(args, index, trimming);
+    else if (option === 'limit' && hasValue) trimming.limit = nonNegativeAt(args, ++index, 'LIMIT');
+    else if (!isAdd) fail(syntaxError);
+    else if (option === 'nomkstream') mustExist = true;
+    else id = parseWantedId(option);
+  }
+  if (!hasStrategy(trimming)) {
+    if ((trimming.limit ?? 0) > 0) fail(limitAlone);
+    if (!isAdd) fail(noStrategy);
+  }
+  if (trimming.limit !== undefined && !trimming.isApproximate) fail(exactLimit);
+  return { trimming, mustExist, id: id ?? {}, fieldsIndex: index };
+}
+
+export interface ReadOptions {
+  /** The most entries for each stream. */
+  readonly count: number;
+  /** The timeout of BLOCK, where 0 means none. Undefined without that option. */
+  readonly blockMs: number | undefined;
+  /** The keys start at this index, and their ids follow them. */
+  readonly firstKey: number;
+  readonly keyCount: number;
+}
+
+const unbalancedStreams = errorReply(
+  "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.",
+);
+const invalidTimeout = errorReply('ERR timeout is not an integer or out of range');
+const negativeTimeout = errorReply('ERR timeout is negative');
+const groupsOnlyOption = (name: string) =>
+  errorReply(`ERR The ${name} option is only supported by XREADGROUP. You called XREAD instead.`);
+
+export function parseReadOptions(args: Arguments): ReadOptions {
+  let count = Infinity;
+  let blockMs: number | undefined;
+  for (let index = 1; index < args.count; index += 2) {
+    const option = args.keyword(index);
+    const valueCount = args.count - index - 1;
+    if (option === 'noack' || (option === 'group' && valueCount >= 2))
+      fail(groupsOnlyOption(option.toUpperCase()));
+    if (valueCount === 0) break;
+    if (option === 'streams') {
+      if (valueCount % 2 !== 0) fail(unbalancedStreams);
+      return { count, blockMs, firstKey: index + 1, keyCount: valueCount / 2 };
+    }
+    if (option === 'count') count = Math.max(0, integerAt(args, index + 1)) || Infinity;
+    else if (option === 'block') {
+      blockMs = Number(args.integer(index + 1) ?? fail(invalidTimeout));
+      if (blockMs < 0) fail(negativeTimeout);
+    } else break;
+  }
+  return fail(syntaxError);
+}
+
+/** Returns the indexes of the keys of XREAD. Each option before them has one value. */
+export function readKeys({ bytes, starts, ends, count }: Request): readonly number[] {
+  for (let index = 1; index < count; index += 2) {
+    if (latin1(bytes, starts[index], ends[index]).toLowerCase() !== 'streams') continue;
+    return Array.from({ length: (count - index - 1) >>> 1 }, (_, key) => index + 1 + key);
+  }
+  return [];
+}
