@@ -177,9 +177,6 @@ const negativeAddedCount = errorReply('ERR entries_added must be positive');
 const belowGivenDeletedId = setIdError(
   'ID specified in XSETID is smaller than the provided max_deleted_entry_id',
 );
-const belowDeletedId = setIdError(
-  'ID specified in XSETID is smaller than current max_deleted_entry_id',
-);
 const belowLastEntry = setIdError(
   'ID specified in XSETID is smaller than the target stream top item',
 );
@@ -205,7 +202,6 @@ function setId(args: Arguments, context: CommandContext): Reply {
   if (key.sequence.size === 0) return noSuchKey;
   const stream = new Stream(key.sequence);
   const { header, size } = stream;
-  if (lastId < header.deletedIdMax) return belowDeletedId;
   if (size > 0 && lastId < stream.idAt(size - 1)) return belowLastEntry;
   if (addedCount !== undefined && addedCount < size) return belowLength;
   stream.header = {
@@ -313,16 +309,17 @@ function readExisting(args: Arguments, context: CommandContext): Stream {
   return stream.sequence.size === 0 ? fail(noSuchKey) : stream;
 }
 
-const invalidInfoOptions = errorReply(
-  "ERR unknown subcommand or wrong number of arguments for 'STREAM'. Try XINFO HELP.",
-);
+const invalidInfoOptions = (subcommand: string): Reply =>
+  errorReply(
+    `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try XINFO HELP.`,
+  );
 const fullInfoCountDefault = 10;
 
 function* describe(args: Arguments, context: CommandContext): Steps<Reply> {
   const stream = readExisting(args, context);
   const isFull = args.count > 3;
   const isValid = args.count === 4 || (args.count === 6 && args.keyword(4) === 'count');
-  if (isFull && (!isValid || args.keyword(3) !== 'full')) return invalidInfoOptions;
+  if (isFull && (!isValid || args.keyword(3) !== 'full')) return invalidInfoOptions(args.text(1));
   const { size, header } = stream;
   const nodeCount = Math.ceil(size / entriesPerNode);
   const summary: [string, Reply][] = [
