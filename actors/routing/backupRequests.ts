@@ -1,0 +1,205 @@
+/**
+ * A server's part in a backup (`services/backup/backupReader.ts`). Requests are JSON.
+ *
+ * The leader serves those of kind `pause`. Any server serves those of kind `backup`, from a
+ * point-in-time view of its own state. None of them writes to the log, and all that they hold
+ * expires, so a client may vanish at any moment.
+ */
+import { errorMessageOf } from '../applying/applier.js';
+import { jsonCodec } from '../applying/stateMachine.js';
+import type { ServerActor } from '../serverActor.js';
+import type { Cancel, Clock } from '../time/clock.js';
+import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
+import { whenAppliedLocally } from './queryEvaluator.js';
+
+/** `id` is the random name of the backup. */
+export type BackupRequest = { readonly id: string } & BackupStep;
+
+export type BackupStep =
+  /** Holds all other requests for up to `ms`. The response has the log's last index. */
+  | { readonly type: 'pause'; readonly ms: number }
+  /** Ends the pause, if any. The response has an index that no committed entry exceeded before. */
+  | { readonly type: 'resume' }
+  /** Waits up to `ms` until `index` is applied. `freeze` then opens a view and returns its base. */
+  | { readonly type: 'catchUp' | 'freeze'; readonly index: number; readonly ms: number }
+  /** Returns the view's next bytes, which must be those at `offset`. No bytes mean the end. */
+  | { readonly type: 'read'; readonly offset: number; readonly bytesMax: number }
+  | { readonly type: 'close' };
+
+export function encodeBackupRequest(request: BackupRequest): ForwardRequest {
+  const kind = request.type === 'pause' || request.type === 'resume' ? 'pause' : 'backup';
+  const bytes = jsonCodec.encode(request);
+  return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+}
+
+/** A view that nothing has read for this long is closed, in ms. */
+export const viewIdleMs = 60_000;
+const viewsMax = 8;
+/** At the limit, a new view replaces one that nothing has read for this long, in ms. */
+const abandonedMs = 5_000;
+const readBytesMax = 1024 * 1024;
+const applyWaitMsMax = 5_000;
+
+interface View {
+  readonly chunks: Iterator<Uint8Array>;
+  /** The unread part of the latest chunk. */
+  rest: Uint8Array;
+  offset: number;
+  lastReadMs: number;
+  cancelExpiry: Cancel;
+}
+
+type Respond = (response: ForwardAnswer) => void;
+type RequestOf<T extends BackupRequest['type']> = BackupRequest & { readonly type: T };
+
+const noBytes = new Uint8Array(0);
+
+export class BackupRequests {
+  readonly #actor: ServerActor;
+  readonly #clock: Clock;
+  readonly #views = new Map<string, View>();
+
+  constructor(actor: ServerActor, clock: Clock) {
+    this.#actor = actor;
+    this.#clock = clock;
+  }
+
+  handle({ bytes }: ForwardRequest, respond: Respond): void {
+    const request = decodeRequest(bytes);
+    if (request === undefined) return respond({ type: 'threw', message: 'not a backup request' });
+    // The work waits for a tick of its own, outside any step of the statechart.
+    this.#clock.defer(() => this.#serve(request, respond));
+  }
+
+  stop(): void {
+    for (const id of this.#views.keys()) this.#close(id);
+  }
+
+  #serve(request: BackupRequest, respond: Respond): void {
+    if (this.#actor.isStopped) return respond({ type: 'notDone', reason: 'the server stopped' });
+    switch (request.type) {
+      case 'pause':
+      case 'resume':
+        return this.#pauseOrResume(request, respond);
+      case 'catchUp':
+      case 'freeze':
+        return this.#whenApplied(request, respond);
+      case 'read':
+        return respond(this.#guarded(request.id, () => this.#read(request)));
+      case 'close':
+        this.#close(request.id);
+        return respond({ type: 'done', index: 0, bytes: noBytes });
+    }
+  }
+
+  #pauseOrResume(request: RequestOf<'pause' | 'resume'>, respond: Respond): void {
+    const actor = this.#actor;
+    if (!actor.isLeader)
+      return respond({ type: 'notDone', reason: `server ${actor.id} does not lead` });
+    if (request.type === 'pause') actor.pause.begin(request.id, request.ms);
+    actor.flush();
+    const response = { type: 'done', index: actor.lastIndex, bytes: noBytes } as const;
+    if (request.type === 'pause') return respond(response);
+    // The log of a deposed leader may lack committed entries, so a majority must confirm this one.
+    actor.read((reason) => respond(reason === undefined ? response : { type: 'notDone', reason }));
+    actor.pause.end(request.id);
+  }
+
+  #whenApplied({ type, id, index, ms }: RequestOf<'catchUp' | 'freeze'>, respond: Respond): void {
+    const [actor, clock] = [this.#actor, this.#clock];
+    const deadlineMs = clock.monotonicMs() + Math.min(ms, applyWaitMsMax);
+    whenAppliedLocally(index, { actor, clock, deadlineMs }, (reason) => {
+      if (reason !== undefined) respond({ type: 'notDone', reason });
+      else if (type === 'catchUp') respond({ type: 'done', index, bytes: noBytes });
+      else respond(this.#guarded(id, () => this.#freeze(id)));
+    });
+  }
+
+  #freeze(id: string): ForwardAnswer {
+    this.#close(id);
+    const nowMs = this.#clock.monotonicMs();
+    for (const [other, { lastReadMs }] of this.#views)
+      if (this.#views.size >= viewsMax && nowMs - lastReadMs >= abandonedMs) this.#close(other);
+    if (this.#views.size >= viewsMax)
+      return {
+        type: 'threw',
+        message: `server ${this.#actor.id} runs ${viewsMax} backups already`,
+      };
+    const { base, state } = this.#actor.freeze();
+    const chunks = state[Symbol.iterator]();
+    const view = { chunks, rest: noBytes, offset: 0, lastReadMs: 0, cancelExpiry: () => {} };
+    this.#views.set(id, view);
+    this.#keepAlive(id, view);
+    return { type: 'done', index: base.index, bytes: jsonCodec.encode(base) };
+  }
+
+  #read({ id, offset, bytesMax }: RequestOf<'read'>): ForwardAnswer {
+    const view = this.#views.get(id);
+    if (view?.offset !== offset) {
+      const causes = `the connection has changed, or nothing was read for ${viewIdleMs / 1000} s`;
+      return { type: 'unknown', reason: `server ${this.#actor.id} lacks the backup: ${causes}` };
+    }
+    const bytes = new Uint8Array(Math.min(Math.max(1, bytesMax), readBytesMax));
+    let length = 0;
+    while (length < bytes.length) {
+      if (view.rest.length === 0) {
+        const next = view.chunks.next();
+        if (next.done === true) break;
+        view.rest = next.value;
+      }
+      const part = view.rest.subarray(0, bytes.length - length);
+      bytes.set(part, length);
+      length += part.length;
+      view.rest = view.rest.subarray(part.length);
+    }
+    view.offset += length;
+    if (length === 0) this.#close(id);
+    else this.#keepAlive(id, view);
+    return { type: 'done', index: 0, bytes: bytes.subarray(0, length) };
+  }
+
+  /** Turns an error of the state machine into a response. It ends the backup, not the server. */
+  #guarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
+    try {
+      return run();
+    } catch (error) {
+      this.#close(id);
+      return { type: 'threw', message: `the snapshot failed: ${errorMessageOf(error)}` };
+    }
+  }
+
+  #keepAlive(id: string, view: View): void {
+    view.cancelExpiry();
+    view.lastReadMs = this.#clock.monotonicMs();
+    view.cancelExpiry = this.#clock.schedule(viewIdleMs, () => this.#close(id));
+  }
+
+  #close(id: string): void {
+    const view = this.#views.get(id);
+    this.#views.delete(id);
+    view?.cancelExpiry();
+    // Closing the iterator lets the state machine release the memory that the view retains.
+    view?.chunks.return?.();
+  }
+}
+
+const numberFields: Readonly<Record<BackupRequest['type'], readonly string[]>> = {
+  pause: ['ms'],
+  resume: [],
+  catchUp: ['index', 'ms'],
+  freeze: ['index', 'ms'],
+  read: ['offset', 'bytesMax'],
+  close: [],
+};
+
+function decodeRequest(bytes: Uint8Array): BackupRequest | undefined {
+  try {
+    const request = jsonCodec.decode(bytes) as BackupRequest & Record<string, number>;
+    const isCount = (field: string) => Number.isSafeInteger(request[field]) && request[field]! >= 0;
+    return typeof request.id === 'string' && numberFields[request.type].every(isCount)
+      ? request
+      : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,120 @@
+/** Reads the shard metadata at the start of the groups' states, and checks that they fit together. */
+import { maxOf } from '../../machines/arrays.js';
+import { type Shards, subtractRange } from '../shardable/shardRanges.js';
+import type { PackedGroupShards } from '../shards/groupShards.js';
+import { isRecovering, memberNames, plannedIdOf } from '../shards/identity/groupIdentity.js';
+import { type ShardConfiguration, supersedes, unplanned } from '../shards/shardConfiguration.js';
+import { ShardedRestore } from '../shards/shardedSnapshot.js';
+
+/** Parses the start of a group's state, and ignores the rest. */
+export class MetadataParser {
+  /** Undefined for a machine without shards, and for a first group that has never had another. */
+  metadata: PackedGroupShards | undefined;
+  /** The number of bytes before the state machine's own snapshot. */
+  metadataBytes = 0;
+  #isComplete = false;
+  #hasReachedState = false;
+  readonly #parser = new ShardedRestore(
+    {
+      restore: () => {},
+      beginRestore: () => ({
+        push: (state) => {
+          this.#hasReachedState = true;
+          this.metadataBytes -= state.length;
+        },
+        finish: () => {},
+      }),
+    },
+    (metadata) => {
+      this.metadata = metadata;
+    },
+  );
+
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
+  push(chunk: Uint8Array): void {
+    if (this.#isComplete) return;
+    this.metadataBytes += chunk.length;
+    this.#parser.push(chunk);
+    if (this.#hasReachedState) this.finish();
+  }
+
+  /** Call at the end of the state. Idempotent. */
+  finish(): void {
+    if (!this.#isComplete) this.#parser.finish();
+    this.#isComplete = true;
+  }
+}
+
+export type MetadataByGroup = ReadonlyMap<string, PackedGroupShards | undefined>;
+
+/**
+ * Returns why these simultaneous states are not a whole cluster in working order, or undefined if
+ * they are. Open moves and transactions are in order: the restored cluster finishes them.
+ */
+export function validateGroups(groups: MetadataByGroup): string | undefined {
+  if ([...groups.values()].every((metadata) => metadata === undefined)) return undefined;
+  const plan = [...groups.values()].reduce<ShardConfiguration>(
+    (newest, metadata) =>
+      metadata?.plan && supersedes(metadata.plan, newest) ? metadata.plan : newest,
+    unplanned,
+  );
+  if (plan.seeking !== undefined) return 'the cluster is recovering from the loss of a group';
+  for (const [name, metadata] of groups) {
+    if (metadata && isRecovering({ recovery: metadata.recovery, plan: metadata.plan ?? unplanned }))
+      return `group ${name} is reconciling its shards after a recovery`;
+  }
+  for (const name of memberNames(plan)) {
+    if (!groups.has(name)) return `group ${name} belongs to the cluster, but was not included`;
+    const { plan: ownPlan = unplanned, identity } = groups.get(name) ?? {};
+    const id = plannedIdOf(plan, name);
+    if (ownPlan.epoch !== plan.epoch || (id !== undefined && id !== identity?.id))
+      return `another group answers in place of ${name}`;
+    if (supersedes(plan, ownPlan)) return `group ${name} has not received the newest plan`;
+  }
+  return validateOwners(groups, plan);
+}
+
+/** Checks that every shard has exactly one owner. */
+function validateOwners(groups: MetadataByGroup, plan: ShardConfiguration): string | undefined {
+  const hints = [...groups.values()].flatMap((metadata) => metadata?.gone ?? []);
+  const lastKnownShard = maxOf([0, ...[...hints, ...plan.ranges].map(({ last }) => last)]);
+  const ranges = [...groups.keys()]
+    .filter((name) => !Object.hasOwn(plan.lost ?? {}, name))
+    .flatMap((name) => shardsOf(name, groups))
+    .sort((a, b) => a.first - b.first);
+  let nextShard = 0;
+  for (const { first, last } of ranges) {
+    if (first < nextShard) return `shard ${first} has two owners`;
+    if (first > nextShard) break;
+    nextShard = last + 1;
+  }
+  const isCovered = nextShard > maxOf([lastKnownShard, ...ranges.map(({ last }) => last)]);
+  return isCovered || nextShard === Number.POSITIVE_INFINITY
+    ? validateMoves(groups)
+    : `shard ${nextShard} is in a group that was not included`;
+}
+
+/** Checks that the destination of every open move is present, because it may own the shards. */
+function validateMoves(groups: MetadataByGroup): string | undefined {
+  const move = [...groups.values()]
+    .flatMap((metadata) => metadata?.open ?? [])
+    .find(({ to }) => !groups.has(to));
+  return move && `shard ${move.first} is moving to group ${move.to}, which was not included`;
+}
+
+/** Returns the shards of a group, without those that the destination of a move has accepted. */
+function shardsOf(name: string, groups: MetadataByGroup): readonly Shards[] {
+  const metadata = groups.get(name);
+  if (metadata === undefined) return [{ first: 0, last: Number.POSITIVE_INFINITY }];
+  const life = metadata.plan?.emptied?.[name] ?? 0;
+  const acceptedMoves = metadata.open.filter(({ to, move }) =>
+    groups
+      .get(to)
+      ?.sources.find((source) => source.group === name && (source.life ?? 0) === life)
+      ?.decided.some(([decidedMove, verdict]) => decidedMove === move && verdict === 'taken'),
+  );
+  return acceptedMoves.reduce<readonly Shards[]>(subtractRange, metadata.owned);
+}

@@ -1,0 +1,73 @@
+/** Writes backups to files. */
+import { randomBytes } from 'node:crypto';
+import { open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import process from 'node:process';
+import { type BackupOptions, type BackupSource, backup } from './backup.js';
+import { BackupError } from './backupFormat.js';
+
+export interface BackupFileOptions extends BackupOptions {
+  /** Called after each chunk, with the number of bytes so far. */
+  readonly onProgress?: ((bytes: number) => void) | undefined;
+}
+
+const attemptsMax = 3;
+
+/**
+ * Writes a backup of a running cluster to a file, and resolves with its size in bytes. The file
+ * appears only when it is complete and durable. An interrupted backup starts over, twice at most.
+ */
+export async function backupToFile(
+  source: BackupSource,
+  path: string,
+  options: BackupFileOptions = {},
+): Promise<number> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await writeAtomically(path, backup(source, options), options.onProgress);
+    } catch (error) {
+      const isInterrupted = error instanceof BackupError && error.code === 'BACKUP_INTERRUPTED';
+      if (!isInterrupted || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+/**
+ * Replaces a file with the chunks, and resolves with their size. Only the owner may read the file.
+ * On failure, an existing file stays as it was.
+ */
+export async function writeAtomically(
+  path: string,
+  chunks: AsyncIterable<Uint8Array>,
+  onProgress?: (bytes: number) => void,
+): Promise<number> {
+  const target = await realpath(path).catch(() => path);
+  const existing = await stat(target).catch(() => undefined);
+  if (existing?.isFile() === false) throw new Error(`${path} is not a regular file`);
+  const temporary = `${target}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(temporary, 'wx', 0o600);
+  let bytes = 0;
+  try {
+    for await (const chunk of chunks) {
+      await file.writeFile(chunk);
+      bytes += chunk.length;
+      onProgress?.(bytes);
+    }
+    await file.sync();
+    await file.close();
+    await rename(temporary, target);
+  } catch (error) {
+    await file.close();
+    await rm(temporary, { force: true });
+    throw error;
+  }
+  await syncFolder(dirname(target));
+  return bytes;
+}
+
+/** Makes the names in a folder durable. Windows cannot open a folder, and does not need to. */
+export async function syncFolder(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const folder = await open(path, 'r');
+  await folder.sync().finally(() => folder.close());
+}

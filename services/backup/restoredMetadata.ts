@@ -1,0 +1,71 @@
+/** Rewrites a group's shard metadata for a new cluster, with new names, addresses and ids. */
+import type { PackedGroupShards } from '../shards/groupShards.js';
+import { incarnationOf, memberNames } from '../shards/identity/groupIdentity.js';
+import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';
+import type { PackedTransactions } from '../transactions/participant.js';
+
+/** Describes the new cluster. Each function takes a group's name in the backup. */
+export interface NewCluster {
+  nameOf(group: string): string;
+  addressesOf(group: string): readonly string[];
+  idOf(group: string): string;
+}
+
+/**
+ * Open moves and transactions stay as they are. Redis addresses, sites and the records of finished
+ * recoveries are dropped: `validateGroups` has shown that every group has applied those.
+ */
+export function restoredMetadata(
+  group: string,
+  metadata: PackedGroupShards,
+  cluster: NewCluster,
+): PackedGroupShards {
+  const { owned, open, gone, nextMove, sources, plan, identity } = metadata;
+  const transactions = metadata.transactions as PackedTransactions<unknown, unknown> | undefined;
+  const renamed = <T extends { readonly group: string }>(items: readonly T[]): readonly T[] =>
+    items.map((item) => ({ ...item, group: cluster.nameOf(item.group) }));
+  return {
+    owned,
+    open: open.map((move) => ({ ...move, to: cluster.nameOf(move.to) })),
+    gone: renamed(gone),
+    nextMove,
+    sources: renamed(sources),
+    ...(plan && {
+      plan: { ...restoredPlan(plan, cluster), ranges: renamed(plan.ranges) },
+      anew: 0,
+    }),
+    ...(identity && { identity: { id: cluster.idOf(group) } }),
+    ...(transactions && {
+      transactions: {
+        open: transactions.open.map((record) => ({ ...record, parts: renamed(record.parts) })),
+        next: transactions.next,
+        sources: renamed(transactions.sources),
+        closed: [],
+      } satisfies typeof transactions,
+    }),
+  };
+}
+
+function restoredPlan(
+  plan: ShardConfiguration,
+  { nameOf, addressesOf, idOf }: NewCluster,
+): Omit<ShardConfiguration, 'ranges'> {
+  const { anew: _, epoch: __, passedOnBy: ___, ...kept } = plan;
+  const { groups, leaving, lost, emptied, identities, planner } = plan;
+  const byNewName = <T>(names: readonly string[], valueOf: (name: string) => T) =>
+    Object.fromEntries(names.map((name) => [nameOf(name), valueOf(name)]));
+  const located = (old: ShardGroups) => byNewName(Object.keys(old), addressesOf);
+  const lifeOf = (name: string) => incarnationOf(plan, name);
+  const identified = memberNames(plan).filter((name) => identities?.[name]?.life === lifeOf(name));
+  return {
+    ...kept,
+    groups: located(groups),
+    ...(planner !== undefined && { planner: nameOf(planner) }),
+    ...(leaving && { leaving: located(leaving) }),
+    ...(lost && { lost: byNewName(Object.keys(lost), () => []) }),
+    ...(emptied && { emptied: byNewName(Object.keys(emptied), lifeOf) }),
+    ...(identities && {
+      identities: byNewName(identified, (name) => ({ id: idOf(name), life: lifeOf(name) })),
+    }),
+  };
+}
