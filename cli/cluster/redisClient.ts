@@ -1,85 +1,191 @@
-/** The CLI's minimal Redis client. It supports neither array replies nor RESP3. */
+/** The CLI's Redis client, for RESP2. */
 import { setMaxListeners } from 'node:events';
-import { connect } from 'node:net';
+import { connect, isIP, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Address } from '../../actors/transport/address.js';
 import { lookup } from '../../actors/transport/tcp/nodeHostResolver.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
+import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
 
-/** Longer than the 5,000 ms after which a server times out a command. */
+export type { RedisReply };
+
+/** The default reply timeout. A server gives up on a command after 5,000 ms. */
 export const defaultReplyTimeoutMs = 10_000;
 
 /** The exit code for a request that is not known to have succeeded or failed. */
 export const undecidedExitCode = 3;
 
+/** How to log in to a server, and whether to use TLS. */
+export interface RedisAccess {
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+  readonly tls?: Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> | undefined;
+}
+
 /**
- * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
- * {@link CliError} on failure, or when `signal` aborts.
+ * Sends the commands as one pipeline on a connection of their own. Rejects with a {@link CliError}
+ * on failure, or when `signal` aborts.
  */
 export async function sendRedisCommands(
   address: Address,
-  commands: readonly (readonly string[])[],
+  commands: readonly RedisCommand[],
   password?: string,
   timeoutMs = defaultReplyTimeoutMs,
   signal?: AbortSignal,
 ): Promise<readonly RedisReply[]> {
-  if (password === undefined) return sendPipeline(address, commands, timeoutMs, signal);
-  const pipeline = [['AUTH', password], ...commands];
-  const [authReply, ...replies] = await sendPipeline(address, pipeline, timeoutMs, signal);
-  assertNoError(address, authReply!);
-  return replies;
+  const connection = new RedisConnection(address, { password }, signal);
+  return connection.send(commands, timeoutMs).finally(() => connection.close());
+}
+
+/** Connects to the first server that responds. The connection closes when `signal` aborts. */
+export async function connectToAny(
+  addresses: readonly Address[],
+  access: RedisAccess,
+  signal: AbortSignal,
+): Promise<RedisConnection> {
+  let firstError: unknown;
+  for (const address of addresses) {
+    const connection = new RedisConnection(address, access, signal);
+    try {
+      const [reply] = await connection.send([['PING']]);
+      if (textOf(reply).startsWith('NOAUTH')) assertNoError(address, reply!);
+      return connection;
+    } catch (error) {
+      connection.close();
+      if (!(error instanceof ConnectionError)) throw error;
+      firstError ??= error;
+    }
+  }
+  throw firstError as Error;
 }
 
 /** Throws a {@link CliError} that quotes the reply if it is an error. */
 export function assertNoError(address: Address, reply: RedisReply): void {
-  if (reply.type === 'error') throw new CliError(`${addressText(address)} replied: ${reply.text}`);
+  if (reply.type === 'error') throw replyError(address, reply.text);
 }
 
-function sendPipeline(
-  address: Address,
-  commands: readonly (readonly string[])[],
-  timeoutMs: number,
-  signal: AbortSignal | undefined,
-): Promise<readonly RedisReply[]> {
-  return new Promise((resolve, reject) => {
-    const parser = new ReplyParser();
-    let isSent = false;
-    // Each pending request listens to the signal, and a cluster may have many processes.
-    if (signal !== undefined) setMaxListeners(0, signal);
-    const socket = connect({ ...address, lookup });
-    const fail = (reason: string): void => {
-      clearTimeout(timer);
-      socket.destroy();
-      reject(
-        new CliError(
-          isSent ? noReplyMessage(address, reason, commands) : unreachableMessage(address, reason),
-        ),
-      );
-    };
-    const timer = setTimeout(() => fail(`no reply within ${timeoutMs / 1000} s`), timeoutMs);
-    socket.on('connect', () => {
-      isSent = true;
-      socket.write(commands.map(encodeCommand).join(''));
+export function replyError(address: Address, text: string): CliError {
+  return new CliError(`${addressText(address)} replied: ${text}`);
+}
+
+/** A server could not be reached, or its connection ended before it replied. */
+export class ConnectionError extends CliError {
+  /** The cause alone, without the address and the advice. */
+  readonly reason: string;
+
+  constructor(message: string, reason: string) {
+    super(message);
+    this.reason = reason;
+  }
+}
+
+interface Pipeline {
+  readonly commands: readonly RedisCommand[];
+  readonly timer: NodeJS.Timeout | undefined;
+  readonly resolve: (replies: readonly RedisReply[]) => void;
+  readonly reject: (error: CliError) => void;
+}
+
+/** A connection, which dials and logs in at once. After a failure, every request rejects. */
+export class RedisConnection {
+  readonly address: Address;
+  readonly #socket: Socket;
+  readonly #parser = new ReplyParser();
+  readonly #pending: Pipeline[] = [];
+  #isConnected = false;
+  #errorFor: ((commands: readonly RedisCommand[]) => CliError) | undefined;
+
+  constructor(address: Address, { user, password, tls }: RedisAccess, signal?: AbortSignal) {
+    this.address = address;
+    const options = { ...address, lookup, noDelay: true };
+    const name = isIP(address.host) === 0 ? { servername: address.host } : {};
+    const socket = tls ? connectTls({ ...options, ...name, ...tls }) : connect(options);
+    this.#socket = socket;
+    const onAbort = () => this.#fail('the command has ended');
+    socket.on(tls ? 'secureConnect' : 'connect', () => {
+      this.#isConnected = true;
     });
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
-      fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
+      this.#fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
     );
-    const onAbort = () => fail('the command has ended');
-    if (signal?.aborted) return onAbort();
-    signal?.addEventListener('abort', onAbort);
     socket.on('close', () => {
       signal?.removeEventListener('abort', onAbort);
-      fail('it closed the connection');
+      this.#fail('it closed the connection');
     });
-    socket.on('data', (chunk) => {
-      const parseError = parser.push(chunk);
-      if (parseError !== undefined) return fail(parseError);
-      if (parser.replies.length < commands.length) return;
+    socket.on('data', (chunk) => this.#onData(chunk));
+    // Each connection listens to the signal, and a cluster may have many processes.
+    if (signal !== undefined) setMaxListeners(0, signal);
+    signal?.addEventListener('abort', onAbort);
+    if (signal?.aborted) onAbort();
+    if (password !== undefined) this.#logIn(user === undefined ? [password] : [user, password]);
+  }
+
+  get isClosed(): boolean {
+    return this.#errorFor !== undefined;
+  }
+
+  /** Sends a pipeline. Calls may overlap. Rejects with a {@link CliError} on failure. */
+  send(
+    commands: readonly RedisCommand[],
+    timeoutMs = defaultReplyTimeoutMs,
+  ): Promise<readonly RedisReply[]> {
+    if (this.#errorFor !== undefined) return Promise.reject(this.#errorFor(commands));
+    if (commands.length === 0) return Promise.resolve([]);
+    return new Promise((resolve, reject) => {
+      const timer = setTimeout(
+        () => this.#fail(`no reply within ${timeoutMs / 1000} s`),
+        timeoutMs,
+      );
+      this.#write({ commands, timer, resolve, reject });
+    });
+  }
+
+  close(): void {
+    this.#fail('the command has ended');
+  }
+
+  #logIn(credentials: readonly string[]): void {
+    const resolve = ([reply]: readonly RedisReply[]): void => {
+      if (reply?.type === 'error') this.#end(() => replyError(this.address, reply.text));
+    };
+    this.#write({ commands: [['AUTH', ...credentials]], timer: undefined, resolve, reject() {} });
+  }
+
+  #write(pipeline: Pipeline): void {
+    this.#pending.push(pipeline);
+    this.#socket.write(encodeCommands(pipeline.commands));
+  }
+
+  #onData(chunk: Uint8Array): void {
+    const parseError = this.#parser.push(chunk);
+    const { replies } = this.#parser;
+    while (replies.length >= (this.#pending[0]?.commands.length ?? Number.POSITIVE_INFINITY)) {
+      const { commands, timer, resolve } = this.#pending.shift()!;
       clearTimeout(timer);
-      socket.destroy();
-      resolve(parser.replies);
+      resolve(replies.splice(0, commands.length));
+    }
+    if (parseError !== undefined) this.#fail(parseError);
+  }
+
+  #fail(reason: string): void {
+    const [address, isSent] = [this.address, this.#isConnected];
+    this.#end((commands) => {
+      const message = isSent
+        ? noReplyMessage(address, reason, commands)
+        : unreachableMessage(address, reason);
+      return new ConnectionError(message, reason);
     });
-  });
+  }
+
+  #end(errorFor: (commands: readonly RedisCommand[]) => CliError): void {
+    this.#errorFor ??= errorFor;
+    this.#socket.destroy();
+    for (const { commands, timer, reject } of this.#pending.splice(0)) {
+      clearTimeout(timer);
+      reject(this.#errorFor(commands));
+    }
+  }
 }
 
 function unreachableMessage(address: Address, reason: string): string {
@@ -90,71 +196,10 @@ function unreachableMessage(address: Address, reason: string): string {
 function noReplyMessage(
   address: Address,
   reason: string,
-  commands: readonly (readonly string[])[],
+  commands: readonly RedisCommand[],
 ): string {
   const remedy = commands.some(([name]) => name === 'SET')
     ? 'the key may have been set anyway: check before you retry'
     : 'is this its Redis port? Servers use a different port among themselves';
   return `${addressText(address)} did not reply (${reason}); ${remedy}`;
-}
-
-function encodeCommand(args: readonly string[]): string {
-  const bulkStrings = args.map((arg) => `$${new TextEncoder().encode(arg).length}\r\n${arg}\r\n`);
-  return `*${args.length}\r\n${bulkStrings.join('')}`;
-}
-
-export type RedisReply =
-  | { readonly type: 'text' | 'error'; readonly text: string }
-  | { readonly type: 'bytes'; readonly bytes: Uint8Array }
-  | { readonly type: 'null' };
-
-/** The largest reply accepted: well above the 8 MiB that a server allows for a value. */
-const replyBytesMax = 64 * 1024 * 1024;
-const lineFeed = 10;
-
-/** Parses replies from a stream of chunks. */
-export class ReplyParser {
-  readonly replies: RedisReply[] = [];
-  #partialReply = new Uint8Array(0);
-
-  /** Parses a chunk. Returns an error message if the data is invalid. */
-  push(chunk: Uint8Array): string | undefined {
-    const bytes = concatBytes(this.#partialReply, chunk);
-    let offset = 0;
-    for (;;) {
-      const reply = parseReply(bytes, offset);
-      if (typeof reply === 'string') return reply;
-      if (reply === undefined) break;
-      this.replies.push(reply.reply);
-      offset = reply.end;
-    }
-    this.#partialReply = bytes.slice(offset);
-    return this.#partialReply.length > replyBytesMax ? 'its reply is too long' : undefined;
-  }
-}
-
-/** Parses the reply at `start`. Returns undefined if incomplete, a message if invalid. */
-function parseReply(
-  bytes: Uint8Array,
-  start: number,
-): { readonly reply: RedisReply; readonly end: number } | string | undefined {
-  const lineEnd = bytes.indexOf(lineFeed, start) + 1;
-  if (lineEnd === 0) return undefined;
-  const line = new TextDecoder().decode(bytes.subarray(start, lineEnd)).trimEnd();
-  const text = line.slice(1);
-  if (line.startsWith('-')) return { reply: { type: 'error', text }, end: lineEnd };
-  if (line.startsWith('+') || line.startsWith(':'))
-    return { reply: { type: 'text', text }, end: lineEnd };
-  if (line === '$-1') return { reply: { type: 'null' }, end: lineEnd };
-  if (!/^\$\d{1,9}$/u.test(line)) return 'it does not speak the Redis protocol';
-  const end = lineEnd + Number(text);
-  if (bytes.length < end + 2) return undefined;
-  return { reply: { type: 'bytes', bytes: bytes.slice(lineEnd, end) }, end: end + 2 };
-}
-
-function concatBytes(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
-  const result = new Uint8Array(first.length + second.length);
-  result.set(first);
-  result.set(second, first.length);
-  return result;
 }
