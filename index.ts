@@ -97,6 +97,21 @@ export type { LogBase } from './machines/log.js';
 export type { Message } from './machines/messages.js';
 export { defaultSettings, type Settings } from './machines/settings.js';
 export {
+  type BackupConnection,
+  type BackupOptions,
+  type BackupSource,
+  backup,
+  type OpenBackup,
+  type RestoreServerOptions,
+  restoreServer,
+  verifyBackup,
+} from './services/backup/backup.js';
+export {
+  BackupError,
+  type BackupGroup,
+  type BackupHeader,
+} from './services/backup/backupFormat.js';
+export {
   type ActivityCall,
   type ActivityOptions,
   type ActivityWork,
