@@ -18,7 +18,7 @@ import { untilZero } from './builtin.js';
 export type RespVersion = 2 | 3;
 
 /** A table that is nested more deeply becomes an error within the reply. */
-export const replyNestingMax = 32;
+const replyNestingMax = 128;
 
 /** Returns the table for an error message. A message of one word gets the code `ERR`. */
 export function errorTable(message: string): Table {
@@ -43,13 +43,14 @@ export function toValue(version: RespVersion, bytes: Reply, start = 0, end = byt
     case replyType.array:
     case replyType.set:
     case replyType.map:
+    case replyType.nestedMap:
     case replyType.pairs: {
       const items: Value[] = [];
       for (const reader = new FieldReader(bytes.subarray(start + 1, end)); reader.hasMore; ) {
         reader.next();
         items.push(toValue(version, bytes, start + 1 + reader.start, start + 1 + reader.end));
       }
-      return version === 2 || type === replyType.array ? new Table(items) : grouped(type, items);
+      return aggregateValue(version, type, items);
     }
     default:
       allocateString(end - start);
@@ -70,18 +71,19 @@ function scalar(version: RespVersion, type: number, text: string): Value {
   return Table.of({ verbatim_string: Table.of({ string: text, format: 'txt' }) });
 }
 
-/** Returns the RESP3 form of a set, a map or a list of pairs. */
-function grouped(type: number, items: readonly Value[]): Table {
+function aggregateValue(version: RespVersion, type: number, items: Value[]): Table {
+  const nestsPairs = type === (version === 3 ? replyType.pairs : replyType.nestedMap);
+  if (!nestsPairs && (version === 2 || type === replyType.array)) return new Table(items);
   const table = new Table();
   if (type === replyType.set) {
     for (const item of items) table.set(item, true);
     return Table.of({ set: table });
   }
   for (let i = 0; i < items.length; i += 2) {
-    if (type === replyType.map) table.set(items[i], items[i + 1]);
-    else table.set(i / 2 + 1, new Table(items.slice(i, i + 2)));
+    if (nestsPairs) table.set(i / 2 + 1, new Table(items.slice(i, i + 2)));
+    else table.set(items[i], items[i + 1]);
   }
-  return type === replyType.map ? Table.of({ map: table }) : table;
+  return nestsPairs ? table : Table.of({ map: table });
 }
 
 function textReply(type: number, text: string): Reply {

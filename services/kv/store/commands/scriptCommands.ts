@@ -1,4 +1,5 @@
 /** The commands on scripts and pub/sub. */
-import type { StoreCommand } from './command.js';
+import type { Operation, StoreCommand } from './command.js';
 
 export const scriptCommands: readonly StoreCommand[] = [];
+export const scriptOperations: readonly Operation[] = [];

@@ -1,0 +1,87 @@
+/**
+ * The replicated state of a group that belongs to no slot, and so never migrates: its scripts and
+ * the subscriptions of pub/sub. It is immutable, so a view of the keyspace shares it.
+ *
+ * In a snapshot it is a list of frames, each encoded like a command: a tag, a zero, and fields.
+ */
+import { MalformedDataError } from '../../protocol/fields.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import { sha1Hex } from '../../protocol/sha1.js';
+import { CommandReader, commandFromFields } from '../kvCommand.js';
+import { ScriptSources, type StoredScript } from './scriptSources.js';
+import {
+  type Registration,
+  type Registrations,
+  type TopicCount,
+  TopicCounts,
+} from './subscriptions.js';
+
+export interface GroupState {
+  readonly scripts: ScriptSources;
+  readonly registrations: Registrations;
+}
+
+export const emptyGroupState: GroupState = {
+  scripts: ScriptSources.empty,
+  registrations: new Map(),
+};
+
+export const isEmptyGroupState = ({ scripts, registrations }: GroupState): boolean =>
+  scripts.size === 0 && registrations.size === 0;
+
+export function heldBytesOf({ scripts, registrations }: GroupState): number {
+  let bytes = scripts.heldBytes;
+  for (const { counts } of registrations.values()) bytes += counts.heldBytes;
+  return bytes;
+}
+
+/** A registration's frame follows those of its topics. */
+const tag = { end: 0, transientScript: 1, keptScript: 2, topic: 3, registration: 4 } as const;
+
+function frame(frameTag: number, fields: readonly (string | number)[]): Uint8Array {
+  return commandFromFields(
+    frameTag,
+    0,
+    fields.map((field) => latin1Bytes(String(field))),
+  );
+}
+
+export function* groupStateFrames({ scripts, registrations }: GroupState): Generator<Uint8Array> {
+  for (const { source } of scripts.transient.values()) yield frame(tag.transientScript, [source]);
+  for (const { source } of scripts.kept.values()) yield frame(tag.keptScript, [source]);
+  for (const [id, { sequence, renewedAt, counts }] of registrations) {
+    for (const topicCount of counts) yield frame(tag.topic, topicCount);
+    yield frame(tag.registration, [id, sequence, renewedAt]);
+  }
+  yield frame(tag.end, []);
+}
+
+export class GroupStateReader {
+  readonly #transient: StoredScript[] = [];
+  readonly #kept: StoredScript[] = [];
+  readonly #topics: TopicCount[] = [];
+  readonly #registrations = new Map<string, Registration>();
+
+  /** Returns the state after its last frame. Throws `MalformedDataError`. */
+  read(bytes: Uint8Array): GroupState | undefined {
+    const reader = new CommandReader(bytes);
+    const text = () => latin1(reader.field());
+    if (reader.opcode === tag.transientScript || reader.opcode === tag.keptScript) {
+      const source = reader.field();
+      const scripts = reader.opcode === tag.keptScript ? this.#kept : this.#transient;
+      scripts.push({ sha: sha1Hex(source), source: latin1(source) });
+    } else if (reader.opcode === tag.topic) {
+      this.#topics.push([text(), Number(text())]);
+    } else if (reader.opcode === tag.registration) {
+      const [id, sequence, renewedAt] = [text(), Number(text()), Number(text())];
+      const counts = TopicCounts.empty.with(this.#topics.splice(0));
+      this.#registrations.set(id, { sequence, renewedAt, counts });
+    } else if (reader.opcode === tag.end) {
+      const scripts = ScriptSources.of(this.#transient, this.#kept);
+      return { scripts, registrations: this.#registrations };
+    } else {
+      throw new MalformedDataError(`a frame has the unknown tag ${reader.opcode}`);
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * The scripts that a group has stored, by SHA-1. An instance is immutable.
+ *
+ * A script that only EVAL has sent is *transient*, and one that SCRIPT LOAD or EVALSHA has named is
+ * *kept*. At a limit the oldest transient scripts are evicted first, so a client that generates
+ * scripts does not displace those of other clients.
+ */
+import type { CompiledScript } from '../../lua/engine.js';
+
+export interface StoredScript {
+  readonly sha: string;
+  /** One character for each byte. */
+  readonly source: string;
+  /** A local cache, which is not part of the state. */
+  code?: CompiledScript;
+}
+
+export const sourceBytesMax = 1024 * 1024;
+const totalBytesMax = 8 * 1024 * 1024;
+const transientCountMax = 500;
+const keptCountMax = 4_000;
+/** The memory of a typical script with its compiled code, for each byte of source. */
+const heldBytesPerSourceByte = 8;
+const heldBytesPerScript = 512;
+
+type Scripts = ReadonlyMap<string, StoredScript>;
+
+export class ScriptSources {
+  static readonly empty = new ScriptSources(new Map(), new Map(), 0);
+
+  private constructor(
+    /** Both in order of arrival. */
+    readonly transient: Scripts,
+    readonly kept: Scripts,
+    private readonly sourceBytes: number,
+  ) {}
+
+  static of(transient: readonly StoredScript[], kept: readonly StoredScript[]): ScriptSources {
+    const bySha = (list: readonly StoredScript[]) => new Map(list.map((item) => [item.sha, item]));
+    const bytes = [...transient, ...kept].reduce((sum, { source }) => sum + source.length, 0);
+    return new ScriptSources(bySha(transient), bySha(kept), bytes);
+  }
+
+  get size(): number {
+    return this.transient.size + this.kept.size;
+  }
+
+  get heldBytes(): number {
+    return this.sourceBytes * heldBytesPerSourceByte + this.size * heldBytesPerScript;
+  }
+
+  get(sha: string): StoredScript | undefined {
+    return this.kept.get(sha) ?? this.transient.get(sha);
+  }
+
+  /** Adds a script, or makes a transient one kept. */
+  with(script: StoredScript, isKept: boolean): ScriptSources {
+    const { sha } = script;
+    if (this.kept.has(sha) || (!isKept && this.transient.has(sha))) return this;
+    const transient = new Map(this.transient);
+    let bytes = this.sourceBytes + (transient.delete(sha) ? 0 : script.source.length);
+    const evict = (scripts: Map<string, StoredScript>, countMax: number) => {
+      for (const oldest of scripts.values()) {
+        if (scripts.size <= countMax && bytes <= totalBytesMax) break;
+        scripts.delete(oldest.sha);
+        bytes -= oldest.source.length;
+      }
+      return scripts;
+    };
+    evict(transient, transientCountMax - (isKept ? 0 : 1));
+    if (!isKept) transient.set(sha, script);
+    if (!isKept && bytes <= totalBytesMax) return new ScriptSources(transient, this.kept, bytes);
+    const kept = evict(new Map(this.kept), keptCountMax - (isKept ? 1 : 0));
+    if (isKept) kept.set(sha, script);
+    return new ScriptSources(transient, kept, bytes);
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The subscriptions of each process, as a group knows them. All values are immutable.
+ * `../../pubSub/pubSub.ts` describes the protocol.
+ */
+
+/** The three namespaces of subscriptions. The numbers are stored. */
+export const topicKind = { channel: 0, pattern: 1, shardChannel: 2 } as const;
+export type TopicKind = (typeof topicKind)[keyof typeof topicKind];
+
+/** The longest name of a channel or pattern, in bytes. It bounds the time of a match. */
+export const topicBytesMax = 4_096;
+
+/** A topic is its kind as a digit, followed by its name with one character for each byte. */
+export const topicOf = (kind: TopicKind, name: string): string => `${kind}${name}`;
+
+export type TopicCount = readonly [topic: string, count: number];
+
+const bucketCount = 256;
+/** Patterns share the first bucket, because every message is matched against all of them. */
+const patternBucket = 0;
+const heldBytesPerTopic = 96;
+
+function bucketOf(topic: string): number {
+  if (topic.startsWith(`${topicKind.pattern}`)) return patternBucket;
+  let hash = 0;
+  for (let i = 0; i < topic.length; i++) hash = Math.imul(hash ^ topic.charCodeAt(i), 0x0100_0193);
+  return 1 + ((hash >>> 8) % (bucketCount - 1));
+}
+
+/** The number of subscribers of each topic. A change copies only the buckets that it touches. */
+export class TopicCounts {
+  static readonly empty = new TopicCounts([], 0);
+
+  private constructor(
+    private readonly buckets: readonly (ReadonlyMap<string, number> | undefined)[],
+    readonly heldBytes: number,
+  ) {}
+
+  get(topic: string): number {
+    return this.buckets[bucketOf(topic)]?.get(topic) ?? 0;
+  }
+
+  get patterns(): Iterable<TopicCount> {
+    return this.buckets[patternBucket] ?? [];
+  }
+
+  /** The order depends only on the changes, and `with` restores it. */
+  *[Symbol.iterator](): Iterator<TopicCount> {
+    for (const bucket of this.buckets) yield* bucket ?? [];
+  }
+
+  /** Sets counts. A count of 0 removes the topic. */
+  with(changes: readonly TopicCount[]): TopicCounts {
+    if (changes.length === 0) return this;
+    const buckets = this.buckets.slice();
+    let { heldBytes } = this;
+    for (const [topic, count] of changes) {
+      const index = bucketOf(topic);
+      const isShared = buckets[index] === this.buckets[index];
+      const bucket = isShared ? new Map(buckets[index]) : (buckets[index] as Map<string, number>);
+      buckets[index] = bucket;
+      const { size } = bucket;
+      if (count > 0) bucket.set(topic, count);
+      else bucket.delete(topic);
+      heldBytes += (bucket.size - size) * (heldBytesPerTopic + topic.length);
+    }
+    return new TopicCounts(buckets, heldBytes);
+  }
+}
+
+export interface Registration {
+  /** The number of the latest update. */
+  readonly sequence: number;
+  /** The log time of the latest update, in ms. */
+  readonly renewedAt: number;
+  readonly counts: TopicCounts;
+}
+
+/** The registrations by their random ids, in order of arrival. */
+export type Registrations = ReadonlyMap<string, Registration>;
