@@ -120,6 +120,15 @@ export interface ProcessAdmin extends ServerAdmin {
   groups?(done: (error: string | undefined, directory?: object) => void): void;
   /** Reports faults of slot ownership and how to repair them, as a JSON-serializable object. */
   check?(done: (error: string | undefined, report?: object) => void): void;
+  /**
+   * Returns the bytes of the client's backup from `offset` on; none at its end. Offset 0 starts a
+   * backup. An error begins with its code, which is TRYAGAIN if a new backup may succeed.
+   */
+  backup?(
+    client: { readonly id: number; isConnected(): boolean },
+    offset: number,
+    done: (error: string | undefined, bytes?: Uint8Array) => void,
+  ): void;
 }
 
 /**

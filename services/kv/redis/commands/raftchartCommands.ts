@@ -1,7 +1,7 @@
 /** RAFTCHART: administrative commands for the server that the client is connected to. */
 
 import { wrongArity } from '../../protocol/errors.js';
-import { bulkText, errorReply, integer, ok, type Reply } from '../../protocol/reply.js';
+import { bulk, bulkText, errorReply, integer, ok, type Reply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import type { ServerAdmin } from '../commandPort.js';
 import type { RedisSession } from '../session.js';
@@ -63,6 +63,24 @@ function planRequest(name: 'plan' | 'preview'): CommandHandler {
     handle(argumentText(request, 2), replyLater(session));
   };
 }
+
+/** RAFTCHART BACKUP offset. Returns the next bytes of this connection's backup. */
+const backup: CommandHandler = (request, session) => {
+  const { port, clients } = session.frontEnd;
+  if (port.admin?.backup === undefined) return session.reply(noAdminError);
+  const offset = argumentText(request, 2);
+  if (!/^\d{1,15}$/u.test(offset)) return session.reply(errorReply('ERR invalid offset'));
+  const { id } = session.client;
+  const resume = session.suspend();
+  port.admin.backup(
+    { id, isConnected: () => clients.has(id) },
+    Number(offset),
+    session.guard((error, bytes) => {
+      resume();
+      session.reply(error === undefined ? bulk(bytes!) : errorReply(error));
+    }),
+  );
+};
 
 /** Suspends the connection. Returns a callback that replies and resumes it. */
 function replyLater(session: RedisSession): (error: string | undefined, result?: object) => void {
@@ -187,6 +205,14 @@ export const operatorCommands: readonly RedisCommand[] = [
       noKeys,
       'Returns the faults of slot ownership, and their repairs, as JSON.',
       clusterReport('check'),
+    ),
+    command(
+      'raftchart|backup offset',
+      3,
+      asyncFlags,
+      noKeys,
+      'Returns the bytes of a backup from an offset on. Offset 0 starts the backup.',
+      backup,
     ),
     command(
       'raftchart|plan event',
