@@ -66,6 +66,8 @@ export interface CommandContext {
   readonly replyBytesMax: number;
   /** The steps that the entry's scripts have used so far. */
   scriptSteps: number;
+  /** Whether the entry is a batch, which a command may end by returning `replyTooLong`. */
+  readonly isBatch: boolean;
   /** Returns a number in [0, 1). Every server gets the same sequence for a log entry. */
   random(): number;
   /** Reports an event to this server's listener, once the entry has been applied. */
@@ -78,11 +80,18 @@ export interface ScriptOptions {
   /** The keys that the script declares. */
   readonly keys: readonly ByteSpan[];
   readonly isReadOnly: boolean;
+  readonly ignoresMemoryLimit?: boolean;
 }
 
 export interface ScriptCaller {
   /** Runs a command, or returns an error. `words` have one character for each byte. */
   call(words: readonly string[]): Result;
+  /** Whether the script's user may run a command. Returns undefined for an unknown command. */
+  isPermitted(words: readonly string[]): boolean | undefined;
+  /** Undoes the writes and events of all calls, also of one whose steps have not ended. */
+  rollBack(): void;
+  readonly hasWritten: boolean;
+  readonly isMemoryFull: boolean;
 }
 
 /**

@@ -35,7 +35,8 @@ import { keyCommands } from './keyCommands.js';
 import { keyOperations } from './keyOperations.js';
 import { keyspaceCommands } from './keyspaceCommands.js';
 import { keyspaceOperations } from './keyspaceOperations.js';
-import { scriptCommands } from './scriptCommands.js';
+import { pubSubCommands, pubSubOperations } from './pubSubCommands.js';
+import { scriptCommands, scriptOperations } from './scriptCommands.js';
 import { stringCommands } from './stringCommands.js';
 import { stringOperations } from './stringOperations.js';
 import { utilityCommands } from './utilityCommands.js';
@@ -46,6 +47,7 @@ export const storeCommands: readonly StoreCommand[] = [
   ...keyspaceCommands,
   ...collectionCommands,
   ...scriptCommands,
+  ...pubSubCommands,
   ...utilityCommands,
 ];
 
@@ -59,6 +61,8 @@ export const operationsByOpcode: readonly (Operation | undefined)[] = indexByOpc
   ...stringOperations,
   ...keyOperations,
   ...keyspaceOperations,
+  ...scriptOperations,
+  ...pubSubOperations,
   ...storeCommands.flatMap(({ operation }) => operation ?? []),
 ]);
 

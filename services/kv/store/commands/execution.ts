@@ -5,7 +5,12 @@ import { ReplyError } from '../../protocol/errors.js';
 import { MalformedDataError } from '../../protocol/fields.js';
 import { errorReply, markFinal, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
-import { CommandReader, firstQueryOpcode, isContainer } from '../kvCommand.js';
+import {
+  CommandReader,
+  firstQueryOpcode,
+  isContainer,
+  operation as opcodes,
+} from '../kvCommand.js';
 import {
   type CallerFields,
   type CommandContext,
@@ -42,6 +47,7 @@ export class Execution implements CommandContext {
   readonly version: number;
   replyBytesMax = replyBytesMax;
   scriptSteps = 0;
+  isBatch = false;
   /** The events that the commands have emitted, in order. */
   events: StoreEvent[] | undefined = undefined;
   readonly #options: ExecutionOptions;
@@ -83,15 +89,19 @@ export class Execution implements CommandContext {
     (this.events ??= []).push(event);
   }
 
-  beginScript({ keys, isReadOnly }: ScriptOptions): ScriptCaller {
+  beginScript({ keys, isReadOnly, ignoresMemoryLimit }: ScriptOptions): ScriptCaller {
+    const eventCount = this.events?.length ?? 0;
     return new StoreScriptCaller({
       ...this.#caller,
+      isMemoryFull: this.#caller.isMemoryFull && ignoresMemoryLimit !== true,
+      discardEvents: () => void this.events?.splice(eventCount),
       // The replies to a script's calls do not count against the reply of its transaction.
       context: {
         keyspace: this.keyspace,
         version: this.version,
         replyBytesMax,
         scriptSteps: 0,
+        isBatch: false,
         random: () => this.random(),
         emit: (event) => this.emit(event),
         beginScript: (nested) => this.beginScript(nested),
@@ -112,6 +122,7 @@ export class Execution implements CommandContext {
       return operation.run(reader, this);
     }
     if (isContainer(opcode)) {
+      this.isBatch = opcode === opcodes.batch;
       return runContainer(new CommandReader(command), this.keyspace, (nested, bytesMax) => {
         this.replyBytesMax = bytesMax;
         return this.start(nested);

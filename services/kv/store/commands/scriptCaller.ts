@@ -3,6 +3,7 @@ import type { Steps } from '../../../../actors/applying/slicing.js';
 import { outOfMemoryError, ReplyError } from '../../protocol/errors.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
 import { keySlot } from '../keySlot.js';
+import type { Keyspace } from '../keyspace.js';
 import { CommandReader } from '../kvCommand.js';
 import type { ByteSpan } from '../record.js';
 import { Arguments } from './arguments.js';
@@ -24,6 +25,8 @@ export interface StoreScriptCallerOptions extends CallerFields {
   /** The keys whose slots the script may access, or undefined if it may access any. */
   readonly declaredKeys: readonly ByteSpan[] | undefined;
   readonly isReadOnly: boolean;
+  /** Drops the events that have been emitted since the script began. */
+  readonly discardEvents: () => void;
 }
 
 const unknownCommand = errorReply('ERR Unknown Redis command called from script');
@@ -42,7 +45,8 @@ export class StoreScriptCaller implements ScriptCaller {
   readonly #options: StoreScriptCallerOptions;
   readonly #caller: Caller;
   readonly #slots: ReadonlySet<number> | undefined;
-  #hasWritten = false;
+  /** The state before the first write. */
+  #checkpoint: Keyspace | undefined;
 
   constructor(options: StoreScriptCallerOptions) {
     const { context, declaredKeys, aclRules, isMemoryFull } = options;
@@ -59,13 +63,30 @@ export class StoreScriptCaller implements ScriptCaller {
     };
   }
 
+  get hasWritten(): boolean {
+    return this.#checkpoint !== undefined;
+  }
+
+  get isMemoryFull(): boolean {
+    return this.#options.isMemoryFull;
+  }
+
+  isPermitted(words: readonly string[]): boolean | undefined {
+    return findCommand(words) && true;
+  }
+
+  rollBack(): void {
+    if (this.#checkpoint !== undefined) this.#options.context.keyspace.revertTo(this.#checkpoint);
+    this.#options.discardEvents();
+  }
+
   call(words: readonly string[]): Result {
     const command = findCommand(words);
     if (command === undefined) return unknownCommand;
     const args = Arguments.fromWords(words);
     const refusal = this.#refusalOf(command, args);
     if (refusal !== undefined) return refusal;
-    this.#hasWritten ||= command.flags.includes('write');
+    if (command.flags.includes('write')) this.#checkpoint ??= this.#options.context.keyspace.view();
     try {
       const started = this.#start(command, args);
       return started instanceof Uint8Array ? started : catchReplyError(started);
@@ -82,7 +103,7 @@ export class StoreScriptCaller implements ScriptCaller {
     if (isReadOnly && (flags.includes('write') || flags.includes('may_replicate')))
       return writeNotAllowed;
     // As in Redis, a script that has begun to write may finish.
-    if (isMemoryFull && !this.#hasWritten && flags.includes('denyoom')) return outOfMemoryError;
+    if (isMemoryFull && !this.hasWritten && flags.includes('denyoom')) return outOfMemoryError;
     return this.#isWithinSlots(command, args) ? undefined : undeclaredSlot;
   }
 
