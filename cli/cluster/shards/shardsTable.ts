@@ -152,7 +152,7 @@ const rangeText = ({ first, last }: Shards): string =>
   first === last ? String(first) : `${first}-${last}`;
 
 /** Formats a size in the largest binary unit that it reaches, such as `1.5 MiB`. */
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const units = ['KiB', 'MiB', 'GiB'];
   const index = units.findLastIndex((_, i) => bytes >= 1_024 ** (i + 1));
   if (index < 0) return countText(bytes, 'byte');

@@ -44,7 +44,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       group,
       clock,
       plan,
-      connect: (servers) => this.#connect(group, servers),
+      connect: (servers) => this.connect(group, servers),
       log: (line) => log(group, line),
     });
     const remote = new RemoteGroup({
@@ -61,7 +61,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
   /** Connects to whichever group of this name runs at the addresses. The caller must close it. */
   openAt(group: string, servers: () => readonly string[]): RemoteGroup {
     const { clock } = this.#options.platform;
-    return new RemoteGroup({ connect: () => this.#connect(group, servers()), clock });
+    return new RemoteGroup({ connect: () => this.connect(group, servers()), clock });
   }
 
   execute(group: string, command: Uint8Array): Promise<Uint8Array> {
@@ -81,7 +81,8 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       remote.close(() => --openCount === 0 && done());
   }
 
-  #connect(group: string, servers: readonly string[]): GroupConnection | undefined {
+  /** Like `openAt`, for requests of any kind, which are sent once and without a stamp. */
+  connect(group: string, servers: readonly string[]): GroupConnection | undefined {
     const { platform, log } = this.#options;
     if (servers.length === 0) return undefined;
     try {

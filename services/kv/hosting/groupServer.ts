@@ -5,6 +5,7 @@
  */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
@@ -149,6 +150,11 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   get events$() {
     return this.actor.events$;
+  }
+
+  /** Routes requests of any kind. */
+  get requests(): RequestPort {
+    return this.#router;
   }
 
   get isLeader(): boolean {
