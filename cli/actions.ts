@@ -19,6 +19,7 @@ import type { MapReduceInvocation } from './mapReduce/mapReduceOptions.js';
 import type { CheckOptions } from './simulator/check.js';
 import type { ExploreOptions } from './simulator/explore.js';
 import type { MergeOptions } from './simulator/merge.js';
+import type { PlaygroundOptions } from './simulator/playground.js';
 import type { ReplayOptions } from './simulator/replay.js';
 import type { SimulateOptions } from './simulator/simulate.js';
 
@@ -38,6 +39,7 @@ export interface Actions {
   snapshot(options: ServersOptions): Promise<void>;
   get(key: string, options: KeyOptions): Promise<void>;
   set(key: string, value: string, options: KeyOptions): Promise<void>;
+  playground(options: PlaygroundOptions): Promise<void>;
   simulate(options: SimulateOptions): Promise<void>;
   replay(file: string, options: ReplayOptions): Promise<void>;
   merge(files: readonly string[], options: MergeOptions): Promise<void>;
