@@ -1,5 +1,6 @@
 /** `raftchart/kv`: the key-value service, its Redis front end, and its client (`Clerk`). */
 export { Clerk, type ClerkConnection, KvError } from '../services/kv/clerk.js';
+export { aclFile } from '../services/kv/nodeAclFile.js';
 export {
   type FolderContent,
   foundKvServer,
@@ -11,6 +12,7 @@ export {
   kvServer,
   type Notice,
 } from '../services/kv/nodeKvServer.js';
+export type { RedisTlsSource } from '../services/kv/redis/platform.js';
 export type { KvReport } from '../services/kv/server/kvReport.js';
 export type { KvGroupOptions, KvServerOptions } from '../services/kv/server/kvServerOptions.js';
 export {

@@ -336,7 +336,6 @@ describe('spreading an array into a call overflows the stack if it is large, so'
     const bounded = [
       'actors/store/wal/walSnapshots.ts: splice',
       'actors/transport/tcp/nodeTcpForwardStream.ts: request',
-      'actors/transport/tcp/nodeTls.ts: validateOwner',
       'services/nodeCgroupLimits.ts: join',
       'sim/clients/clients.ts: readAnswered',
       'sim/groups/simulatedGroups.ts: request',

@@ -105,17 +105,11 @@ export class TcpListener {
       { ...credentials.listenOptions(), handshakeTimeout },
       (socket) => this.#startHandshake(socket, credentials.identify(socket)),
     );
-    let { generation } = credentials;
-    // This listener runs before the TLS server's own, so that any renewed certificates already
-    // apply to this connection.
+    credentials.renewOnConnection(server, () => credentials.listenOptions());
     server.prependListener('connection', (socket) => {
       socket.on('error', () => {});
       this.#context.trackSocket(socket);
       this.#unauthenticated.add(socket);
-      credentials.reloadIfDue();
-      if (credentials.generation === generation) return;
-      generation = credentials.generation;
-      server.setSecureContext(credentials.listenOptions());
     });
     server.on('tlsClientError', (error, socket: TLSSocket) => {
       this.rejectedCount++;
