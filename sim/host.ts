@@ -106,6 +106,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   readonly waiting = new Set<Operation<C, R>>();
   actor: ServerActor | undefined;
   durableIndex = 0;
+  electionJitterMs = 0;
   /** The context after the server's last step. It is kept while the server is down. */
   lastContext: ServerContext | undefined;
   isRetired = false;

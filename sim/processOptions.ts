@@ -38,6 +38,8 @@ export interface HostResources {
   readonly scheduler: ProcessScheduler;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults: ReadonlySet<OnFaultEffect>;
+  /** The random part of the election timeout that the server set last, in ms. */
+  electionJitterMs: number;
   /** Called before a command is applied. Throws to simulate the death of the process. */
   beforeApply(entry: AppliedEntry): void;
 }
@@ -82,7 +84,7 @@ export function onHost<C, R, O extends ProgramServerOptions>(
   hostProcess: HostProcess,
   options: O,
 ): O & Omit<ServerActorOptions, 'transport'> {
-  const { number, scheduler, time, shortTimerFaults } = host;
+  const { number, scheduler, time } = host;
   const { isAlive } = hostProcess;
   const { turns } = environment.schedule;
   const random = serverRandom(environment.seed, number + hostProcess.number * 64);
@@ -92,7 +94,7 @@ export function onHost<C, R, O extends ProgramServerOptions>(
     ...options,
     stateMachine: withApplyHook(options.stateMachine, beforeApply),
     store: hostStore(environment, host),
-    random: withShortTimers(random, shortTimerFaults),
+    random: hostRandom(random, host),
     clock: processClock(environment.clock, time, { isAlive, wake, turnMs: turns?.turnMs }),
     turnLimits: turns,
     machine: environment.machine,
@@ -121,14 +123,17 @@ export function pausableTransport(transport: Transport, scheduler: ProcessSchedu
   return { ...transport, send };
 }
 
-/** Makes every random timer draw return 0 while an `impatient` fault is active. */
-function withShortTimers(random: Random, shortTimerFaults: ReadonlySet<OnFaultEffect>): Random {
+/** Records the election jitter, and makes timer draws 0 while an `impatient` fault is active. */
+function hostRandom(random: Random, host: HostResources): Random {
   return {
     integer: (below, purpose) => {
-      const drawn = random.integer(below, purpose);
-      if (drawn === 0 || shortTimerFaults.size === 0 || !purpose.startsWith('timer.')) return drawn;
-      reportMattered(shortTimerFaults);
-      return 0;
+      let drawn = random.integer(below, purpose);
+      if (drawn !== 0 && host.shortTimerFaults.size > 0 && purpose.startsWith('timer.')) {
+        reportMattered(host.shortTimerFaults);
+        drawn = 0;
+      }
+      if (purpose === 'timer.election') host.electionJitterMs = drawn;
+      return drawn;
     },
   };
 }

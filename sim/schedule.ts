@@ -19,6 +19,8 @@ export interface LoadItem<C = unknown> {
   readonly client: number;
   readonly command?: C;
   readonly query?: unknown;
+  /** The number of the server that a client without a session calls. Default: a leader. */
+  readonly server?: number;
   /** A session client aborts the request after this many virtual ms; the outcome is unknown. */
   readonly abortAfterMs?: number;
   /** Stops a session client and closes its session. It rejects all later requests. */
@@ -60,6 +62,8 @@ export interface Schedule<C = unknown> {
    * only if a connected quorum is up.
    */
   readonly quietMs?: number;
+  /** The minimum latency of a Raft message, in ms. Default 1. */
+  readonly latencyMs?: number;
   /** Extra fsync latency of each server's disk, by server number, in ms. */
   readonly slowDisksMs?: readonly number[];
   /** Size of a log segment, at least 2 KiB. Default 256 KiB. */

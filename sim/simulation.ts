@@ -102,6 +102,7 @@ export class Simulation<C = unknown, R = unknown> {
     const dispatch = (to: number, deliver: () => void) => this.#hosts[to]!.whenRunning(deliver);
     const network = new Network(clock, seed, activeFaults, ids, schedule.deviations, dispatch);
     network.meetings.areTold = schedule.founders !== undefined;
+    network.messageLatencyMs = schedule.latencyMs ?? network.messageLatencyMs;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);
     const environment = {

@@ -62,6 +62,6 @@ export interface SimulationInternals {
   readonly observer: Observer;
   readonly hosts: readonly Pick<
     Host<unknown, unknown>,
-    'time' | 'isRetired' | 'retire' | 'recoverAlone'
+    'time' | 'electionJitterMs' | 'isRetired' | 'retire' | 'recoverAlone'
   >[];
 }

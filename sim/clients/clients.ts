@@ -45,7 +45,7 @@ export class Clients<C, R> {
     this.#sessions = new SessionClients({ ...options, servers: options.servers.length });
   }
 
-  request({ client, command, query, abortAfterMs, stop }: LoadItem<C>): void {
+  request({ client, command, query, abortAfterMs, stop, server: number }: LoadItem<C>): void {
     if (stop === true) {
       if (client >= sessionClientsFrom) this.#sessions.stop(client);
       return;
@@ -63,8 +63,9 @@ export class Clients<C, R> {
     this.history.push(operation);
     this.#options.tracer.requested(this.history.length - 1, operation);
     if (client >= sessionClientsFrom) return this.#requestInSession(operation, abortAfterMs);
-    const server = this.#pickServer(client, calledMs);
-    if (server === undefined) this.#complete(operation, 'notDone');
+    const server =
+      number === undefined ? this.#pickServer(client, calledMs) : this.#options.servers[number];
+    if (server?.actor?.snapshot === undefined) this.#complete(operation, 'notDone');
     else if (command === undefined) this.#read(server, operation);
     else this.#propose(server, operation, command);
   }

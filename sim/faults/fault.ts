@@ -29,10 +29,10 @@ export type Target =
 export type Fault =
   /** Cuts all links between the servers in `side` and the others. */
   | { readonly kind: 'partition'; readonly side: readonly number[] }
-  /** Cuts all links from and to one server. */
-  | { readonly kind: 'isolate'; readonly server: Target }
-  /** Drops all messages from one server. The server still receives messages. */
-  | { readonly kind: 'mute'; readonly server: Target }
+  /** Cuts all links from and to one server, or only its links with server number `peer`. */
+  | { readonly kind: 'isolate'; readonly server: Target; readonly peer?: number }
+  /** Drops the messages from one server, or only those to `peer`. It still receives messages. */
+  | { readonly kind: 'mute'; readonly server: Target; readonly peer?: number }
   /** Drops all messages to one server. The server still sends messages. */
   | { readonly kind: 'deafen'; readonly server: Target }
   /** Drops `percent` percent of all messages. */

@@ -33,13 +33,15 @@ export const partition = partitionRules<FaultOf<'partition'>>(
   },
 );
 
-export const isolate = partitionRules<FaultOf<'isolate'>>(['N8'], ({ host }) =>
-  linksOf(host!.number),
-);
+export const isolate = partitionRules<FaultOf<'isolate'>>(['N8'], ({ host, fault: { peer } }) => {
+  const isOwnLink = linksOf(host!.number);
+  if (peer === undefined) return isOwnLink;
+  return (from, to) => isOwnLink(from, to) && (from === host!.number ? to : from) === peer;
+});
 
-export const mute = partitionRules<FaultOf<'mute'>>(['N9'], ({ host }) => {
+export const mute = partitionRules<FaultOf<'mute'>>(['N9'], ({ host, fault: { peer } }) => {
   const { number } = host!;
-  return (from) => from === number;
+  return (from, to) => from === number && (peer === undefined || to === peer);
 });
 
 export const deafen = partitionRules<FaultOf<'deafen'>>(['N9'], ({ host }) => {

@@ -53,8 +53,8 @@ type FieldSchemas<F extends Fault> = {
 /** The fields of each fault kind. */
 const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { kind: K }>> } = {
   partition: { side: { type: 'array', maxItems: 7, items: serverNumber } },
-  isolate: { server: target },
-  mute: { server: target },
+  isolate: { server: target, peer: serverNumber },
+  mute: { server: target, peer: serverNumber },
   deafen: { server: target },
   loss: { percent },
   duplication: { percent },
@@ -102,7 +102,7 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
 };
 
 /** The names of the fault fields that may be omitted. */
-const optionalFields = new Set(['with']);
+const optionalFields = new Set(['with', 'peer']);
 
 export const faultSchema: Schema = {
   description: 'A fault. docs/faults.md lists all kinds.',

@@ -109,6 +109,10 @@ export const scheduleSchema: Schema = {
           at: instant,
           client: { type: 'integer', minimum: 0, maximum: 99 },
           command: { type: 'number', minimum: -1e9, maximum: 1e9 },
+          server: {
+            ...server,
+            description: 'The server that a client without a session calls (default: a leader).',
+          },
           abortAfterMs: {
             ...duration,
             description: 'A session client aborts the request after this time.',
@@ -136,6 +140,13 @@ export const scheduleSchema: Schema = {
           extraMs: duration,
         },
       },
+    },
+    latencyMs: {
+      type: 'number',
+      minimum: 1,
+      maximum: 10_000,
+      description: 'The minimum latency of a Raft message, in ms.',
+      default: 1,
     },
     slowDisksMs: {
       type: 'array',

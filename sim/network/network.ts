@@ -137,6 +137,8 @@ const latencyMs = 1;
 export interface MessageTransit {
   readonly from: number;
   readonly to: number;
+  /** The message's sequence number on its link, as a `Deviation` names it. */
+  readonly number: number;
   readonly message: Message;
   readonly sentAt: number;
 }
@@ -144,6 +146,7 @@ export interface MessageTransit {
 interface InFlightMessage {
   readonly from: number;
   readonly to: number;
+  readonly number: number;
   readonly bytes: Uint8Array;
   readonly sentAt: number;
   readonly storeId: string;
@@ -163,6 +166,10 @@ export class Network {
   readonly #writer = new ByteWriter();
   /** Calls `deliver` as soon as the receiving process can handle input. */
   readonly #dispatch: (to: number, deliver: () => void) => void;
+  /** The minimum latency of a Raft message, in ms. */
+  messageLatencyMs = latencyMs;
+  /** Called for each message that a server sends, even if it is lost. */
+  onSend: ((transit: MessageTransit) => void) | undefined;
   /** Called before each delivery. */
   onDelivery: ((transit: MessageTransit) => void) | undefined;
   /** Called for each lost message. */
@@ -316,11 +323,9 @@ export class Network {
   #send(from: number, to: number, message: Message): void {
     if (this.#sendListeners.length > 0) this.#notifySendListener(from, message);
     const link = from * this.#ids.length + to;
-    const sequenceNumber = (this.#sentCountByLink[link] = (this.#sentCountByLink[link] ?? 0) + 1);
+    const number = (this.#sentCountByLink[link] = (this.#sentCountByLink[link] ?? 0) + 1);
     const deviation =
-      this.#deviations.size > 0
-        ? this.#deviations.get(`${from} ${to} ${sequenceNumber}`)
-        : undefined;
+      this.#deviations.size > 0 ? this.#deviations.get(`${from} ${to} ${number}`) : undefined;
     this.#writer.reset();
     encodeMessage(this.#writer, message);
     const bytes = this.#writer.finish().slice();
@@ -330,7 +335,7 @@ export class Network {
       from,
       to,
       link,
-      number: sequenceNumber,
+      number,
       type: message.type,
       bytes,
       isLost: deviation?.drop === true,
@@ -341,14 +346,15 @@ export class Network {
     this.#activeFaults.touch(outgoing);
     const sentAt = this.#clock.nowMs;
     const { storeId } = this.#endpoints[from]!.hands!;
+    this.onSend?.({ from, to, number, message, sentAt });
     if (outgoing.isLost || this.#activeFaults.stops(from, to) || !this.meetings.accepts(from, to)) {
-      this.#recordLoss({ from, to, message, sentAt });
+      this.#recordLoss({ from, to, number, message, sentAt });
       return;
     }
-    const jitter = draw(this.#seed, purposes.latency, link, sequenceNumber);
-    const delayMs = latencyMs + (jitter % 16) / 16 + outgoing.extraMs;
+    const jitter = draw(this.#seed, purposes.latency, link, number);
+    const delayMs = this.messageLatencyMs + (jitter % 16) / 16 + outgoing.extraMs;
     const { tellOnArrival, copies } = outgoing;
-    const inFlight = { from, to, bytes, sentAt, storeId, tellOnArrival };
+    const inFlight = { from, to, number, bytes, sentAt, storeId, tellOnArrival };
     this.#deliverIn(delayMs, inFlight);
     for (const { laterMs, arrived } of copies)
       this.#deliverIn(delayMs + laterMs, { ...inFlight, tellOnArrival: [arrived] });
@@ -378,20 +384,20 @@ export class Network {
   }
 
   #arrive(inFlight: InFlightMessage): void {
-    const { from, to, bytes, sentAt, storeId, tellOnArrival } = inFlight;
+    const { from, to, number, bytes, sentAt, storeId, tellOnArrival } = inFlight;
     const endpoint = this.#endpoints[to];
     const message = this.#decode(from, bytes);
     if (message === undefined) return;
     const isReachable = endpoint?.isOpen && !this.#activeFaults.stops(from, to);
     if (!isReachable || !this.meetings.admits(to, from, storeId)) {
-      this.#recordLoss({ from, to, message, sentAt });
+      this.#recordLoss({ from, to, number, message, sentAt });
       return;
     }
     const { isFair } = this.#activeFaults;
     if (!isFair && this.#activeFaults.holds(from, to, () => this.#arrive(inFlight))) return;
     this.#deliveredCount++;
     for (const listener of tellOnArrival) listener();
-    this.onDelivery?.({ from, to, message, sentAt });
+    this.onDelivery?.({ from, to, number, message, sentAt });
     this.#dispatch(to, () => endpoint.messages$.next(message));
   }
 }
