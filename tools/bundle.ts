@@ -3,14 +3,13 @@ import { rolldown } from 'rolldown';
 
 /**
  * Returns the minified bundle: a classic script for a browser or worker, or an ES module for Node.
- * A `.css` file is imported as a string. Rejects on any warning, such as an unresolved import.
+ * Rejects on any warning, such as an unresolved import.
  */
 export async function bundle(entry: string, platform: 'browser' | 'node'): Promise<string> {
   const build = await rolldown({
     input: entry,
     platform,
     tsconfig: false,
-    moduleTypes: { '.css': 'text' },
     resolve: { extensionAlias: { '.js': ['.ts', '.tsx', '.js'] } },
     transform: { target: 'es2023', jsx: { runtime: 'automatic', importSource: 'preact' } },
     checks: { pluginTimings: false },

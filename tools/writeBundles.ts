@@ -2,11 +2,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
+import { playgroundPage } from './playgroundPage.js';
 
 const dist = fileURLToPath(new URL('..', import.meta.url));
 
 /** For each path in `dist`, the function that produces the file from the project's folder. */
-const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {};
+const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {
+  'sim/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
+};
 
 await Promise.all(
   Object.entries(bundles).map(async ([name, produce]) => {

@@ -1,6 +1,5 @@
 /** `raftchart replay`: runs one schedule and shows its trace. */
 
-import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { playForTrace } from '../../properties/search/play.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
@@ -11,6 +10,7 @@ import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
+import { writeOutputFile } from './outputFile.js';
 import { runFutures } from './runForks.js';
 import { filmOf, isKvCase, readCase } from './simulatedSystem.js';
 
@@ -76,15 +76,4 @@ export async function writePageFiles(
   const futures = count === undefined ? undefined : await runFutures(film, count);
   if (html !== undefined) writeOutputFile(html, toHtml(film, { command, futures }));
   if (svg !== undefined) writeOutputFile(svg, toSvg(film));
-}
-
-function writeOutputFile(file: string, text: string): void {
-  try {
-    writeFileSync(file, text);
-  } catch (error) {
-    const { code = 'an error' } = error as NodeJS.ErrnoException;
-    const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
-    const message = `${file}: ${reason}; name a file that can be written`;
-    throw new CliError(message, { exitCode: verdictCodes.badInput, cause: error });
-  }
 }

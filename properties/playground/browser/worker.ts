@@ -1,0 +1,27 @@
+/** The playground's worker: runs the simulator off the page's thread. */
+import type { WorkerRequest, WorkerResponse } from '../../../sim/playground/workerProtocol.js';
+import { recordFile } from '../recordFile.js';
+import { challengeCase, lostWriteIn, shrunk } from '../searchLostWrite.js';
+
+const respond = (response: WorkerResponse) => postMessage(response);
+
+function search({ bug, first, count }: Extract<WorkerRequest, { type: 'search' }>): void {
+  for (let number = first; number < first + count; number++) {
+    const testCase = challengeCase(number);
+    const isLost = lostWriteIn(testCase, bug) !== undefined;
+    respond({ type: isLost ? 'shrinking' : 'searching', tried: number + 1 });
+    if (!isLost) continue;
+    const partsBefore = testCase.schedule.windows.length + testCase.schedule.load.length;
+    return respond({ type: 'found', scenario: { ...shrunk(testCase, bug), bug }, partsBefore });
+  }
+  respond({ type: 'notFound', tried: first + count });
+}
+
+addEventListener('message', ({ data: request }: MessageEvent<WorkerRequest>) => {
+  try {
+    if (request.type === 'search') search(request);
+    else respond({ type: 'recorded', recording: recordFile(request.file, request.bug) });
+  } catch (error) {
+    respond({ type: 'failed', reason: (error as Error).message });
+  }
+});

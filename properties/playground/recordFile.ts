@@ -1,0 +1,49 @@
+/**
+ * Records a schedule file for the playground. A known bug is a mutant that replaces a guard or rule
+ * in a copy of the server's machine, so the servers themselves contain no trace of it.
+ */
+import type { server } from '../../machines/server.js';
+import { parseSchedule } from '../../sim/format/scheduleFormat.js';
+import { runMsMax } from '../../sim/playground/edits.js';
+import { knownBugs } from '../../sim/playground/knownBugs.js';
+import type { Recording } from '../../sim/playground/recording.js';
+import { recordScenario } from '../../sim/playground/recordScenario.js';
+import { allLaws } from '../laws/allLaws.js';
+import { readMutants } from '../mutants/reads.js';
+import { replicationMutants } from '../mutants/replication.js';
+import { voteMutants } from '../mutants/votes.js';
+import { runningSum } from '../search/play.js';
+
+/**
+ * Returns the server's machine with a known bug, or undefined for the real one.
+ * @throws RangeError if the playground has no such bug
+ */
+export function machineWith(bug: string | undefined): typeof server | undefined {
+  if (bug === undefined) return undefined;
+  const mutant = [...voteMutants, ...replicationMutants, ...readMutants].find(
+    ({ id }) => id === bug && knownBugs.some((known) => known.id === id),
+  );
+  if (mutant?.machine === undefined) throw new RangeError('it names an unknown bug');
+  return mutant.machine;
+}
+
+const listLimits = { windows: 500, load: 2_000, deviations: 2_000 } as const;
+
+/**
+ * Validates and records a schedule file, which may come from a link.
+ * @throws BadInput or RangeError, with a message for the user
+ */
+export function recordFile(text: string, bug: string | undefined): Recording {
+  const { schedule, seed } = parseSchedule(text, 'the schedule');
+  const advice = 'use raftchart replay';
+  if ('groups' in schedule) throw new RangeError(`the schedule has several groups; ${advice}`);
+  if (schedule.forMs > runMsMax || (schedule.quietMs ?? 0) > runMsMax) {
+    throw new RangeError(`the run is longer than ${runMsMax / 1_000} s; ${advice}`);
+  }
+  for (const [name, limit] of Object.entries(listLimits)) {
+    if (schedule[name as keyof typeof listLimits].length <= limit) continue;
+    throw new RangeError(`${name} has more than ${limit} items; ${advice}`);
+  }
+  const options = { stateMachine: runningSum, laws: allLaws, machine: machineWith(bug) };
+  return recordScenario({ schedule, seed, bug }, options);
+}

@@ -1,0 +1,113 @@
+/**
+ * The challenge's search: random schedules until one loses an acknowledged write, then shrinking.
+ * The schedules are the same with and without a bug, and all their faults are in Raft's model.
+ */
+import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
+import type { Case } from '../../sim/format/scheduleFormat.js';
+import type { Violation } from '../../sim/law.js';
+import { draw } from '../../sim/random.js';
+import type { LoadItem, Schedule } from '../../sim/schedule.js';
+import { nothingAcknowledgedIsLost } from '../laws/clients/nothingAcknowledgedIsLost.js';
+import { minimize } from '../search/minimize.js';
+import { play } from '../search/play.js';
+import { machineWith } from './recordFile.js';
+
+/** Returns a random integer from `min` to `max`. */
+type Between = (min: number, max: number) => number;
+
+type Pattern = (between: Between) => Partial<Schedule<number>>;
+
+const fault = (at: number, dur: number, what: Fault): FaultWindow => ({ at, dur, fault: what });
+
+function writes(fromMs: number, count: number, everyMs: number): LoadItem<number>[] {
+  return Array.from({ length: count }, (_, n) => ({
+    at: fromMs + n * everyMs,
+    client: n % 2,
+    command: 1,
+  }));
+}
+
+/** Situations in which consensus protocols have lost data, each with random timing. */
+export const patterns: readonly Pattern[] = [
+  // Two leaders in a row are cut off, each with entries of its own.
+  (between) => ({
+    windows: [
+      fault(600, between(700, 900), { kind: 'isolate', server: 'leader' }),
+      fault(between(1_200, 1_400), 1_000, { kind: 'isolate', server: 'leader' }),
+    ],
+    load: [...writes(610, between(3, 6), 20), ...writes(1_100, 2, 60)],
+  }),
+  // A leader with a slow disk loses power after a commit that one follower has missed.
+  (between) => {
+    const cut = between(0, 2);
+    return {
+      windows: [
+        fault(550, 250, { kind: 'isolate', server: cut }),
+        fault(600, 300, { kind: 'slowDisk', server: 'leader', extraMs: 200 }),
+        fault(between(650, 720), 50, { kind: 'crash', server: 'leader' }),
+        fault(750, 1_500, { kind: 'isolate', server: (cut + between(1, 2)) % 3 }),
+      ],
+      load: writes(610, 2, 20),
+    };
+  },
+  // A minority is cut off on a network that duplicates messages.
+  (between) => ({
+    servers: 5,
+    windows: [
+      fault(600, 1_500, { kind: 'partition', side: [between(0, 1), between(2, 4)] }),
+      fault(600, 1_500, { kind: 'duplication', percent: 100 }),
+    ],
+    load: writes(610, 2, 40),
+  }),
+  // Messages overtake each other, and the leader dies right after a commit.
+  (between) => ({
+    windows: [
+      fault(590, 100, { kind: 'replay', percent: between(30, 100), maxMs: between(20, 150) }),
+      fault(between(620, 700), 1_500, { kind: 'kill', server: 'leader' }),
+    ],
+    load: writes(600, between(2, 4), between(3, 12)),
+  }),
+  // A voter loses power just after voting, and a second candidate appears in the same term.
+  (between) => ({
+    windows: [
+      fault(0, between(300, 600), { kind: 'isolate', server: 2 }),
+      fault(0, 5, { kind: 'crash', server: 'voter' }),
+      fault(0, between(800, 1_200), { kind: 'isolate', server: 'elected' }),
+      fault(between(700, 1_200), 1_500, { kind: 'kill', server: between(0, 2) }),
+    ],
+    load: writes(250, 12, 60),
+  }),
+  // Figure 8 of the Raft paper.
+  (between) => ({
+    settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
+    windows: [
+      fault(600, between(400, 600), { kind: 'isolate', server: 'leader' }),
+      fault(600, between(700, 1_000), { kind: 'isolate', server: 'elected' }),
+      fault(1_000, 1_500, { kind: 'isolate', server: 'committer' }),
+    ],
+    load: writes(605, between(1, 3), 5),
+  }),
+];
+
+/** Returns the case with this number. */
+export function challengeCase(number: number): Case {
+  let drawCount = 0;
+  const between: Between = (min, max) => min + (draw(number, 0, ++drawCount, 0) % (max - min + 1));
+  const base = { servers: 3, latencyMs: 8, forMs: 2_400, windows: [], load: [], deviations: [] };
+  return { seed: number, schedule: { ...base, ...patterns[number % patterns.length]!(between) } };
+}
+
+/** Plays a case, and returns the loss of an acknowledged write, if there is one. */
+export function lostWriteIn(testCase: Case, bug: string | undefined): Violation | undefined {
+  const run = play(testCase, { laws: [nothingAcknowledgedIsLost], machine: machineWith(bug) });
+  return run.violations.find(({ law }) => law === nothingAcknowledgedIsLost.name);
+}
+
+/** How long a shrunk run continues after the loss, in ms. */
+const aftermathMs = 300;
+
+/** Returns a minimal version of a case that loses a write. */
+export function shrunk({ schedule, seed }: Case, bug: string | undefined): Case {
+  const smallest = minimize(schedule, (it) => lostWriteIn({ schedule: it, seed }, bug), 200);
+  return { seed, schedule: { ...smallest, forMs: smallest.forMs + aftermathMs } };
+}

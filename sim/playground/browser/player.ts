@@ -1,0 +1,144 @@
+/** The cursor in a recording, and the playback that moves it. Seeking never runs the simulator. */
+import type { Interval } from '../../browser/drawTimeline.js';
+import {
+  countBefore,
+  type RecordedEvent,
+  type RecordedFault,
+  type RecordedMessage,
+  type Recording,
+  type ServerState,
+} from '../recording.js';
+
+/** The speeds, as real ms for each virtual ms. */
+export const slowdowns = [500, 100, 50, 20, 5, 1] as const;
+
+/** A frame advances by at most this many real ms, so a slow machine plays slower. */
+const frameMsMax = 100;
+
+export class Player {
+  recording: Recording;
+  ms = 0;
+  /** The index of the last event that has happened. Several events can share one time. */
+  index = 0;
+  slowdown = 20;
+  /** Whether stepping and the timeline leave out the heartbeats that changed nothing. */
+  foldsHeartbeats = true;
+  isPlaying = false;
+  /** While true, playback waits for a new recording. */
+  isWaiting = false;
+  /** The part of the run that the timeline shows. */
+  range: Interval = { fromMs: 0, toMs: 1_500 };
+  /** Where playback stops, and how fast it gets there. */
+  #goal: { readonly ms: number; readonly index: number; readonly slowdown: number } | undefined;
+  #frame = 0;
+  readonly #onChange: () => void;
+
+  constructor(recording: Recording, onChange: () => void) {
+    this.recording = recording;
+    this.#onChange = onChange;
+  }
+
+  get servers(): readonly ServerState[] {
+    return this.recording.events[this.index]!.servers;
+  }
+
+  /** The index of the last event that is not folded. */
+  get shownIndex(): number {
+    let { index } = this;
+    while (this.#isFolded(this.recording.events[index]!)) index--;
+    return index;
+  }
+
+  get activeFaults(): RecordedFault[] {
+    return this.recording.faults.filter(({ at, healedAt }) => at <= this.ms && this.ms < healedAt);
+  }
+
+  get messagesInFlight(): RecordedMessage[] {
+    return this.recording.messages.filter(
+      ({ sentAt, dueAt, lostAfter = 1 }) =>
+        sentAt <= this.ms && this.ms < sentAt + (dueAt - sentAt) * lostAfter,
+    );
+  }
+
+  /** Moves the cursor. The visible range follows it, unless `keepsRange` is set. */
+  seek(ms: number, { index = -1, keepsRange = false } = {}): void {
+    const { events, endMs } = this.recording;
+    this.ms = Math.min(endMs, Math.max(0, ms));
+    this.index = index >= 0 ? index : countBefore(events, ({ at }) => at <= this.ms) - 1;
+    if (!keepsRange) this.#frameCursor(this.range.fromMs, this.range.toMs - this.range.fromMs);
+    this.#onChange();
+  }
+
+  /** Pauses at the next or previous event. */
+  step(direction: 1 | -1): void {
+    this.pause();
+    const { events } = this.recording;
+    const isBetweenEvents = direction < 0 && events[this.index]!.at < this.ms;
+    let index = isBetweenEvents ? this.index : this.index + direction;
+    while (events[index] !== undefined && this.#isFolded(events[index]!)) index += direction;
+    this.seek(events[index]?.at ?? direction * Number.POSITIVE_INFINITY, {
+      index: events[index] === undefined ? -1 : index,
+    });
+  }
+
+  zoom(factor: number): void {
+    const { fromMs, toMs } = this.range;
+    const widestMs = Math.max(1_500, this.recording.endMs);
+    const spanMs = Math.min(widestMs, Math.max(20, (toMs - fromMs) * factor));
+    this.#frameCursor(this.ms - ((this.ms - fromMs) * spanMs) / (toMs - fromMs), spanMs);
+    this.#onChange();
+  }
+
+  play(): void {
+    this.pause();
+    this.isPlaying = true;
+    let lastMs: number | undefined;
+    const onFrame = (nowMs: number) => {
+      this.#frame = requestAnimationFrame(onFrame);
+      const elapsedMs = Math.min(frameMsMax, nowMs - (lastMs ?? nowMs));
+      lastMs = nowMs;
+      if (!this.isWaiting) this.#advance(elapsedMs);
+    };
+    this.#frame = requestAnimationFrame(onFrame);
+    this.#onChange();
+  }
+
+  /** Plays up to a time within a few seconds, and pauses there. Jumps if the time is past. */
+  playTo(ms: number, index: number): void {
+    this.pause();
+    if (ms <= this.ms || prefersStillness()) return this.seek(ms, { index });
+    this.play();
+    this.#goal = { ms, index, slowdown: Math.min(60, 2_500 / (ms - this.ms)) };
+  }
+
+  pause(): void {
+    cancelAnimationFrame(this.#frame);
+    this.isPlaying = false;
+    this.#goal = undefined;
+    this.#onChange();
+  }
+
+  #advance(elapsedMs: number): void {
+    const goal = this.#goal ?? { ms: this.recording.endMs, index: -1, slowdown: this.slowdown };
+    const ms = this.ms + elapsedMs / goal.slowdown;
+    if (ms < goal.ms) return this.seek(ms);
+    this.seek(goal.ms, { index: goal.index });
+    // At the end of the run, the listener may have asked for a longer one.
+    if (!this.isWaiting) this.pause();
+  }
+
+  #isFolded({ isIdle }: RecordedEvent): boolean {
+    return isIdle && this.foldsHeartbeats;
+  }
+
+  /** Shifts a range as little as possible, so that the cursor is well inside it. */
+  #frameCursor(wantedFromMs: number, spanMs: number): void {
+    const framed = Math.min(this.ms - spanMs * 0.1, Math.max(this.ms - spanMs * 0.7, wantedFromMs));
+    const fromMs = Math.max(0, Math.min(framed, this.recording.endMs - spanMs * 0.97));
+    this.range = { fromMs, toMs: fromMs + spanMs };
+  }
+}
+
+export function prefersStillness(): boolean {
+  return matchMedia('(prefers-reduced-motion: reduce)').matches;
+}

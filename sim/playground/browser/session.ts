@@ -1,0 +1,314 @@
+/** The state of the page, and everything that the user can do to it. Components only read it. */
+import { editTime, extended, firstScenario, runMsMax, withoutLaterFaults } from '../edits.js';
+import { lostWriteLaw } from '../knownBugs.js';
+import { eventOfStep, type Lesson, lessons } from '../lessons.js';
+import {
+  fragmentLengthMax,
+  fragmentOf,
+  linkErrors,
+  parseFragment,
+  scheduleBytesMax,
+} from '../link.js';
+import { leaderAmong, type RecordedMessage, type Recording, type Scenario } from '../recording.js';
+import { type Edit, type Mode, type Moment, type Tool, tools } from '../tools.js';
+import type { WorkerResponse } from '../workerProtocol.js';
+import { deflated, inflated } from './compression.js';
+import { Player, prefersStillness } from './player.js';
+import { SimulatorWorker } from './simulatorWorker.js';
+
+/** One version of the run. An edit before `seenMs` creates another fork. */
+interface Fork {
+  scenario: Scenario;
+  seenMs: number;
+  /** The time at which the fork left its original. */
+  readonly forkedMs: number;
+}
+
+interface LessonState {
+  readonly lesson: Lesson;
+  readonly step: number;
+  /** The choice that the user made at a question. */
+  choice?: number;
+}
+
+/** The number of schedules that one search tries. */
+const searchCount = 1_000;
+
+/** The page opens at this time, when a leader has been elected and a write is due. */
+const arrivalMs = 720;
+
+export function fileOf({ seed, schedule }: Scenario): string {
+  return JSON.stringify({ seed, ...schedule });
+}
+
+export class Session {
+  player!: Player;
+  forks: Fork[] = [];
+  fork!: Fork;
+  tool: Tool = tools[0]!;
+  mode: Mode | undefined;
+  /** The first server of a link that is being picked. */
+  linkStart: number | undefined;
+  notice: string | undefined;
+  lesson: LessonState | undefined;
+  search: WorkerResponse | undefined;
+  /** The number of schedules that the search has tried, by bug. */
+  readonly tried = new Map<string | undefined, number>();
+  #selected: number | undefined;
+  #lastLeader = 0;
+  readonly #recorder = new SimulatorWorker();
+  readonly #searcher = new SimulatorWorker();
+  readonly #onChange: () => void;
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange;
+  }
+
+  get recording(): Recording {
+    return this.player.recording;
+  }
+
+  /** The server whose statechart is shown: the user's choice, or else the leader. */
+  get selected(): number {
+    const { servers } = this.player;
+    this.#lastLeader = leaderAmong(servers) ?? this.#lastLeader;
+    const server = this.#selected ?? this.#lastLeader;
+    return (servers[server]?.status ?? 'spare') === 'spare' ? 0 : server;
+  }
+
+  /** Changes fields that need no simulation, and renders the page. */
+  update(fields: Partial<Pick<Session, 'notice' | 'linkStart' | 'lesson'>> = {}): void {
+    Object.assign(this, fields);
+    this.#onChange();
+  }
+
+  /** Opens what the address names: a run, a lesson, or else the first scenario. */
+  async openAddress(): Promise<void> {
+    const fragment = location.hash.slice(1);
+    const lesson = lessons.find(({ id }) => fragment === `lesson=${id}`);
+    if (lesson !== undefined) return this.showStep(lesson, 0);
+    if (fragment === '') return this.reset();
+    try {
+      const { schedule, bug, atMs, digest } = parseFragment(fragment);
+      await this.#open(await inflated(schedule), bug, atMs);
+      if (digest === undefined || digest === this.recording.digest) return;
+      this.update({
+        notice: 'This run differs from the shared one: the link is of another version.',
+      });
+    } catch (error) {
+      if (this.player === undefined) await this.reset();
+      this.update({ notice: `The link cannot be opened: ${(error as Error).message}.` });
+    }
+  }
+
+  async openFile(file: File): Promise<void> {
+    try {
+      if (file.size > scheduleBytesMax) throw new RangeError(linkErrors.tooLarge);
+      await this.#open(await file.text(), undefined, 0);
+      await this.#updateAddress();
+    } catch (error) {
+      this.update({ notice: `The file cannot be opened: ${(error as Error).message}.` });
+    }
+  }
+
+  async reset(): Promise<void> {
+    await this.#open(fileOf(firstScenario), undefined, arrivalMs, 0);
+    history.replaceState(null, '', location.href.split('#', 1)[0]);
+    if (!prefersStillness()) this.player.play();
+  }
+
+  /** Returns the link to this run at the cursor, or undefined if it would be too long. */
+  async link(): Promise<string | undefined> {
+    const { scenario, digest } = this.recording;
+    const atMs = Math.ceil(this.player.ms * 16) / 16;
+    const schedule = await deflated(fileOf(scenario));
+    const fragment = fragmentOf({ digest, atMs, bug: scenario.bug, schedule });
+    if (fragment.length > fragmentLengthMax) return undefined;
+    return `${location.href.split('#', 1)[0]}#${fragment}`;
+  }
+
+  pickTool(tool: Tool, mode = tool.modes[0]): void {
+    if (mode?.target === 'none') {
+      this.edit((moment) => mode.apply(moment));
+      return;
+    }
+    [this.tool, this.mode] = [tool, mode];
+    if (mode?.target === 'message') this.#pauseAtMessage();
+    this.update({ linkStart: undefined });
+  }
+
+  clickServer(server: number): void {
+    const { mode, linkStart } = this;
+    if ((this.player.servers[server]?.status ?? 'spare') === 'spare') return;
+    this.#selected = server;
+    if (mode?.target === 'server') this.edit((moment) => mode.apply(moment, server));
+    if (mode?.target === 'link') {
+      this.linkStart = linkStart === undefined ? server : undefined;
+      if (linkStart !== undefined && linkStart !== server) {
+        this.edit((moment) => mode.apply(moment, linkStart, server));
+      }
+    }
+    this.update();
+  }
+
+  clickMessage(message: RecordedMessage): void {
+    const { mode } = this;
+    if (mode?.target === 'message') this.edit((moment) => mode.apply(moment, message));
+  }
+
+  /** Changes the schedule just after the cursor. A change in the past creates a fork. */
+  edit(change: (moment: Moment) => Edit, forks = false): void {
+    const { player } = this;
+    const at = editTime(player.ms);
+    const { servers, activeFaults } = player;
+    const old = this.fork.scenario;
+    const edited = change({ scenario: old, at, servers, activeFaults });
+    if (typeof edited === 'string') return this.update({ notice: edited });
+    const { forMs } = old.schedule;
+    if (at > runMsMax) return this.update({ notice: 'The run has reached its longest duration.' });
+    if (forks || at < this.fork.seenMs || this.lesson !== undefined) this.#addFork(at);
+    const added = edited.schedule.windows[old.schedule.windows.length];
+    this.notice = undefined;
+    void this.#rerun(at + 1_000 > forMs ? extended(edited) : edited, at).then((isDone) => {
+      if (!isDone || added === undefined) return;
+      if (this.recording.faults.some((fault) => fault.at === at)) return;
+      const notice = 'Skipped: losing the disks of a majority is outside Raft’s fault model.';
+      if (at <= this.recording.endMs) this.update({ notice });
+    });
+  }
+
+  /** Forks the run at the cursor, without the faults that follow it. */
+  forkHere(): void {
+    const { messages } = this.recording;
+    this.edit(({ scenario, at }) => withoutLaterFaults(scenario, at, messages), true);
+  }
+
+  switchFork(index: number): void {
+    this.fork = this.forks[index]!;
+    void this.#rerun(this.fork.scenario, this.player.ms);
+  }
+
+  /** Runs the same schedule with a known bug, or with the real servers. */
+  setBug(bug: string | undefined): void {
+    this.stopSearch();
+    this.lesson = undefined;
+    void this.#rerun({ ...this.fork.scenario, bug }, this.player.ms);
+  }
+
+  async showStep(lesson: Lesson, step: number): Promise<void> {
+    const { bug, plusMs = 0, focus } = lesson.steps[step]!;
+    const isSameLesson = this.lesson?.lesson === lesson;
+    const isOpen = isSameLesson && this.forks.length === 1 && this.fork.scenario.bug === bug;
+    if (!isOpen)
+      await this.#open(fileOf(lesson.scenario), bug, isSameLesson ? this.player.ms : 0, 0);
+    history.replaceState(null, '', `#lesson=${lesson.id}`);
+    const index = eventOfStep(lesson, step, this.recording);
+    this.#selected = focus;
+    this.lesson = { lesson, step };
+    this.player.playTo(this.recording.events[index]!.at + plusMs, plusMs === 0 ? index : -1);
+  }
+
+  startSearch(): void {
+    const { bug } = this.fork.scenario;
+    const first = this.tried.get(bug) ?? 0;
+    this.search = { type: 'searching', tried: first };
+    this.#searcher.request({ type: 'search', bug, first, count: searchCount }, (response) => {
+      if ('tried' in response) this.tried.set(bug, response.tried);
+      if (response.type === 'found') return void this.#showLoss(response);
+      this.search = response;
+      this.update();
+    });
+    this.update();
+  }
+
+  stopSearch(): void {
+    this.#searcher.stop();
+    this.search = undefined;
+    this.update();
+  }
+
+  async #showLoss(found: Extract<WorkerResponse, { type: 'found' }>): Promise<void> {
+    await this.#open(fileOf(found.scenario), found.scenario.bug, 0);
+    const { violations, endMs } = this.recording;
+    this.search = found;
+    this.player.zoom(Number.POSITIVE_INFINITY);
+    this.player.seek(violations.find(({ law }) => law === lostWriteLaw)?.at ?? endMs);
+    await this.#updateAddress();
+  }
+
+  /** Pauses, if necessary a little later, so that there is a message to pick. */
+  #pauseAtMessage(): void {
+    const { player } = this;
+    player.pause();
+    if (player.messagesInFlight.length > 0) return;
+    const next = this.recording.messages.find(({ sentAt }) => sentAt > player.ms);
+    if (next !== undefined) player.seek(next.sentAt + (next.dueAt - next.sentAt) * 0.4);
+  }
+
+  #addFork(forkedMs: number): void {
+    this.fork = { scenario: this.fork.scenario, seenMs: forkedMs, forkedMs };
+    this.forks.push(this.fork);
+  }
+
+  /** Replaces all forks with a new run. Rejects if its schedule is invalid. */
+  async #open(file: string, bug: string | undefined, atMs: number, seenMs?: number): Promise<void> {
+    const recording = await this.#record(file, bug);
+    this.stopSearch();
+    this.fork = { scenario: recording.scenario, seenMs: seenMs ?? recording.endMs, forkedMs: 0 };
+    this.forks = [this.fork];
+    this.lesson = this.notice = this.linkStart = this.#selected = undefined;
+    this.player ??= new Player(recording, () => this.#onCursor());
+    this.player.recording = recording;
+    this.player.range = { fromMs: 0, toMs: 1_500 };
+    this.player.seek(atMs);
+    this.player.pause();
+  }
+
+  /** Gives the current fork another scenario, and runs it. Resolves to whether that worked. */
+  async #rerun(scenario: Scenario, atMs: number): Promise<boolean> {
+    const { fork, player } = this;
+    const startMs = player.ms;
+    fork.scenario = scenario;
+    try {
+      player.recording = await this.#record(fileOf(scenario), scenario.bug);
+      return true;
+    } catch (error) {
+      player.pause();
+      this.notice = `The change was not made: ${(error as Error).message}.`;
+      return false;
+    } finally {
+      fork.scenario = player.recording.scenario;
+      // The user may have moved the cursor meanwhile.
+      player.seek(player.ms === startMs ? atMs : player.ms);
+      void this.#updateAddress();
+    }
+  }
+
+  async #record(file: string, bug: string | undefined): Promise<Recording> {
+    if (this.player !== undefined) this.player.isWaiting = true;
+    this.#onChange();
+    try {
+      return await this.#recorder.record(file, bug);
+    } finally {
+      if (this.player !== undefined) this.player.isWaiting = false;
+    }
+  }
+
+  async #updateAddress(): Promise<void> {
+    const { recording } = this;
+    const link = await this.link();
+    if (recording !== this.recording) return;
+    history.replaceState(null, '', link ?? location.href.split('#', 1)[0]);
+  }
+
+  #onCursor(): void {
+    const { player, fork } = this;
+    fork.seenMs = Math.max(fork.seenMs, player.ms);
+    const { forMs } = fork.scenario.schedule;
+    const isAtEnd = player.isPlaying && player.ms >= forMs && player.ms >= this.recording.endMs;
+    if (isAtEnd && !player.isWaiting && forMs < runMsMax && this.lesson === undefined) {
+      void this.#rerun(extended(fork.scenario), player.ms);
+    }
+    this.#onChange();
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * Edits of a scenario. A tool changes nothing but the schedule, and only from `at` on, so a new run
+ * from time 0 repeats every earlier event.
+ */
+import type { Fault, FaultWindow } from '../faults/fault.js';
+import type { Deviation, LoadItem, Schedule } from '../schedule.js';
+import type { RecordedFault, RecordedMessage, Scenario } from './recording.js';
+
+/** The duration of a fault that lasts until the user ends it, in ms. */
+export const untilHealedMs = 1_000_000;
+
+/** The longest run, in ms. */
+export const runMsMax = 120_000;
+
+/** The time by which a run grows when the user reaches its end, in ms. */
+const extensionMs = 10_000;
+
+/** The simulator starts no fault before this time, in ms. */
+const firstFaultMs = 10;
+
+/** Returns the time of an edit: the next sixteenth of a ms, which floating point holds exactly. */
+export function editTime(cursorMs: number): number {
+  return Math.max(firstFaultMs, (Math.floor(cursorMs * 16) + 1) / 16);
+}
+
+function patched(scenario: Scenario, patch: Partial<Schedule<number>>): Scenario {
+  return { ...scenario, schedule: { ...scenario.schedule, ...patch } };
+}
+
+export function withFault(
+  scenario: Scenario,
+  at: number,
+  fault: Fault,
+  dur = untilHealedMs,
+): Scenario {
+  return patched(scenario, { windows: [...scenario.schedule.windows, { at, dur, fault }] });
+}
+
+/** Ends faults of the recorded run at the time `at`. */
+export function withHealed(
+  scenario: Scenario,
+  at: number,
+  faults: readonly RecordedFault[],
+): Scenario {
+  const windows = [...scenario.schedule.windows];
+  for (const started of faults) {
+    const index = windows.findIndex((window) => isWindowOf(started, window));
+    if (index >= 0) windows[index] = { ...windows[index]!, dur: at - started.at };
+  }
+  return patched(scenario, { windows });
+}
+
+/** Whether a fault of the run came from this window. A trigger may have delayed its start. */
+function isWindowOf({ fault, at, healedAt }: RecordedFault, window: FaultWindow): boolean {
+  const hasDuration = healedAt === Number.POSITIVE_INFINITY || at + window.dur === healedAt;
+  // The recording shares its fault objects with its scenario, even after a structured clone.
+  return window.fault === fault && window.at <= at && hasDuration;
+}
+
+/** Drops a message that is in flight, or delays it further. */
+export function withDeviation(
+  scenario: Scenario,
+  { from, to, number }: RecordedMessage,
+  change: 'drop' | { readonly delayMs: number },
+): Scenario {
+  const { deviations } = scenario.schedule;
+  const old = deviations.find((it) => it.from === from && it.to === to && it.message === number);
+  const deviation: Deviation = {
+    from,
+    to,
+    message: number,
+    ...(change === 'drop' ? { drop: true } : { extraMs: (old?.extraMs ?? 0) + change.delayMs }),
+  };
+  return patched(scenario, { deviations: [...deviations.filter((it) => it !== old), deviation] });
+}
+
+export function withRequest(scenario: Scenario, request: LoadItem<number>): Scenario {
+  return patched(scenario, { load: [...scenario.schedule.load, request] });
+}
+
+/** Removes the faults that start after `at`, and the changes to messages that are sent later. */
+export function withoutLaterFaults(
+  scenario: Scenario,
+  at: number,
+  messages: readonly RecordedMessage[],
+): Scenario {
+  const { windows, deviations } = scenario.schedule;
+  const sent = new Set(
+    messages.flatMap(({ from, to, number, sentAt }) =>
+      sentAt <= at ? `${from} ${to} ${number}` : [],
+    ),
+  );
+  return patched(scenario, {
+    windows: windows.filter((window) => window.at <= at),
+    deviations: deviations.filter(({ from, to, message }) => sent.has(`${from} ${to} ${message}`)),
+  });
+}
+
+/** Returns requests of one client between two times: two writes, then a read, and so on. */
+function steadyLoad(fromMs: number, toMs: number): LoadItem<number>[] {
+  const everyMs = 250;
+  const load: LoadItem<number>[] = [];
+  for (let n = Math.ceil(fromMs / everyMs); n * everyMs < toMs; n++) {
+    load.push({ at: n * everyMs, client: 0, ...(n % 3 !== 2 && { command: 1 }) });
+  }
+  return load;
+}
+
+/** Makes a run longer, up to `runMsMax`, with a client that keeps writing and reading. */
+export function extended(scenario: Scenario): Scenario {
+  const { forMs, load } = scenario.schedule;
+  const endMs = Math.min(runMsMax, forMs + extensionMs);
+  return patched(scenario, { forMs: endMs, load: [...load, ...steadyLoad(forMs + 1, endMs)] });
+}
+
+/** The scenario on arrival: five servers, two spares and one client, on a visibly slow network. */
+export const firstScenario: Scenario = {
+  seed: 1,
+  schedule: {
+    servers: 7,
+    founders: 5,
+    latencyMs: 15,
+    forMs: extensionMs,
+    windows: [],
+    load: steadyLoad(500, extensionMs),
+    deviations: [],
+  },
+};

@@ -1,0 +1,385 @@
+/** Runs a scenario to its end, and records everything that the playground shows. */
+import type { ServerStep } from '../../actors/serverActor.js';
+import type { ServerId } from '../../machines/entry.js';
+import { withGuardOutcomes } from '../../machines/guardOutcomes.js';
+import type { Log } from '../../machines/log.js';
+import type { Message } from '../../machines/messages.js';
+import { type RuleAction, rule } from '../../machines/rule.js';
+import { server as serverMachine } from '../../machines/server.js';
+import { implementationsOf } from '../../machines/xstateInternals.js';
+import type { Fault } from '../faults/fault.js';
+import { survivableKinds } from '../faults/faults.js';
+import { scheduleText } from '../format/scheduleFormat.js';
+import type { Law, Violation, Watch } from '../law.js';
+import { runningSum } from '../linearizability/runningSum.js';
+import type { MessageTransit } from '../network/network.js';
+import { linearizationOf } from '../page/linearization.js';
+import { stateChanges, stateName } from '../page/stateChanges.js';
+import type { Operation, Refusal } from '../run.js';
+import { Simulation, type SimulationOptions } from '../simulation.js';
+import type { FaultEvent, GuardAnswer, TraceEvent } from '../trace.js';
+import { clientName, faultText, operationText, requestText } from './faultText.js';
+import {
+  countBefore,
+  type LogTail,
+  type RecordedEvent,
+  type RecordedFault,
+  type RecordedMessage,
+  type Recording,
+  type Scenario,
+  type ServerState,
+  serverName,
+} from './recording.js';
+import {
+  effectTexts,
+  entryLabel,
+  eventFields,
+  messageLabel,
+  stepSentence,
+  withServerNames,
+} from './stepText.js';
+
+export type RecordOptions = Pick<SimulationOptions<number, number>, 'stateMachine' | 'machine'> & {
+  readonly laws: readonly Law[];
+};
+
+/** A run with more events is rejected, so that no schedule can exhaust the page's memory. */
+export const eventsMax = 50_000;
+
+/** The number of entries that are recorded at the end of each log. */
+const tailLength = 24;
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+/**
+ * Records a run. Without a bug, the run ends at its first violation, as in `raftchart replay`. With
+ * a bug it continues, to show the consequences, until a server's own assertion fails.
+ * @throws RangeError if the run has more than `eventsMax` events
+ */
+export function recordScenario(scenario: Scenario, options: RecordOptions): Recording {
+  return new Recorder(scenario, options).run();
+}
+
+class Recorder {
+  readonly #scenario: Scenario;
+  readonly #laws: readonly Law[];
+  readonly #simulation: Simulation<number, number>;
+  readonly #events: Mutable<RecordedEvent>[] = [];
+  readonly #messages: Mutable<RecordedMessage>[] = [];
+  /** The messages whose fate is still open, by link and number. */
+  readonly #inFlight = new Map<string, Mutable<RecordedMessage>>();
+  readonly #faults = new Map<number, Mutable<RecordedFault>>();
+  readonly #violations: Violation[] = [];
+  readonly #guards: GuardAnswer[] = [];
+  readonly #rules: string[] = [];
+  /** The servers whose last step set the election timer, with its minimum duration. */
+  readonly #newTimers = new Map<number, { readonly minMs: number; readonly isRandom: boolean }>();
+  readonly #spares = new Set<number>();
+  #servers: readonly ServerState[];
+  /** False while the simulation is being constructed. */
+  #isRunning = false;
+
+  constructor(scenario: Scenario, { laws, stateMachine, machine = serverMachine }: RecordOptions) {
+    const { schedule, seed, bug } = scenario;
+    const { servers, founders = servers } = schedule;
+    this.#scenario = scenario;
+    this.#laws = laws;
+    for (let number = founders; number < servers; number++) this.#spares.add(number);
+    this.#servers = Array.from({ length: servers }, (_, number) => ({
+      status: number < founders ? 'down' : 'spare',
+      state: 'follower',
+      term: 0,
+      votes: 0,
+      commitIndex: 0,
+      log: { lastIndex: 0, baseIndex: 0, entries: [] },
+      voters: [],
+    }));
+    this.#events.push({ at: 0, text: 'The servers start.', isIdle: false, servers: this.#servers });
+    this.#simulation = new Simulation({
+      schedule,
+      seed,
+      stateMachine,
+      laws: [this.#stepRecorder(), ...laws.map((law) => (bug ? this.#nonFatal(law) : law))],
+      machine: this.#reporting(machine),
+      onEvent: (event) => this.#onTraceEvent(event),
+    });
+    this.#isRunning = true;
+  }
+
+  run(): Recording {
+    const [simulation, { schedule }] = [this.#simulation, this.#scenario];
+    const { clock, network } = simulation.surroundings;
+    const traceLoss = network.onLoss!;
+    network.onSend = (transit) => this.#onSend(transit);
+    network.onDelivery = (transit) => this.#onArrival(transit, false);
+    network.onLoss = (transit) => {
+      traceLoss(transit);
+      this.#onArrival(transit, true);
+    };
+    while ((clock.nextMs ?? Number.POSITIVE_INFINITY) <= schedule.forMs && simulation.step()) {
+      this.#poll();
+    }
+    simulation.finish();
+    if (this.#events.length > eventsMax) {
+      throw new RangeError(`the run has more than ${eventsMax} events; use raftchart replay`);
+    }
+    const { digest, virtualMs, history, violations, detected } = simulation.result();
+    for (const refusal of detected) this.#insertRefusal(refusal);
+    const { verdict, moments } = linearizationOf(history, runningSum);
+    const faults = [...this.#faults.values()];
+    return {
+      scenario: this.#scenario,
+      file: scheduleText(this.#scenario),
+      digest,
+      endMs: virtualMs,
+      events: this.#events,
+      messages: this.#messages.sort((a, b) => a.sentAt - b.sentAt),
+      faults,
+      operations: history.map((operation, index) => ({
+        ...(operation as Operation<number, number>),
+        pointMs: moments.get(index),
+      })),
+      // A check that only counts situations is no invariant.
+      invariants: this.#laws
+        .filter(({ name }) => !/^(?:Sightings|Linearizability)/u.test(name))
+        .map(({ name, sentence }) => ({ name, sentence })),
+      violations: [...this.#violations, ...violations]
+        .filter(({ law }) => !law.startsWith('Linearizability'))
+        .map((violation) => ({ ...violation, detail: withServerNames(violation.detail) })),
+      verdict: verdict === 'linearizable' ? undefined : { type: verdict, at: failureMs(history) },
+      isWithinModel: faults.every(({ fault }) => survivableKinds.includes(fault.kind)),
+    };
+  }
+
+  /** Returns a copy of the machine that reports its guards and rules. */
+  #reporting(machine: typeof serverMachine): typeof serverMachine {
+    const actions = Object.entries(implementationsOf(machine).actions).flatMap(([name, action]) => {
+      const original = (action as Partial<RuleAction>).rule;
+      if (original === undefined) return [];
+      const reporting: RuleAction['rule'] = (context, event) => {
+        this.#rules.push(name);
+        return original(context, event);
+      };
+      return [[name, rule(reporting)] as const];
+    });
+    const withRules = machine.provide({ actions: Object.fromEntries(actions) } as never);
+    return withGuardOutcomes(withRules as typeof serverMachine, ({ guard, holds }) => {
+      // The stepper evaluates a guard again when it passes a transition on to XState.
+      if (this.#guards.some((known) => known.guard === guard && known.holds === holds)) return;
+      this.#guards.push({ guard, holds });
+    });
+  }
+
+  /** Returns a pseudo-invariant that records each step, and ends a run that is too long. */
+  #stepRecorder(): Law {
+    const step = (id: ServerId, serverStep: ServerStep) => {
+      this.#onStep(numberOf(id), serverStep);
+      return this.#events.length > eventsMax ? 'too many events' : undefined;
+    };
+    return {
+      name: 'Recorder',
+      sentence: '',
+      watch: () => ({ sometimes: {}, step, started: step }),
+    };
+  }
+
+  /** Returns an invariant that records its first violation, and lets the run continue. */
+  #nonFatal({ name, sentence, watch }: Law): Law {
+    let isBroken = false;
+    const get = (target: Watch, key: keyof Watch) => {
+      const hook = target[key];
+      if (typeof hook !== 'function') return hook;
+      return (...args: unknown[]) => {
+        const detail = isBroken ? undefined : (Reflect.apply(hook, target, args) as unknown);
+        if (typeof detail !== 'string') return;
+        isBroken = true;
+        const server = typeof args[0] === 'string' ? args[0] : '';
+        this.#violations.push({ law: name, sentence, detail, at: this.#simulation.nowMs, server });
+      };
+    };
+    return { name, sentence, watch: () => new Proxy(watch(), { get }) };
+  }
+
+  #onStep(server: number, step: ServerStep): void {
+    const [guards, rules] = [this.#guards.splice(0), this.#rules.splice(0)];
+    const { event, before, after, effects } = step;
+    this.#poll();
+    const old = this.#servers[server]!;
+    const { currentTerm, votesGranted, commitIndex, log, configuration, leadership } =
+      after.context;
+    const progress = Object.entries(leadership?.progress ?? {}).map(
+      ([id, { matchIndex, nextIndex }]) => [numberOf(id), [matchIndex, nextIndex]] as const,
+    );
+    const isSpare = this.#spares.has(server);
+    this.#update(server, {
+      status: isSpare ? 'spare' : 'up',
+      state: stateName(after),
+      term: currentTerm,
+      votes: votesGranted.length,
+      commitIndex,
+      log: before?.context.log === log ? old.log : tailOf(log),
+      voters:
+        before?.context.configuration === configuration
+          ? old.voters
+          : configuration.voters.map((ids) => ids.map(numberOf)),
+      progress: leadership && Object.fromEntries(progress),
+      ...(leadership !== undefined && { timer: undefined }),
+    });
+    for (const effect of effects) {
+      if (effect.type !== 'setTimer' || effect.timer !== 'election' || leadership) continue;
+      this.#newTimers.set(server, { minMs: effect.minMs, isRandom: effect.maxMs > effect.minMs });
+    }
+    if (isSpare) return;
+    const changes = before === undefined ? [] : stateChanges(before.context, after.context);
+    const isRoutine = /^(?:timer\.heartbeat|AppendEntries|paceMeasured)/u.test(event?.type ?? '');
+    const isUnchanged = changes.every(([name]) => name === 'pace');
+    this.#events.push({
+      at: this.#simulation.nowMs,
+      server,
+      text: stepSentence(step, rules),
+      isIdle: isRoutine && isUnchanged && before!.value === after.value,
+      servers: this.#servers,
+      step: {
+        event: event?.type ?? 'Restart',
+        fields: event === undefined ? '' : eventFields(event),
+        from: stateName(before ?? after),
+        guards,
+        rules,
+        changes: changes.map(
+          ([name, from, to]) => [name, from, to].map(withServerNames) as [string, string, string],
+        ),
+        effects: effectTexts(effects),
+      },
+    });
+  }
+
+  /** Records what happens outside of steps: processes end or pause, and timers get a duration. */
+  #poll(): void {
+    if (!this.#isRunning) return;
+    const { nowMs, servers, surroundings } = this.#simulation;
+    const last = this.#events.at(-1)!;
+    for (const [server, { minMs, isRandom }] of this.#newTimers) {
+      const jitterMs = isRandom ? surroundings.hosts[server]!.electionJitterMs : 0;
+      this.#update(server, { timer: [last.at, last.at + minMs + jitterMs] });
+    }
+    this.#newTimers.clear();
+    last.servers = this.#servers;
+    for (const { number, actor, isPaused } of servers) {
+      const old = this.#servers[number]!.status;
+      if (this.#spares.has(number) || old === 'down' || old === 'removed') continue;
+      const isRunning = actor !== undefined && !actor.isStopped;
+      const stopped = this.#isRetired(number) ? 'removed' : 'down';
+      const status = isRunning ? (isPaused ? 'paused' : 'up') : stopped;
+      if (status === old) continue;
+      this.#update(number, { status });
+      if (last.step === undefined && last.at === nowMs) last.servers = this.#servers;
+      else this.#note(`${serverName(number)} is ${status}.`, number);
+    }
+  }
+
+  /** Whether the running servers have removed this one from the cluster. */
+  #isRetired(server: number): boolean {
+    const { servers } = this.#simulation;
+    const { id } = servers[server]!;
+    return servers.some(({ actor }) => actor?.snapshot?.context.configuration.retired.includes(id));
+  }
+
+  #update(server: number, patch: Partial<ServerState>): void {
+    this.#servers = this.#servers.with(server, { ...this.#servers[server]!, ...patch });
+  }
+
+  #note(text: string, server?: number): void {
+    const [at, servers] = [this.#simulation.nowMs, this.#servers];
+    this.#events.push({ at, server, text, isIdle: false, servers });
+  }
+
+  #insertRefusal({ server: id, code, at }: Refusal): void {
+    const index = countBefore(this.#events, (event) => event.at <= at);
+    const { servers } = this.#events[index - 1]!;
+    const text = withServerNames(`${id} detects a damaged disk, and refuses to start (${code}).`);
+    this.#events.splice(index, 0, { at, server: numberOf(id), text, isIdle: false, servers });
+  }
+
+  #onTraceEvent(event: TraceEvent): void {
+    if (event.type === 'step' || event.type === 'lost') return;
+    this.#poll();
+    if ('fault' in event) return this.#onFault(event);
+    const client = clientName(event.client);
+    if (event.type === 'asked') return this.#note(`${client} sends “${requestText(event.input)}”.`);
+    const operation = this.#simulation.result().history[event.operation]!;
+    this.#note(`${client} gets a result: ${operationText(operation)}.`);
+  }
+
+  #onFault({ type, count, at, server: id, fault: anyFault }: FaultEvent): void {
+    const [fault, server] = [anyFault as Fault, id === undefined ? undefined : numberOf(id)];
+    const text = faultText({ fault, server });
+    if (type === 'healed') {
+      this.#faults.get(count)!.healedAt = at;
+      return this.#note(`Over: ${text}.`, server);
+    }
+    this.#faults.set(count, { fault, server, at, healedAt: Number.POSITIVE_INFINITY });
+    for (const member of fault.kind === 'change' ? fault.to : []) {
+      const number = member % this.#servers.length;
+      if (this.#spares.delete(number)) this.#update(number, { status: 'up' });
+    }
+    this.#note(`${fault.kind === 'change' ? 'Request' : 'Fault'}: ${text}.`, server);
+  }
+
+  #onSend(transit: MessageTransit): void {
+    const { from, to, number, message, sentAt } = transit;
+    const isResponse = message.type.endsWith('Response');
+    const kind = this.#kindOf(message, from, to);
+    const dueAt = sentAt + (this.#scenario.schedule.latencyMs ?? 1);
+    const { term } = message;
+    const label = messageLabel(message);
+    const recorded = { from, to, number, kind, isResponse, label, term, sentAt, dueAt };
+    this.#messages.push(recorded);
+    this.#inFlight.set(`${from} ${to} ${number}`, recorded);
+  }
+
+  #kindOf(message: Message, from: number, to: number): RecordedMessage['kind'] {
+    if (message.type.includes('Vote')) return 'vote';
+    if (message.type === 'AppendEntriesRequest') {
+      return message.entries.length === 0 ? 'heartbeat' : 'entries';
+    }
+    if (message.type !== 'AppendEntriesResponse' || !message.success) return 'entries';
+    const [matchIndex] = this.#servers[to]!.progress?.[from] ?? [0];
+    return message.matchIndex > matchIndex ? 'entries' : 'heartbeat';
+  }
+
+  #onArrival(transit: MessageTransit, isLost: boolean): void {
+    const key = `${transit.from} ${transit.to} ${transit.number}`;
+    // A duplicate arrives without having been sent.
+    if (!this.#inFlight.has(key)) this.#onSend(transit);
+    const message = this.#inFlight.get(key)!;
+    this.#inFlight.delete(key);
+    const { nowMs } = this.#simulation;
+    if (nowMs > message.sentAt) message.dueAt = nowMs;
+    if (isLost) message.lostAfter = nowMs > message.sentAt ? 0.8 : 0.5;
+  }
+}
+
+function numberOf(id: ServerId): number {
+  return Number(id.slice(1)) - 1;
+}
+
+function tailOf(log: Log): LogTail {
+  const entries = log
+    .slice(log.lastIndex - tailLength + 1, tailLength)
+    .map((entry) => ({ term: entry.term, label: entryLabel(entry) }));
+  return { lastIndex: log.lastIndex, baseIndex: log.base.index, entries };
+}
+
+/** Returns the time of the first response after which a history fails the check. */
+function failureMs(history: readonly Operation[]): number {
+  const times = history.flatMap(({ returned }) => returned ?? []).sort((a, b) => a - b);
+  const passes = (ms: number) => {
+    const prefix = history.flatMap((operation): Operation | [] => {
+      const { client, kind, input, called, returned = Number.POSITIVE_INFINITY } = operation;
+      if (called > ms) return [];
+      return returned <= ms ? operation : { client, kind, input, called, outcome: 'unknown' };
+    });
+    return linearizationOf(prefix, runningSum).verdict === 'linearizable';
+  };
+  return times[countBefore(times, passes)] ?? times.at(-1) ?? 0;
+}

@@ -1,0 +1,142 @@
+/** A whole run as plain data: what the worker sends to the page. Servers are numbered from 0. */
+import type { Fault } from '../faults/fault.js';
+import type { Case } from '../format/scheduleFormat.js';
+import type { Violation } from '../law.js';
+import type { StateChange } from '../page/stateChanges.js';
+import type { Operation } from '../run.js';
+import type { GuardAnswer } from '../trace.js';
+
+/** A schedule and its seed, with the id of the known bug that the servers have, if any. */
+export interface Scenario extends Case {
+  readonly bug?: string | undefined;
+}
+
+/** The end of a server's log. */
+export interface LogTail {
+  readonly lastIndex: number;
+  /** The last index that a snapshot has replaced. */
+  readonly baseIndex: number;
+  /** The last entries, up to `lastIndex`. A label is `+5`, `no-op` or the like. */
+  readonly entries: readonly { readonly term: number; readonly label: string }[];
+}
+
+export interface ServerState {
+  /** A `spare` server is no member, and is not shown until a fault asks to add it. */
+  readonly status: 'spare' | 'up' | 'paused' | 'down' | 'removed';
+  /** The path of the active state, such as `leader.serving`. */
+  readonly state: string;
+  readonly term: number;
+  readonly votes: number;
+  readonly commitIndex: number;
+  readonly log: LogTail;
+  /** The servers that vote in this server's configuration: two lists during a change. */
+  readonly voters: readonly (readonly number[])[];
+  /** A leader's `matchIndex` and `nextIndex` for each follower. */
+  readonly progress?: Readonly<Record<number, readonly [match: number, next: number]>> | undefined;
+  /** When the election timer was set, and when it fires, in ms. */
+  readonly timer?: readonly [setMs: number, dueMs: number] | undefined;
+}
+
+/** What the statechart did with one event. */
+export interface Step {
+  readonly event: string;
+  readonly fields: string;
+  /** The active state before the step. */
+  readonly from: string;
+  readonly guards: readonly GuardAnswer[];
+  readonly rules: readonly string[];
+  readonly changes: readonly StateChange[];
+  readonly effects: readonly string[];
+}
+
+export interface RecordedEvent {
+  readonly at: number;
+  readonly server?: number | undefined;
+  /** The event in one sentence. */
+  readonly text: string;
+  /** Whether the event is a heartbeat, or its response, that changed nothing. */
+  readonly isIdle: boolean;
+  readonly step?: Step;
+  /** All servers after the event. Unchanged parts are shared between events. */
+  readonly servers: readonly ServerState[];
+}
+
+export interface RecordedMessage {
+  readonly from: number;
+  readonly to: number;
+  /** The sequence number on its link. */
+  readonly number: number;
+  readonly kind: 'vote' | 'entries' | 'heartbeat';
+  readonly isResponse: boolean;
+  readonly label: string;
+  readonly term: number;
+  readonly sentAt: number;
+  /** When the message arrives, or would arrive if it were not lost. */
+  readonly dueAt: number;
+  /** The part of the way after which the message is lost, from 0 to 1. */
+  readonly lostAfter?: number;
+}
+
+export interface RecordedFault {
+  readonly fault: Fault;
+  readonly server: number | undefined;
+  readonly at: number;
+  /** Infinity if the fault lasts to the end. */
+  readonly healedAt: number;
+}
+
+export interface RecordedOperation extends Operation<number, number> {
+  /** The linearization point, in ms. */
+  readonly pointMs: number | undefined;
+}
+
+export interface Recording {
+  readonly scenario: Scenario;
+  /** The schedule file, for `raftchart replay`. */
+  readonly file: string;
+  readonly digest: string;
+  readonly endMs: number;
+  readonly events: readonly RecordedEvent[];
+  /** In the order in which they were sent. */
+  readonly messages: readonly RecordedMessage[];
+  readonly faults: readonly RecordedFault[];
+  readonly operations: readonly RecordedOperation[];
+  readonly invariants: readonly { readonly name: string; readonly sentence: string }[];
+  /** The first violation of each invariant, in order of time. */
+  readonly violations: readonly Violation[];
+  /** The time from which the history is not linearizable, or the checker cannot decide. */
+  readonly verdict?: { readonly type: 'violated' | 'undecided'; readonly at: number } | undefined;
+  /** Whether all faults are within Raft's fault model. */
+  readonly isWithinModel: boolean;
+}
+
+/** Returns a server's name on the page, such as `S1`. */
+export function serverName(server: number): string {
+  return `S${server + 1}`;
+}
+
+/** Returns the role in a state's path, such as `leader`. */
+export function roleIn({ state }: Pick<ServerState, 'state'>): string {
+  return state.split('.', 1)[0]!;
+}
+
+/** Returns the running or paused leader with the highest term, if there is one. */
+export function leaderAmong(servers: readonly ServerState[]): number | undefined {
+  let leader: number | undefined;
+  for (const [number, server] of servers.entries()) {
+    if (roleIn(server) !== 'leader' || !['up', 'paused'].includes(server.status)) continue;
+    if (leader === undefined || server.term > servers[leader]!.term) leader = number;
+  }
+  return leader;
+}
+
+/** Returns the number of items at the start of a sorted list for which `isBefore` holds. */
+export function countBefore<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

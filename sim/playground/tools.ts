@@ -1,0 +1,280 @@
+/** The playground's tools. Each turns a click into an edit of the schedule. */
+import type { Fault } from '../faults/fault.js';
+import { withDeviation, withFault, withHealed, withRequest } from './edits.js';
+import {
+  leaderAmong,
+  type RecordedFault,
+  type RecordedMessage,
+  type Scenario,
+  type ServerState,
+  serverName,
+} from './recording.js';
+
+/** The run at the moment of an edit. */
+export interface Moment {
+  readonly scenario: Scenario;
+  readonly at: number;
+  readonly servers: readonly ServerState[];
+  readonly activeFaults: readonly RecordedFault[];
+}
+
+/** The edited scenario, or the reason why the edit is not possible. */
+export type Edit = Scenario | string;
+
+/** One way to use a tool. `effect` says what to expect. */
+export type Mode = { readonly name: string; readonly effect: string } & (
+  | { readonly target: 'server'; apply(moment: Moment, server: number): Edit }
+  | { readonly target: 'link'; apply(moment: Moment, from: number, to: number): Edit }
+  | { readonly target: 'message'; apply(moment: Moment, message: RecordedMessage): Edit }
+  | { readonly target: 'none'; apply(moment: Moment): Edit }
+);
+
+export interface Tool {
+  readonly name: string;
+  /** SVG path data on a 24 × 24 grid. */
+  readonly icon: string;
+  /** Empty for the tool that only selects. */
+  readonly modes: readonly Mode[];
+}
+
+/** Starts a fault, or ends it if it is active. Equivalent faults may be listed after it. */
+function toggled({ scenario, at, activeFaults }: Moment, faults: readonly Fault[]): Scenario {
+  const texts = new Set(faults.map((fault) => JSON.stringify(fault)));
+  const same = activeFaults.filter(({ fault }) => texts.has(JSON.stringify(fault)));
+  return same.length > 0 ? withHealed(scenario, at, same) : withFault(scenario, at, faults[0]!);
+}
+
+function toggling(name: string, effect: string, faultOf: (server: number) => Fault): Mode {
+  const apply = (moment: Moment, server: number) => toggled(moment, [faultOf(server)]);
+  return { name, effect, target: 'server', apply };
+}
+
+/** Returns a mode that damages a disk for good, and then restarts the server. */
+function damaging(name: string, effect: string, kind: 'bitRot' | 'wipe'): Mode {
+  const apply = ({ scenario, at }: Moment, server: number) =>
+    withFault(scenario, at, { kind, server }, restartMs);
+  return { name, effect, target: 'server', apply };
+}
+
+const restartMs = 20;
+
+export function killed(moment: Moment, server: number, kind: 'kill' | 'crash' = 'kill'): Edit {
+  const { status } = moment.servers[server]!;
+  if (status !== 'up' && status !== 'paused') return `${serverName(server)} is not running.`;
+  return withFault(moment.scenario, moment.at, { kind, server });
+}
+
+export function restarted({ scenario, at, servers, activeFaults }: Moment, server: number): Edit {
+  const kinds = new Set(['kill', 'crash', 'pause', 'failSync']);
+  const causes = activeFaults.filter((it) => it.server === server && kinds.has(it.fault.kind));
+  if (causes.length > 0) return withHealed(scenario, at, causes);
+  const [name, { status }] = [serverName(server), servers[server]!];
+  if (status === 'removed') return `${name} was removed, and an id is never used again.`;
+  if (status === 'down') return `${name} has lost its data. Remove it, and add a new member.`;
+  return withFault(scenario, at, { kind: 'kill', server }, restartMs);
+}
+
+/** Cuts a link in both directions, or repairs it. */
+export function linkToggled(moment: Moment, a: number, b: number): Scenario {
+  return toggled(moment, [
+    { kind: 'isolate', server: a, peer: b },
+    { kind: 'isolate', server: b, peer: a },
+  ]);
+}
+
+/** How long a membership change is requested again while no leader accepts it, in ms. */
+const changeRetryMs = 2_000;
+
+/** Returns the voters, or those that the last request asks for while it is active. */
+function wantedVoters({ servers, activeFaults }: Moment): readonly number[] {
+  const request = activeFaults.findLast(({ fault }) => fault.kind === 'change')?.fault;
+  if (request?.kind === 'change') return request.to;
+  const newest = servers.reduce((a, b) => (b.log.lastIndex > a.log.lastIndex ? b : a));
+  return (servers[leaderAmong(servers) ?? -1] ?? newest).voters[0] ?? [];
+}
+
+function withVoters({ scenario, at, activeFaults }: Moment, to: readonly number[]): Scenario {
+  const earlier = activeFaults.filter(({ fault }) => fault.kind === 'change');
+  return withFault(withHealed(scenario, at, earlier), at, { kind: 'change', to }, changeRetryMs);
+}
+
+function memberAdded(moment: Moment): Edit {
+  const spare = moment.servers.findIndex(({ status }) => status === 'spare');
+  if (spare < 0) return 'This run has no spare server left.';
+  return withVoters(moment, [...wantedVoters(moment), spare]);
+}
+
+function memberRemoved(moment: Moment, server: number): Edit {
+  const voters = wantedVoters(moment);
+  if (!voters.includes(server)) return `${serverName(server)} is not a member.`;
+  if (voters.length === 1) return 'A cluster needs at least one member.';
+  const others = voters.filter((voter) => voter !== server);
+  return withVoters(moment, others);
+}
+
+function requesting(name: string, effect: string, command?: number): Mode {
+  const apply = ({ scenario, at }: Moment, server: number) =>
+    withRequest(scenario, { at, client: 1, server, ...(command !== undefined && { command }) });
+  return { name, effect, target: 'server', apply };
+}
+
+function delaying(delayMs: number): Mode {
+  return {
+    name: `By ${delayMs} ms`,
+    effect: 'Masked: later messages overtake it.',
+    target: 'message',
+    apply: ({ scenario }, message) => withDeviation(scenario, message, { delayMs }),
+  };
+}
+
+export const tools: readonly Tool[] = [
+  { name: 'Select', icon: 'M6 3l13 9-6 1-3 6z', modes: [] },
+  {
+    name: 'Kill',
+    icon: 'M12 3v8M6.5 6.5a8 8 0 1 0 11 0',
+    modes: [
+      { name: 'Process', effect: 'Masked while a majority runs.', target: 'server', apply: killed },
+      {
+        name: 'Power',
+        effect: 'Masked: only unsynced writes are lost.',
+        target: 'server',
+        apply: (moment, server) => killed(moment, server, 'crash'),
+      },
+    ],
+  },
+  {
+    name: 'Restart',
+    icon: 'M20 12a8 8 0 1 1-2.5-5.8M18 2.5V7h-4.5',
+    modes: [
+      {
+        name: 'Restart',
+        effect: 'It recovers term, vote and log from its disk.',
+        target: 'server',
+        apply: restarted,
+      },
+    ],
+  },
+  {
+    name: 'Pause',
+    icon: 'M8 5v14M16 5v14',
+    modes: [
+      toggling('Pause', 'Masked. A second click resumes it.', (server) => ({
+        kind: 'pause',
+        server,
+      })),
+    ],
+  },
+  {
+    name: 'Cut',
+    icon: 'M5 4l14 16M19 4L5 20',
+    modes: [
+      {
+        name: 'Both ways',
+        effect: 'Masked. Repeat to repair.',
+        target: 'link',
+        apply: linkToggled,
+      },
+      {
+        name: 'One way',
+        effect: 'Masked. The first cannot reach the second.',
+        target: 'link',
+        apply: (moment, server, peer) => toggled(moment, [{ kind: 'mute', server, peer }]),
+      },
+      toggling('Isolate', 'Masked. Repeat to repair.', (server) => ({ kind: 'isolate', server })),
+    ],
+  },
+  {
+    name: 'Drop',
+    icon: 'M4 12h9M16 9l5 6M21 9l-5 6',
+    modes: [
+      {
+        name: 'Drop',
+        effect: 'Masked: the sender tries again.',
+        target: 'message',
+        apply: ({ scenario }, message) => withDeviation(scenario, message, 'drop'),
+      },
+    ],
+  },
+  {
+    name: 'Delay',
+    icon: 'M12 7v5l3 2M12 3a9 9 0 1 0 .1 0',
+    modes: [
+      delaying(100),
+      delaying(500),
+      {
+        name: 'Duplicate all',
+        effect: 'Masked: every message arrives again, later.',
+        target: 'none',
+        apply: (moment) => toggled(moment, [{ kind: 'duplication', percent: 100 }]),
+      },
+    ],
+  },
+  {
+    name: 'Disk',
+    icon: 'M5 6c0-4 14-4 14 0v12c0 4-14 4-14 0zM5 6c0 4 14 4 14 0',
+    modes: [
+      toggling('Slow', 'Masked: it acknowledges later.', (server) => ({
+        kind: 'slowDisk',
+        server,
+        extraMs: 100,
+      })),
+      toggling('Hang', 'Masked: it acknowledges nothing.', (server) => ({
+        kind: 'stallDisk',
+        server,
+      })),
+      toggling('Fail', 'Detected: it stops at its next sync.', (server) => ({
+        kind: 'failSync',
+        server,
+      })),
+      damaging('Flip a bit', 'Detected if the bit is in use: it refuses to start.', 'bitRot'),
+      damaging('Wipe', 'Detected: it refuses to start.', 'wipe'),
+    ],
+  },
+  {
+    name: 'Clock',
+    icon: 'M12 21a8 8 0 1 0 0-16 8 8 0 0 0 0 16M12 9v4M9 2h6',
+    modes: [
+      toggling('Fast', 'Masked: its timers take half as long.', (server) => ({
+        kind: 'drift',
+        server,
+        percent: 100,
+      })),
+      toggling('Slow', 'Masked: its timers take twice as long.', (server) => ({
+        kind: 'drift',
+        server,
+        percent: -50,
+      })),
+      toggling('Jump', 'Masked: timers ignore the wall clock.', (server) => ({
+        kind: 'clockJump',
+        server,
+        ms: 60_000,
+      })),
+    ],
+  },
+  {
+    name: 'Write',
+    icon: 'M4 20l1-5L16 4l4 4L9 19z',
+    modes: [
+      requesting('Add 10', 'Only a leader accepts bob’s write.', 10),
+      requesting('Read', 'A leader first checks that it still leads.'),
+    ],
+  },
+  {
+    name: 'Members',
+    icon: 'M12 5v14M5 12h14',
+    modes: [
+      {
+        name: 'Remove',
+        effect: 'The change goes through a joint configuration.',
+        target: 'server',
+        apply: memberRemoved,
+      },
+      {
+        name: 'Add a server',
+        effect: 'It catches up before it may vote.',
+        target: 'none',
+        apply: memberAdded,
+      },
+    ],
+  },
+];

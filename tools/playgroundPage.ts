@@ -1,0 +1,27 @@
+/** Bundles the playground's page and its worker into one HTML file. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { bundle } from './bundle.js';
+import { htmlPage, inlineScript } from './htmlPage.js';
+
+export async function playgroundPage(project: string): Promise<string> {
+  const file = (name: string) => path.join(project, name);
+  const [script, worker] = await Promise.all([
+    bundle(file('sim/playground/browser/main.tsx'), 'browser'),
+    bundle(file('properties/playground/browser/worker.ts'), 'browser'),
+  ]);
+  const style = ['sim/browser/theme.css', 'sim/playground/browser/playground.css']
+    .map((name) => readFileSync(file(name), 'utf8'))
+    .join('');
+  const body = `<!-- Includes Preact and XState (MIT licence), and RxJS (Apache licence 2.0). -->
+<p id="loading">Starting the servers… This page needs JavaScript.</p>
+<div id="app"></div>
+<script id="worker" type="text/plain">${inlineScript(worker)}</script>`;
+  return htmlPage({
+    title: 'raftchart playground',
+    style,
+    body,
+    script,
+    allow: 'worker-src blob:',
+  });
+}
