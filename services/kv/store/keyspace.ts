@@ -10,6 +10,7 @@
 
 import { joinRecord, PartialCollection } from './collections/fragments.js';
 import { ExpiryQueue } from './expiryQueue.js';
+import { emptyGroupState, type GroupState, heldBytesOf } from './groupState/groupState.js';
 import type { KeyCreations } from './keyCreations.js';
 import { keyHash } from './keySlot.js';
 import { Leaf } from './leaf.js';
@@ -29,6 +30,8 @@ export class Keyspace {
    * `trackCreations` has been applied.
    */
   creations: KeyCreations | undefined;
+  /** The scripts and subscriptions. A change replaces the value. */
+  groupState = emptyGroupState;
   #regions: (Region | undefined)[];
   #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
@@ -82,7 +85,7 @@ export class Keyspace {
    * upper bound, because a value may be shared with a view.
    */
   get heldBytes(): number {
-    return this.#leafBytes + this.#viewBytes;
+    return this.#leafBytes + this.#viewBytes + heldBytesOf(this.groupState);
   }
 
   /** The earliest expiry time of any key, in ms, or undefined if no key expires. */
@@ -315,7 +318,8 @@ export class Keyspace {
   freeze(): FrozenKeyspace {
     this.#generation++;
     const creations = this.creations?.copy();
-    return { now: this.#nowMs, size: this.#size, regions: this.#regions.slice(), creations };
+    const { now, size, groupState } = this;
+    return { now, size, regions: this.#regions.slice(), creations, groupState };
   }
 
   /** Notes that a frozen view is being read, so that its memory is counted until `endReading`. */
@@ -344,6 +348,7 @@ export class Keyspace {
     this.#expiringCount = other.#expiringCount;
     this.#partial = other.#partial;
     this.creations = other.creations;
+    this.groupState = other.groupState;
   }
 
   /**
@@ -447,6 +452,7 @@ export interface FrozenKeyspace {
   /** The regions, in hash order. Empty regions are undefined. */
   readonly regions: readonly (Region | undefined)[];
   readonly creations: KeyCreations | undefined;
+  readonly groupState: GroupState;
 }
 
 /**

@@ -9,11 +9,15 @@
  * If key creations are tracked, the snapshot has format 2. Its header also holds `firstVersion` and
  * `time` of the `KeyCreations` filter. Frames with the filter's cells, as varints, come before the
  * records.
+ *
+ * If the group has scripts or subscriptions, the format is 3 instead of 1, or 4 instead of 2. Their
+ * frames (`groupState/groupState.ts`) come directly before the records.
  */
 import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
 import { FieldReader, MalformedDataError, putVarint } from '../protocol/fields.js';
 import { IncomingBytes } from '../protocol/incomingBytes.js';
 import { Fragment } from './collections/fragments.js';
+import { GroupStateReader, groupStateFrames, isEmptyGroupState } from './groupState/groupState.js';
 import { creationCellCount, KeyCreations } from './keyCreations.js';
 import type { FrozenKeyspace } from './keyspace.js';
 import { Keyspace } from './keyspace.js';
@@ -25,6 +29,8 @@ const frameHeaderBytes = 4;
 const magic = [0x4b, 0x56] as const; // KV
 const plainFormat = 1;
 const creationsFormat = 2;
+/** Added to the format if the snapshot has a group state. */
+const groupStateOffset = 2;
 /**
  * The number of cells of the `KeyCreations` filter in one frame. A cell's varint has at most 8
  * bytes, so such a frame fits in a slice.
@@ -56,6 +62,11 @@ function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
   for (let first = 0; first < cells.length; first += cellsPerFrame) {
     if (!hasCapacity(8 * cellsPerFrame)) yield replaceSlice(0);
     offset = putFrame(slice, offset, cells.slice(first, first + cellsPerFrame));
+  }
+  for (const frame of isEmptyGroupState(view.groupState) ? [] : groupStateFrames(view.groupState)) {
+    if (!hasCapacity(frame.length)) yield replaceSlice(frame.length);
+    slice.set(frame, putLength(slice, offset, frame.length));
+    offset += frameHeaderBytes + frame.length;
   }
   for (const leaf of leavesOf(view)) {
     for (let index = 0; index < leaf.size; index++) {
@@ -90,11 +101,13 @@ function* leavesOf(view: FrozenKeyspace): Generator<Leaf> {
   for (const region of view.regions) if (region !== undefined) yield* region.leaves;
 }
 
-function putHeader(target: Uint8Array, { now, size, creations }: FrozenKeyspace): number {
+function putHeader(target: Uint8Array, view: FrozenKeyspace): number {
+  const { now, size, creations, groupState } = view;
+  const offset = isEmptyGroupState(groupState) ? 0 : groupStateOffset;
   const headerNumbers =
     creations === undefined
-      ? [plainFormat, now, size]
-      : [creationsFormat, now, size, creations.firstVersion, creations.time];
+      ? [plainFormat + offset, now, size]
+      : [creationsFormat + offset, now, size, creations.firstVersion, creations.time];
   // Numbers below 128 encode as themselves, so the magic bytes can be written as varints.
   return putFrame(target, 0, [...magic, ...headerNumbers]);
 }
@@ -134,6 +147,8 @@ export class KvSnapshotReader implements IncrementalRestore {
   #creations: KeyCreations | undefined;
   /** How many cells of `#creations` are still to be read. */
   #missingCellCount = 0;
+  /** Set until the group state has been read, if the snapshot has one. */
+  #groupStateReader: GroupStateReader | undefined;
   #error: Error | undefined;
 
   /** `onFinish` receives the complete keyspace. */
@@ -153,7 +168,10 @@ export class KvSnapshotReader implements IncrementalRestore {
 
   finish(): void {
     this.runOrFail(() => {
-      const isIncomplete = this.#missingCellCount > 0 || this.#keyspace.hasPartialCollection;
+      const isIncomplete =
+        this.#missingCellCount > 0 ||
+        this.#groupStateReader !== undefined ||
+        this.#keyspace.hasPartialCollection;
       if (this.#offset < this.#incoming.end || isIncomplete)
         throw new MalformedDataError('it is truncated');
       if (this.#expectedKeyCount === undefined) throw new MalformedDataError('it is empty');
@@ -196,22 +214,33 @@ export class KvSnapshotReader implements IncrementalRestore {
     const frame = bytes.subarray(start, end);
     if (this.#expectedKeyCount === undefined) this.#readHeader(frame);
     else if (this.#missingCellCount > 0) this.#readCells(frame);
+    else if (this.#groupStateReader !== undefined) this.#readGroupState(frame);
     else putRecord(this.#keyspace, frame);
+  }
+
+  #readGroupState(frame: Uint8Array): void {
+    const groupState = this.#groupStateReader!.read(frame);
+    if (groupState === undefined) return;
+    this.#keyspace.groupState = groupState;
+    this.#groupStateReader = undefined;
   }
 
   #readHeader(frame: Uint8Array): void {
     if (frame[0] !== magic[0] || frame[1] !== magic[1]) {
       throw new MalformedDataError('it was not written by this service');
     }
-    if (frame[2] !== plainFormat && frame[2] !== creationsFormat) {
+    const hasGroupState = frame[2]! > creationsFormat;
+    const format = frame[2]! - (hasGroupState ? groupStateOffset : 0);
+    if (format !== plainFormat && format !== creationsFormat) {
       throw new MalformedDataError(
-        `its format is ${frame[2]}, and this release reads 1 and 2; use a newer release`,
+        `its format is ${frame[2]}, and this release reads 1 to 4; use a newer release`,
       );
     }
     const reader = new FieldReader(frame, magic.length + 1);
     this.#keyspace.advance(reader.varint());
     this.#expectedKeyCount = reader.varint();
-    if (frame[2] === plainFormat) return;
+    if (hasGroupState) this.#groupStateReader = new GroupStateReader();
+    if (format === plainFormat) return;
     this.#creations = new KeyCreations(reader.varint(), reader.varint());
     this.#missingCellCount = creationCellCount;
   }
