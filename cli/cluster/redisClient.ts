@@ -4,8 +4,10 @@ import { connect, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Address } from '../../actors/transport/address.js';
 import { lookup } from '../../actors/transport/tcp/nodeHostResolver.js';
+import { parseTls, readTlsFiles } from '../../actors/transport/tcp/nodeTlsFiles.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
+import type { ClientTlsOptions } from './redisOptions.js';
 import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf } from './resp.js';
 
 export type { RedisReply };
@@ -23,18 +25,30 @@ export interface RedisAccess {
   readonly tls?: Pick<ConnectionOptions, 'ca' | 'cert' | 'key'> | undefined;
 }
 
+/** Reads and checks a client's certificates. Throws a {@link CliError} that names the file. */
+export function loadClientTls({ tlsCa, tlsCert, tlsKey }: ClientTlsOptions): RedisAccess['tls'] {
+  try {
+    const files = readTlsFiles({ ca: tlsCa, cert: tlsCert, key: tlsKey });
+    parseTls(files, tlsCa !== undefined);
+    return { ca: files.ca, cert: files.cert, key: files.key };
+  } catch (cause) {
+    throw new CliError(`TLS cannot be used: ${(cause as Error).message}`, { cause });
+  }
+}
+
 /**
  * Sends the commands as one pipeline on a connection of their own. Rejects with a {@link CliError}
- * on failure, or when `signal` aborts.
+ * on failure, or when `signal` aborts. A string for `access` is the default user's password.
  */
 export async function sendRedisCommands(
   address: Address,
   commands: readonly RedisCommand[],
-  password?: string,
+  access: RedisAccess | string = {},
   timeoutMs = defaultReplyTimeoutMs,
   signal?: AbortSignal,
 ): Promise<readonly RedisReply[]> {
-  const connection = new RedisConnection(address, { password }, signal);
+  const login = typeof access === 'string' ? { password: access } : access;
+  const connection = new RedisConnection(address, login, signal);
   return connection.send(commands, timeoutMs).finally(() => connection.close());
 }
 
@@ -106,9 +120,14 @@ export class RedisConnection {
     socket.on(tls ? 'secureConnect' : 'connect', () => {
       this.#isConnected = true;
     });
-    socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
-      this.#fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
-    );
+    let isReached = false;
+    socket.once('connect', () => {
+      isReached = true;
+    });
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      if (isReached && !this.#isConnected) this.#end(() => handshakeError(address, error));
+      else this.#fail(error.code === 'ECONNREFUSED' ? 'connection refused' : error.message);
+    });
     socket.on('close', () => {
       signal?.removeEventListener('abort', onAbort);
       this.#fail('it closed the connection');
@@ -118,7 +137,8 @@ export class RedisConnection {
     if (signal !== undefined) setMaxListeners(0, signal);
     signal?.addEventListener('abort', onAbort);
     if (signal?.aborted) onAbort();
-    if (password !== undefined) this.#logIn(user === undefined ? [password] : [user, password]);
+    if (user !== undefined) this.#logIn([user, password ?? '']);
+    else if (password !== undefined) this.#logIn([password]);
   }
 
   get isClosed(): boolean {
@@ -188,6 +208,16 @@ export class RedisConnection {
   }
 }
 
+function handshakeError(address: Address, { code = '', message }: NodeJS.ErrnoException): CliError {
+  let reason = `${message}; give the CA of its certificate with --tls-ca`;
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    reason = `its certificate is not for ${address.host}; connect by a name that it has`;
+  else if (/^ERR_SSL|^ECONNRESET|^EPROTO/u.test(code)) reason = `${code}; does this port use TLS?`;
+  else if (/EXPIRED|NOT_YET_VALID/u.test(code)) reason = message;
+  const text = `the TLS handshake with ${addressText(address)} failed: ${reason}`;
+  return new ConnectionError(text, `TLS: ${reason}`);
+}
+
 function unreachableMessage(address: Address, reason: string): string {
   const remedy = 'start servers with "raftchart start", or name a running one with --connect';
   return `no server at ${addressText(address)} (${reason}); ${remedy}`;
@@ -200,6 +230,7 @@ function noReplyMessage(
 ): string {
   const remedy = commands.some(([name]) => name === 'SET')
     ? 'the key may have been set anyway: check before you retry'
-    : 'is this its Redis port? Servers use a different port among themselves';
+    : 'is this its Redis port? ' +
+      'Servers use a different port among themselves. If it uses TLS, add --tls-ca';
   return `${addressText(address)} did not reply (${reason}); ${remedy}`;
 }

@@ -5,7 +5,7 @@
  * not checked, because a server is identified by its id and not by its address.
  */
 import { constants, type X509Certificate } from 'node:crypto';
-import type { ConnectionOptions, TLSSocket } from 'node:tls';
+import type { ConnectionOptions, SecureContextOptions, Server, TLSSocket } from 'node:tls';
 import { maxOf, minOf } from '../../../machines/arrays.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { certificateName, isCertified, type PeerIdentity } from '../peerIdentity.js';
@@ -16,6 +16,7 @@ import {
   parseTls,
   type TlsMaterial,
   type TlsOptions,
+  type TlsParts,
 } from './nodeTlsFiles.js';
 
 export { type TlsOptions, tlsFiles } from './nodeTlsFiles.js';
@@ -26,13 +27,21 @@ export type TlsSource = TlsOptions | (() => TlsOptions);
 /** Minimum interval, in ms, between two reloads of the certificates from a `TlsSource` function. */
 const reloadIntervalMs = 10_000;
 
-/** The certificates that one transport or client presents and trusts. */
-export class TlsCredentials {
-  readonly #source: TlsSource;
+/** How one kind of port uses its certificates. */
+export interface TlsRules {
+  /** What error messages call the certificates. */
+  readonly name: string;
+  readonly needsCa: boolean;
+  readonly defectsOf: (material: TlsMaterial) => ReadonlyMap<string, string>;
+}
+
+/** Certificates that are reloaded from their source, and replaced only by usable ones. */
+export class ReloadingTls {
+  readonly #source: TlsParts | (() => TlsParts);
   readonly #onError: (message: string) => void;
+  readonly #rules: TlsRules;
   #material: TlsMaterial;
-  /** The cluster and id of the server that presents the certificate; undefined for a client. */
-  #owner: readonly [clusterId: string, serverId: ServerId] | undefined;
+  #validate: ((material: TlsMaterial) => string | undefined) | undefined;
   #lastLoadMs: number;
   #generation = 1;
 
@@ -41,18 +50,34 @@ export class TlsCredentials {
    * `onError`, since some setups work anyway. If reloaded options cannot be loaded or have a new
    * defect, the error is reported to `onError` and the previous certificates stay in use.
    */
-  constructor(source: TlsSource, onError: (message: string) => void) {
+  constructor(
+    source: TlsParts | (() => TlsParts),
+    onError: (message: string) => void,
+    rules: TlsRules,
+  ) {
     this.#source = source;
     this.#onError = onError;
+    this.#rules = rules;
     this.#lastLoadMs = performance.now();
-    this.#material = parseOptions(loadOptions(source));
+    this.#material = this.#parse(this.#load());
     // Report the defects asynchronously, so that the caller can subscribe to notices first.
-    for (const defect of defectsOf(this.#material).values()) queueMicrotask(() => onError(defect));
+    for (const defect of rules.defectsOf(this.#material).values())
+      queueMicrotask(() => onError(defect));
+  }
+
+  get material(): TlsMaterial {
+    return this.#material;
   }
 
   /** Incremented each time that new certificates are loaded. */
   get generation(): number {
     return this.#generation;
+  }
+
+  /** Returns the error of `validate` for the certificates. Reloaded ones must pass it too. */
+  require(validate: (material: TlsMaterial) => string | undefined): string | undefined {
+    this.#validate = validate;
+    return validate(this.#material);
   }
 
   /** Reloads the certificates if the reload interval has passed. */
@@ -61,12 +86,23 @@ export class TlsCredentials {
     if (typeof this.#source !== 'function' || nowMs - this.#lastLoadMs < reloadIntervalMs) return;
     this.#lastLoadMs = nowMs;
     try {
-      const options = loadOptions(this.#source);
+      const options = this.#load();
       if (JSON.stringify(options) !== JSON.stringify(this.#material.options))
         this.#replace(options);
     } catch (error) {
       this.#onError(`${(error as Error).message}; the previous certificates stay in use`);
     }
+  }
+
+  /** Makes a listener present renewed certificates, from the connection that finds them on. */
+  renewOnConnection(server: Server, contextOptions: () => SecureContextOptions): void {
+    let generation = this.#generation;
+    server.prependListener('connection', () => {
+      this.reloadIfDue();
+      if (this.#generation === generation) return;
+      generation = this.#generation;
+      server.setSecureContext(contextOptions());
+    });
   }
 
   /**
@@ -79,14 +115,56 @@ export class TlsCredentials {
     const expiryOf = ({ validTo }: X509Certificate) => Date.parse(validTo);
     return {
       ...(chain.length > 0 && { server: minOf(chain.map(expiryOf)) }),
-      ca: maxOf(serverCas.map(expiryOf)),
+      ...(serverCas.length > 0 && { ca: maxOf(serverCas.map(expiryOf)) }),
       ...(clientCas && { client_ca: maxOf(clientCas.map(expiryOf)) }),
     };
   }
 
+  #load(): TlsParts {
+    try {
+      return typeof this.#source === 'function' ? this.#source() : this.#source;
+    } catch (error) {
+      throw wrapError(`${this.#rules.name} cannot be loaded`, error);
+    }
+  }
+
+  #parse(options: TlsParts): TlsMaterial {
+    try {
+      return parseTls(options, this.#rules.needsCa);
+    } catch (error) {
+      throw wrapError(`${this.#rules.name} cannot be used`, error);
+    }
+  }
+
+  #replace(options: TlsParts): void {
+    const { name, defectsOf } = this.#rules;
+    const material = this.#parse(options);
+    const knownDefects = defectsOf(this.#material);
+    const error =
+      this.#validate?.(material) ??
+      [...defectsOf(material)].find(([kind]) => !knownDefects.has(kind))?.[1];
+    if (error !== undefined) throw new Error(`${name} cannot be used: ${error}`);
+    this.#material = material;
+    this.#generation++;
+  }
+}
+
+const nativeRules: TlsRules = {
+  name: 'tls',
+  needsCa: true,
+  defectsOf: (material) =>
+    findDefects(material, serverNamesIn(material.chain[0]?.subjectAltName).size > 0),
+};
+
+/** The certificates that one transport or client presents and trusts. */
+export class TlsCredentials extends ReloadingTls {
+  constructor(source: TlsSource, onError: (message: string) => void) {
+    super(source, onError, nativeRules);
+  }
+
   /** The listener's options. Peers without a valid certificate may attempt the handshake. */
   listenOptions() {
-    const { ca, clientCa } = this.#material.options;
+    const { ca = '', clientCa } = this.material.options;
     return {
       ...this.#commonOptions(),
       ca: clientCa === undefined ? [ca] : [ca, clientCa],
@@ -102,7 +180,7 @@ export class TlsCredentials {
     this.reloadIfDue();
     return {
       ...this.#commonOptions(),
-      ca: this.#material.options.ca,
+      ca: this.material.options.ca,
       rejectUnauthorized: true,
       // The host name is irrelevant; the handshake checks the server id in the certificate.
       checkServerIdentity: () => undefined,
@@ -118,7 +196,7 @@ export class TlsCredentials {
       return invalidIdentity(
         `its certificate is not accepted (${String(socket.authorizationError)})`,
       );
-    const { serverCas, clientCas } = this.#material;
+    const { serverCas, clientCas } = this.material;
     const isClient = clientCas === undefined || isSignedBy(certificate, clientCas);
     if (clientCas !== undefined && !isSignedBy(certificate, serverCas))
       return {
@@ -134,56 +212,38 @@ export class TlsCredentials {
 
   /** Returns an error if this side's certificate, also a reloaded one, is unusable. */
   validateOwnCertificate(clusterId: string, serverId: ServerId): string | undefined {
-    this.#owner = [clusterId, serverId];
-    return validateOwner(this.#material, clusterId, serverId);
+    return this.require((material) => validateOwner(material, clusterId, serverId));
   }
 
   #commonOptions() {
-    const { cert, key } = this.#material.options;
+    const { cert, key } = this.material.options;
     return { cert, key, minVersion: 'TLSv1.3' } as const;
   }
-
-  #replace(options: TlsOptions): void {
-    const material = parseOptions(options);
-    const knownDefects = defectsOf(this.#material);
-    const error =
-      (this.#owner && validateOwner(material, ...this.#owner)) ??
-      [...defectsOf(material)].find(([kind]) => !knownDefects.has(kind))?.[1];
-    if (error !== undefined) throw new Error(`tls cannot be used: ${error}`);
-    this.#material = material;
-    this.#generation++;
-  }
-}
-
-function parseOptions(options: TlsOptions): TlsMaterial {
-  try {
-    return parseTls(options);
-  } catch (error) {
-    throw wrapError('tls cannot be used', error);
-  }
-}
-
-function defectsOf(material: TlsMaterial): ReadonlyMap<string, string> {
-  return findDefects(material, serverNamesIn(material.chain[0]?.subjectAltName).size > 0);
 }
 
 function validateOwner(
-  { options, chain: [ownCertificate] }: TlsMaterial,
+  material: TlsMaterial,
   clusterId: string,
   serverId: ServerId,
 ): string | undefined {
+  const { options, chain } = material;
   const name = certificateName(clusterId, serverId);
   if (options.cert === undefined || options.key === undefined)
     return `a server needs a certificate for ${name} and its key; give tls both cert and key`;
+  const { subjectAltName = 'none' } = chain[0] ?? {};
+  const isComplete = chain.length > 0 && options.key !== '';
+  if (isComplete && !isCertified(serverNamesIn(subjectAltName), clusterId, serverId))
+    return `${describePart(options, 'cert')} is not for ${name}: its names are ${subjectAltName}`;
+  return validateKeyPair(material);
+}
+
+/** Returns an error if a server's certificate or key is empty, or the certificate has expired. */
+export function validateKeyPair({ options, chain: [own] }: TlsMaterial): string | undefined {
   const subject = describePart(options, 'cert');
-  if (ownCertificate === undefined) return `${subject} is empty`;
+  if (own === undefined) return `${subject} is empty`;
   if (options.key === '') return `${describePart(options, 'key')} is empty`;
-  const { subjectAltName = 'none', validTo } = ownCertificate;
-  if (!isCertified(serverNamesIn(subjectAltName), clusterId, serverId))
-    return `${subject} is not for ${name}: its names are ${subjectAltName}`;
-  if (Date.parse(validTo) < Date.now())
-    return `${subject} expired on ${validTo}; give this server a newer one`;
-  return undefined;
+  if (Date.parse(own.validTo) >= Date.now()) return undefined;
+  return `${subject} expired on ${own.validTo}; give this server a newer one`;
 }
 
 function wrapError(context: string, cause: unknown): Error {
@@ -192,14 +252,6 @@ function wrapError(context: string, cause: unknown): Error {
 
 function invalidIdentity(certificateError: string): PeerIdentity {
   return { names: new Set(), certificateError, isClient: false };
-}
-
-function loadOptions(source: TlsSource): TlsOptions {
-  try {
-    return typeof source === 'function' ? source() : source;
-  } catch (error) {
-    throw wrapError('tls cannot be loaded', error);
-  }
 }
 
 /**

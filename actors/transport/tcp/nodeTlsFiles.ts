@@ -14,26 +14,42 @@ export interface TlsOptions {
   readonly clientCa?: string | undefined;
 }
 
+/** Certificates and a key, as PEM text, of a port whose clients check host names. */
+export interface ListenerTlsOptions {
+  /** The server's certificate, followed by any intermediates. */
+  readonly cert: string;
+  readonly key: string;
+  /** If set, every client must present a certificate that this CA has signed. */
+  readonly clientCa?: string | undefined;
+}
+
 type TlsPart = keyof TlsOptions;
 
+/** The certificates of any listener. One that does not dial needs no `ca`. */
+export type TlsParts = { readonly [Part in TlsPart]?: string | undefined };
+
 /** Maps loaded options to the paths of their files, so that error messages can name the files. */
-const pathsByOptions = new WeakMap<TlsOptions, TlsOptions>();
+const pathsByOptions = new WeakMap<TlsParts, TlsParts>();
 
 /** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
-export function tlsFiles(paths: TlsOptions): () => TlsOptions {
+export function tlsFiles(paths: TlsOptions): () => TlsOptions;
+export function tlsFiles(paths: ListenerTlsOptions): () => ListenerTlsOptions;
+export function tlsFiles(paths: TlsParts): () => TlsParts {
+  return () => readTlsFiles(paths);
+}
+
+export function readTlsFiles(paths: TlsParts): TlsParts {
   const readOptionalPem = (path: string | undefined) =>
     path === undefined ? undefined : readPem(path);
-  return () => {
-    const { ca, cert, key, clientCa } = paths;
-    const options = {
-      ca: readPem(ca),
-      cert: readOptionalPem(cert),
-      key: readOptionalPem(key),
-      clientCa: readOptionalPem(clientCa),
-    };
-    pathsByOptions.set(options, paths);
-    return options;
+  const { ca, cert, key, clientCa } = paths;
+  const options = {
+    ca: readOptionalPem(ca),
+    cert: readOptionalPem(cert),
+    key: readOptionalPem(key),
+    clientCa: readOptionalPem(clientCa),
   };
+  pathsByOptions.set(options, paths);
+  return options;
 }
 
 function readPem(path: string): string {
@@ -51,14 +67,14 @@ const partNames = {
 } as const;
 
 /** Names a part of the options for an error message, such as `the key in s1.key`. */
-export function describePart(options: TlsOptions, part: TlsPart): string {
+export function describePart(options: TlsParts, part: TlsPart): string {
   const path = pathsByOptions.get(options)?.[part];
   return path === undefined ? partNames[part] : `${partNames[part]} in ${path}`;
 }
 
 /** Parsed options that TLS can load. */
 export interface TlsMaterial {
-  readonly options: TlsOptions;
+  readonly options: TlsParts;
   readonly serverCas: readonly X509Certificate[];
   readonly clientCas: readonly X509Certificate[] | undefined;
   /** This side's certificate and its intermediates; empty without a certificate. */
@@ -66,9 +82,9 @@ export interface TlsMaterial {
 }
 
 /** Parses the options. Throws an error that names the unusable part and the cause. */
-export function parseTls(options: TlsOptions): TlsMaterial {
+export function parseTls(options: TlsParts, needsCa = true): TlsMaterial {
   const { ca, cert, key, clientCa } = options;
-  const serverCas = parseCertificates(options, 'ca');
+  const serverCas = needsCa ? parseCertificates(options, 'ca') : [];
   const clientCas = clientCa === undefined ? undefined : parseCertificates(options, 'clientCa');
   const chain = cert ? parseCertificates(options, 'cert') : [];
   const privateKey = key ? parseKey(options) : undefined;
@@ -86,7 +102,7 @@ export function parseTls(options: TlsOptions): TlsMaterial {
 const certificatePattern =
   /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/gu;
 
-function parseCertificates(options: TlsOptions, part: TlsPart): X509Certificate[] {
+function parseCertificates(options: TlsParts, part: TlsPart): X509Certificate[] {
   const blocks = String(options[part]).match(certificatePattern);
   if (blocks === null) throw formatError(options, part);
   try {
@@ -96,7 +112,7 @@ function parseCertificates(options: TlsOptions, part: TlsPart): X509Certificate[
   }
 }
 
-function parseKey(options: TlsOptions): KeyObject {
+function parseKey(options: TlsParts): KeyObject {
   try {
     return createPrivateKey(options.key!);
   } catch {
@@ -104,7 +120,7 @@ function parseKey(options: TlsOptions): KeyObject {
   }
 }
 
-function formatError(options: TlsOptions, part: TlsPart): Error {
+function formatError(options: TlsParts, part: TlsPart): Error {
   const cause = describeFormat(String(options[part]), part === 'key');
   return new Error(`${describePart(options, part)} ${cause}`);
 }

@@ -34,6 +34,15 @@ export function integerArgument(request: Request, index: number): number | bigin
   return parseInteger(request.bytes, request.starts[index], request.ends[index]);
 }
 
+/** Returns the command that a request quotes after its first `skippedCount` arguments. */
+export function skipArguments(
+  { bytes, count, starts, ends }: Request,
+  skippedCount: number,
+): Request {
+  const rest = (positions: readonly number[]) => positions.slice(skippedCount, count);
+  return { bytes, count: count - skippedCount, starts: rest(starts), ends: rest(ends) };
+}
+
 /** Returns a copy of the request that stays valid after the next request is parsed. */
 export function copyRequest({ bytes, count, starts, ends }: Request): Request {
   const from = starts[0]!;

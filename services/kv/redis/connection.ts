@@ -212,7 +212,7 @@ export class RedisConnection implements RedisSession {
     let hasCapacity = this.#hasCapacity();
     let hasRequest = true;
     while (!this.#isEnding && hasCapacity && hasRequest) {
-      parser.isAuthenticated = this.client.isAuthenticated;
+      parser.isAuthenticated = this.client.user !== undefined;
       hasRequest = parser.next();
       if (hasRequest) this.#runRequest();
       hasCapacity = this.#hasCapacity();
@@ -298,7 +298,7 @@ function newClient(
     libraryName: '',
     libraryVersion: '',
     protocol: 2,
-    isAuthenticated: frontEnd.password === undefined,
+    user: frontEnd.access.anonymousUser,
     wantsOtherDatabase: false,
     replyMode: 'on',
     isSilent: false,

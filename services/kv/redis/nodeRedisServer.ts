@@ -1,7 +1,16 @@
 /** Runs the Redis front end (`redisServer.ts`) on Node's TCP sockets. */
-import { createServer, type Socket } from 'node:net';
+import { createHash } from 'node:crypto';
+import { createServer, type Server, type Socket } from 'node:net';
 import { systemClock } from '../../../actors/time/clock.js';
-import type { ClientListener, ClientSocket, ListenerHandlers, RedisPlatform } from './platform.js';
+import type { ReloadingTls } from '../../../actors/transport/tcp/nodeTls.js';
+import { createRedisTlsServer, loadRedisTls } from './nodeRedisTls.js';
+import type {
+  ClientListener,
+  ClientSocket,
+  ListenerHandlers,
+  RedisPlatform,
+  RedisTlsSource,
+} from './platform.js';
 import { RedisServer, type RedisServerOptions } from './redisServer.js';
 
 export type { RedisServer, RedisServerOptions };
@@ -14,6 +23,9 @@ const listenerOptions = {
   /** Idle time before the first TCP keepalive probe, in ms. */
   keepAliveInitialDelay: 300_000,
 };
+
+/** The first two bytes that a TLS client sends. */
+const [tlsHandshakeType, tlsMajorVersion] = [0x16, 3];
 
 /** Creates a server. It accepts connections once `listen` is called. */
 export function redisServer(options: RedisServerOptions): RedisServer {
@@ -29,31 +41,48 @@ export function nodeRedisPlatform(): RedisPlatform {
       return { usedBytes: heapUsed + external, residentBytes: rss };
     },
     random: () => Math.random(),
+    sha256: (bytes) => createHash('sha256').update(bytes).digest('hex'),
   };
 }
 
-function createListener({ onSocket, onError }: ListenerHandlers): ClientListener {
-  const server = createServer(listenerOptions, (socket) => onSocket(toClientSocket(socket)));
-  let onListening: ((error?: Error) => void) | undefined;
-  server.on('error', (error) => {
-    const done = onListening ?? onError;
-    onListening = undefined;
-    done(error);
-  });
+function createListener(handlers: ListenerHandlers, tlsSource?: RedisTlsSource): ClientListener {
+  const onSocket = (socket: Socket): void => handlers.onSocket(toClientSocket(socket));
+  const onPlainSocket = (socket: Socket): void => {
+    // A TLS client would wait for ever, because its first message is an incomplete request.
+    socket.once('data', ([type, version]: Uint8Array) => {
+      if (type !== tlsHandshakeType || version !== tlsMajorVersion) return;
+      handlers.onFailedHandshake(socket.remoteAddress, 'it uses TLS, and this port does not');
+      socket.destroy();
+    });
+    onSocket(socket);
+  };
+  let tls: ReloadingTls | undefined;
+  let listener: { readonly server: Server; readonly closeHandshakes?: () => void } | undefined;
   return {
     listen(host, tcpPort, done) {
-      onListening = done;
+      tls = tlsSource && loadRedisTls(tlsSource, handlers.onTlsNotice);
+      listener = tls
+        ? createRedisTlsServer(tls, listenerOptions, onSocket, handlers.onFailedHandshake)
+        : { server: createServer(listenerOptions, onPlainSocket) };
+      const { server } = listener;
+      server.once('error', done);
       server.listen(tcpPort, host, () => {
-        onListening = undefined;
+        server.off('error', done).on('error', handlers.onError);
         done();
       });
     },
     tcpPort() {
-      const address = server.address();
-      return address === null || typeof address === 'string' ? 0 : address.port;
+      const address = listener?.server.address();
+      return typeof address === 'object' && address !== null ? address.port : 0;
+    },
+    certificateExpiries() {
+      const { server, client_ca: clientCa } = tls?.expiries() ?? {};
+      if (server === undefined) return undefined;
+      return { redis: server, ...(clientCa !== undefined && { redis_ca: clientCa }) };
     },
     close() {
-      if (server.listening) server.close();
+      if (listener?.server.listening) listener.server.close();
+      listener?.closeHandshakes?.();
     },
   };
 }

@@ -5,7 +5,8 @@
  *
  * Path of a request:
  * 1. `resp.ts` parses the bytes of a connection (`connection.ts`) into requests.
- * 2. `commands/commandTable.ts` finds the command and checks arity, authentication and memory.
+ * 2. `commands/commandTable.ts` finds the command and checks arity, the user's rights (`access/`)
+ *    and memory.
  * 3. The handler replies directly (PING, HELLO), or encodes a store command or query.
  *    Inside MULTI, `transaction.ts` queues it instead, and EXEC submits a single command.
  * 4. `pipeline.ts` submits it to the port as early as ordering allows, and queues the reply.
@@ -23,17 +24,18 @@
  * READONLY or a similar command, and is then redirected with MOVED to a slot's leader
  * (`slotMap.ts`).
  *
- * Limits: strings only, one database, and one user with an optional password. There is no pub/sub,
- * scripting or eviction. CONFIG SET stores values but has no effect.
+ * Limits: there is one database, and no eviction. CONFIG SET stores values but has no effect.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { RedisStatistics } from '../../monitoring/observation.js';
+import { AccessControl } from './access/accessControl.js';
+import { type AclUsers, usersWithPassword } from './access/aclFile.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
-import type { ClientListener, ClientSocket, RedisPlatform } from './platform.js';
+import type { ClientListener, ClientSocket, RedisPlatform, RedisTlsSource } from './platform.js';
 import { ReplyWriter } from './respReply.js';
-import type { ClientState, FrontEnd } from './session.js';
+import { type ClientState, type FrontEnd, zeroTotals } from './session.js';
 import { ConfigSettings } from './settings.js';
 import { describeUnexpected } from './unexpectedError.js';
 
@@ -45,6 +47,10 @@ export interface RedisServerOptions {
   readonly tcpPort?: number;
   /** Password that clients must send with AUTH or HELLO. Default: none. */
   readonly password?: string;
+  /** Reads the users, at the start and for ACL LOAD. Default: one user with `password`. */
+  readonly loadUsers?: (() => AclUsers) | undefined;
+  /** Serves TLS only, with these certificates. Default: plain text. */
+  readonly tls?: RedisTlsSource | undefined;
   /** Treats every client as cluster-aware, as Redis Cluster does. Default false. */
   readonly isForClusters?: boolean | undefined;
   /** The `host:port` that cluster clients are given. Default: the one that they connected to. */
@@ -73,19 +79,27 @@ export class RedisServer {
     options.port.whenUnexpected?.((error) => report(describeUnexpected(error)));
     this.#sockets = sockets;
     this.#frontEnd = frontEnd;
-    this.#listener = platform.createListener({
-      onSocket(socket) {
-        try {
-          sockets.add(socket, frontEnd);
-        } catch (error) {
-          report(
-            `closed the connection of ${socket.address} after an ${describeUnexpected(error)}`,
-          );
-          socket.destroy();
-        }
+    this.#listener = platform.createListener(
+      {
+        onSocket(socket) {
+          try {
+            sockets.add(socket, frontEnd);
+          } catch (error) {
+            report(
+              `closed the connection of ${socket.address} after an ${describeUnexpected(error)}`,
+            );
+            socket.destroy();
+          }
+        },
+        onError: (error) => report(`A Redis client could not connect: ${error.message}.`),
+        onFailedHandshake(host, reason) {
+          frontEnd.totals.failedHandshakes++;
+          report(`the TLS handshake with ${host ?? 'a client'} failed: ${reason}`);
+        },
+        onTlsNotice: report,
       },
-      onError: (error) => report(`A Redis client could not connect: ${error.message}.`),
-    });
+      options.tls,
+    );
   }
 
   /** The bound TCP port; 0 before listening. */
@@ -95,7 +109,8 @@ export class RedisServer {
 
   statistics(): RedisStatistics {
     const { totals, clients, limits } = this.#frontEnd;
-    return { ...totals, clients: clients.size, clientsMax: limits.clientsMax };
+    const certificateExpiries = this.#listener.certificateExpiries?.();
+    return { ...totals, clients: clients.size, clientsMax: limits.clientsMax, certificateExpiries };
   }
 
   /**
@@ -103,10 +118,16 @@ export class RedisServer {
    * remedy.
    */
   listen(done: (error?: Error) => void): void {
-    this.#listener.listen(this.#host, this.#requestedPort, (error) => {
-      if (error === undefined) done();
-      else done(listenErrorFor(`${this.#host}:${this.#requestedPort}`, error));
-    });
+    const usersError = this.#frontEnd.access.reload();
+    if (usersError !== undefined) return done(usersError);
+    try {
+      this.#listener.listen(this.#host, this.#requestedPort, (error) => {
+        if (error === undefined) done();
+        else done(listenErrorFor(`${this.#host}:${this.#requestedPort}`, error));
+      });
+    } catch (error) {
+      done(error as Error);
+    }
   }
 
   /**
@@ -144,7 +165,13 @@ function createFrontEnd(
     port: options.port,
     limits,
     isForClusters: options.isForClusters ?? false,
-    password: options.password,
+    access: new AccessControl({
+      loadUsers: options.loadUsers ?? (() => usersWithPassword(options.password)),
+      hasAclFile: options.loadUsers !== undefined,
+      clock: platform.clock,
+      sha256: platform.sha256,
+    }),
+    usesTls: options.tls !== undefined,
     settings,
     clients,
     get tcpPort() {
@@ -155,7 +182,7 @@ function createFrontEnd(
     startedMs: options.port.wallMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),
-    totals: { connections: 0, commands: 0, rejectedConnections: 0, failedLogins: 0 },
+    totals: zeroTotals(),
   };
 }
 

@@ -1,5 +1,7 @@
 /** The state that command handlers see: their connection, and the front end that it belongs to. */
 import type { Reply } from '../protocol/reply.js';
+import type { AccessControl } from './access/accessControl.js';
+import type { AclUser } from './access/aclFile.js';
 import type { CommandPort } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
 import type { RespVersion } from './respReply.js';
@@ -28,6 +30,8 @@ export interface CommandHooks {
 export interface RedisSession {
   readonly client: ClientState;
   readonly frontEnd: FrontEnd;
+  /** Set while EXEC runs a queued command, which must reply at once. */
+  readonly isInTransaction?: boolean;
   /** Queues a reply behind those of earlier requests. */
   reply(reply: Reply): void;
   /** Submits a store command to the log, and replies with its result. */
@@ -61,7 +65,8 @@ export interface ClientState {
   libraryName: string;
   libraryVersion: string;
   protocol: RespVersion;
-  isAuthenticated: boolean;
+  /** Undefined until the client has logged in, if it must. */
+  user: AclUser | undefined;
   /**
    * Whether the latest SELECT named something other than database 0. If so, data commands are
    * rejected.
@@ -91,8 +96,8 @@ export interface FrontEnd {
   readonly limits: RedisLimits;
   /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
   readonly isForClusters: boolean;
-  /** The password that AUTH requires, if any. */
-  readonly password: string | undefined;
+  readonly access: AccessControl;
+  readonly usesTls: boolean;
   readonly settings: ConfigSettings;
   readonly clients: ReadonlyMap<number, ClientState>;
   readonly tcpPort: number;
@@ -116,4 +121,18 @@ export interface RedisTotals {
   /** The connections that were rejected at `maxclients`. */
   rejectedConnections: number;
   failedLogins: number;
+  failedHandshakes: number;
+  /** The commands that the ACL did not permit, except for those of scripts. */
+  deniedCommands: number;
+}
+
+export function zeroTotals(): RedisTotals {
+  return {
+    connections: 0,
+    commands: 0,
+    rejectedConnections: 0,
+    failedLogins: 0,
+    failedHandshakes: 0,
+    deniedCommands: 0,
+  };
 }

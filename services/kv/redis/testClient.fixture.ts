@@ -3,16 +3,22 @@
  * ticks under the test's control.
  */
 
+import { createHash } from 'node:crypto';
+import { loadRedisUsers } from '../checkRedisAuth.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import { AccessControl, type AccessControlOptions } from './access/accessControl.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import { ReplyWriter } from './respReply.js';
-import type { ClientState, FrontEnd } from './session.js';
+import { type ClientState, type FrontEnd, zeroTotals } from './session.js';
 import { ConfigSettings } from './settings.js';
 
 export interface FrontEndOptions {
   readonly password?: string;
+  readonly acl?: string | (() => string);
+  /** The clock of the delays after failed logins. By default, they end at once. */
+  readonly clock?: AccessControlOptions['clock'];
   readonly isForClusters?: boolean;
   readonly announce?: string;
   readonly limits?: Partial<RedisLimits>;
@@ -35,16 +41,34 @@ export interface TestClient {
   unsentBytes: number;
 }
 
+const immediateClock: AccessControlOptions['clock'] = {
+  monotonicMs: () => 0,
+  schedule(_ms, run) {
+    run();
+    return () => {};
+  },
+};
+
 /** Creates a front end whose connections share `port`. */
 export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
   const limits = { ...defaultRedisLimits, ...options.limits };
   const clients = new Map<number, ClientState>();
   const notices: string[] = [];
+  const { password, acl, clock = immediateClock } = options;
+  const access = new AccessControl({
+    loadUsers: () => loadRedisUsers({ password, acl }),
+    hasAclFile: acl !== undefined,
+    clock,
+    sha256: (bytes) => createHash('sha256').update(bytes).digest('hex'),
+  });
+  const usersError = access.reload();
+  if (usersError !== undefined) throw usersError;
   const frontEnd: FrontEnd = {
     port,
     limits,
     isForClusters: options.isForClusters ?? false,
-    password: options.password,
+    access,
+    usesTls: false,
     settings: new ConfigSettings({ maxclients: String(limits.clientsMax) }),
     clients,
     tcpPort: 6379,
@@ -53,7 +77,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     startedMs: port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
-    totals: { connections: 0, commands: 0, rejectedConnections: 0, failedLogins: 0 },
+    totals: zeroTotals(),
   };
   const writer = new ReplyWriter();
   return { frontEnd, notices, connect: () => connect(frontEnd, clients, writer) };

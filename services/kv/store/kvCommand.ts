@@ -83,11 +83,6 @@ export const reservedOpcodes = {
   shardStatus: 250,
 } as const;
 
-/** Whether the command is a write that the first release does not support. */
-export function isNewerCommand(command: Uint8Array): boolean {
-  return command[0]! > operation.clear && command[0]! < firstQueryOpcode;
-}
-
 /** Whether an opcode is that of a transaction or batch, whose fields are commands. */
 export const isContainer = (opcode: number | undefined): boolean =>
   opcode === operation.transaction || opcode === operation.batch;

@@ -1,6 +1,7 @@
 /** AUTH and HELLO: authentication and protocol negotiation. */
 
 import { syntaxError, wrongPassword } from '../../protocol/errors.js';
+import { latin1 } from '../../protocol/latin1.js';
 import {
   bulkText,
   emptyArray,
@@ -17,12 +18,13 @@ import {
   keyword,
   type Request,
 } from '../../protocol/request.js';
+import { hostOf } from '../access/accessControl.js';
+import { defaultUserName, fromBytewise } from '../access/aclFile.js';
 import type { RedisSession } from '../session.js';
 import { redisVersion } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
 import type { CommandHandler } from './command.js';
 
-const defaultUser = 'default';
 const noPasswordConfigured = errorReply(
   'ERR AUTH <password> called without any password configured for the default user. ' +
     'Are you sure your configuration is correct?',
@@ -32,6 +34,7 @@ const notAuthenticated = errorReply(
     'otherwise the HELLO <proto> AUTH <user> <pass> option can be used ' +
     'to authenticate the client and select the RESP protocol version at the same time',
 );
+const loginMustWait = errorReply('ERR a login has failed recently; log in outside a transaction');
 const unsupportedVersion = errorReply('NOPROTO unsupported protocol version');
 const versionNotAnInteger = errorReply('ERR Protocol version is not an integer or out of range');
 /** The error for a client name that would break the space-separated format of CLIENT LIST. */
@@ -44,14 +47,10 @@ export const isListable = (text: string) => /^[!-~]*$/u.test(text);
 
 export const auth: CommandHandler = (request, session) => {
   if (request.count > 3) return session.reply(syntaxError);
-  if (request.count === 2 && session.frontEnd.password === undefined) {
+  if (request.count === 2 && session.frontEnd.access.anonymousUser !== undefined)
     return session.reply(noPasswordConfigured);
-  }
-  const user = request.count === 3 ? argumentText(request, 1) : defaultUser;
-  const isValid = areCredentialsValid(session, user, argument(request, request.count - 1));
-  if (isValid) session.client.isAuthenticated = true;
-  else session.frontEnd.totals.failedLogins++;
-  session.reply(isValid ? ok : wrongPassword);
+  const name = request.count === 3 ? latin1(argument(request, 1)) : defaultUserName;
+  logIn(session, name, argument(request, request.count - 1), () => ok);
 };
 
 export const hello: CommandHandler = (request, session) => {
@@ -60,29 +59,27 @@ export const hello: CommandHandler = (request, session) => {
   if (version !== 2 && version !== 3) return session.reply(unsupportedVersion);
   const options = parseHelloOptions(request);
   if ('error' in options) return session.reply(options.error);
-  const { client } = session;
-  if (options.user !== undefined && options.password !== undefined) {
-    if (!areCredentialsValid(session, options.user, options.password)) {
-      session.frontEnd.totals.failedLogins++;
-      return session.reply(wrongPassword);
-    }
-    client.isAuthenticated = true;
-  }
-  if (!client.isAuthenticated) return session.reply(notAuthenticated);
-  client.name = options.name ?? client.name;
-  client.protocol = version;
-  session.reply(
-    mapReply([
-      ['server', bulkText('redis')],
-      ['version', bulkText(redisVersion)],
-      ['proto', integer(version)],
-      ['id', integer(client.id)],
-      ['mode', bulkText(redisModeOf(session.frontEnd.port.slots))],
-      ['role', bulkText('master')],
-      ['modules', emptyArray],
-    ]),
-  );
+  const { user, password, name } = options;
+  const greet = () => greeting(session, version, name);
+  if (user !== undefined && password !== undefined) logIn(session, user, password, greet);
+  else session.reply(session.client.user === undefined ? notAuthenticated : greet());
 };
+
+/** Applies the settings of a HELLO, and returns its reply. */
+function greeting(session: RedisSession, version: 2 | 3, name: string | undefined): Reply {
+  const { client } = session;
+  client.name = name ?? client.name;
+  client.protocol = version;
+  return mapReply([
+    ['server', bulkText('redis')],
+    ['version', bulkText(redisVersion)],
+    ['proto', integer(version)],
+    ['id', integer(client.id)],
+    ['mode', bulkText(redisModeOf(session.frontEnd.port.slots))],
+    ['role', bulkText('master')],
+    ['modules', emptyArray],
+  ]);
+}
 
 interface HelloOptions {
   user?: string;
@@ -96,7 +93,7 @@ function parseHelloOptions(request: Request): HelloOptions | { error: Reply } {
     const word = keyword(request, index);
     const remaining = request.count - 1 - index;
     if (word === 'auth' && remaining >= 2) {
-      options.user = argumentText(request, index + 1);
+      options.user = latin1(argument(request, index + 1));
       options.password = argument(request, index + 2);
       index += 2;
     } else if (word === 'setname' && remaining >= 1) {
@@ -110,26 +107,36 @@ function parseHelloOptions(request: Request): HelloOptions | { error: Reply } {
   return options;
 }
 
-/**
- * Checks a user name and password. If no password is configured, the default user is accepted with
- * any password.
- */
-function areCredentialsValid(session: RedisSession, user: string, password: Uint8Array): boolean {
-  if (user !== defaultUser) return false;
-  const configured = session.frontEnd.password;
-  return (
-    configured === undefined || constantTimeEquals(new TextEncoder().encode(configured), password)
-  );
-}
-
-/**
- * Compares two byte strings. Always reads all of `candidate`, so that the time taken does not
- * reveal how much of `candidate` is correct.
- */
-function constantTimeEquals(secret: Uint8Array, candidate: Uint8Array): boolean {
-  let difference = secret.length ^ candidate.length;
-  for (let index = 0; index < candidate.length; index++) {
-    difference |= candidate[index]! ^ (secret[index % Math.max(1, secret.length)] ?? 0);
+/** Checks a name and password, and replies after the delay that earlier failures call for. */
+function logIn(
+  session: RedisSession,
+  name: string,
+  password: Uint8Array,
+  accept: () => Reply,
+): void {
+  const { client, frontEnd } = session;
+  const { access } = frontEnd;
+  // EXEC cannot wait, and would let a client try many passwords at once.
+  if (session.isInTransaction && access.hasRecentFailure(client.address, name))
+    return session.reply(loginMustWait);
+  const { user, delayMs } = access.logIn(client.address, name, password);
+  if (user === undefined) {
+    frontEnd.totals.failedLogins++;
+    // An unknown name may be a password in the wrong place.
+    const subject = access.users.has(name) ? `user ${fromBytewise(name)}` : 'an unknown user';
+    frontEnd.report(`a login as ${subject} from ${hostOf(client.address)} failed`);
   }
-  return difference === 0;
+  const finish = (): void => {
+    // ACL LOAD may have replaced the user during the delay.
+    if (user === undefined || access.users.get(name) !== user) return session.reply(wrongPassword);
+    client.user = user;
+    session.reply(accept());
+  };
+  if (delayMs === 0 || session.isInTransaction) return finish();
+  const resume = session.suspend();
+  const onDelayEnd = session.guard<void, void>(() => {
+    resume();
+    finish();
+  });
+  access.after(delayMs, onDelayEnd);
 }

@@ -16,6 +16,7 @@ import {
 } from '../../protocol/reply.js';
 import { argumentText, integerArgument, keyword, type Request } from '../../protocol/request.js';
 import { selectCommand } from '../../store/commands/utilityCommands.js';
+import { defaultUserName, fromBytewise, toBytewise } from '../access/aclFile.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { auth, badClientName, hello, isListable } from './authentication.js';
 import {
@@ -105,9 +106,12 @@ function parseKillFilter(
       return { matches: (client) => client.localAddress === text };
     case 'type':
       return parseTypeFilter(request, index + 1);
-    case 'user':
-      if (text !== 'default') return { error: errorReply(`ERR No such user '${text}'`) };
-      return { matches: (client) => client.isAuthenticated };
+    case 'user': {
+      const name = toBytewise(text);
+      if (session.frontEnd.access.users.has(name))
+        return { matches: (client) => client.user?.name === name };
+      return { error: errorReply(`ERR No such user '${text}'`) };
+    }
     case 'maxage': {
       if (value === undefined) {
         return { error: errorReply('ERR maxage is not an integer or out of range') };
@@ -178,7 +182,7 @@ const reset: CommandHandler = (_request, session) => {
   client.isNoEvict = false;
   client.isNoTouch = false;
   client.isClusterAware = session.frontEnd.isForClusters;
-  client.isAuthenticated = session.frontEnd.password === undefined;
+  client.user = session.frontEnd.access.anonymousUser;
   client.wantsOtherDatabase = false;
   endTransaction(client);
   session.reply(statusReply('RESET'));
@@ -338,7 +342,7 @@ function formatClientLine(client: ClientState, nowMs: number): string {
     ...memoryFields(client),
     ['events', 'r'],
     ['cmd', client.lastCommand],
-    ['user', 'default'],
+    ['user', fromBytewise(client.user?.name ?? defaultUserName)],
     ['redir', -1],
     ['resp', client.protocol],
     ['lib-name', client.libraryName],

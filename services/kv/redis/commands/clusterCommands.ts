@@ -35,6 +35,7 @@ export interface ClusterView {
   /** This process's id, and its announced address or the one that the client connected to. */
   readonly ownId: string;
   readonly ownAddress: string;
+  readonly usesTls?: boolean;
 }
 
 /** Builds the reply to CLUSTER SLOTS, which lists the bounds and the live nodes of each range. */
@@ -67,6 +68,7 @@ function shardsReply(view: ClusterView): Reply {
         return mapReply([
           ['id', bulkText(server.id)],
           ['port', integer(port)],
+          ...(view.usesTls ? [['tls-port', integer(port)] as const] : []),
           ['ip', bulkText(host)],
           ['endpoint', bulkText(host)],
           ['role', bulkText(master === undefined ? 'master' : 'replica')],
@@ -185,11 +187,12 @@ function replyWithTopology(session: RedisSession, format: (view: ClusterView) =>
   const slotMap = slotMapOf(session);
   const { localAddress, location } = session.client;
   const ownAddress = session.frontEnd.announce ?? localAddress;
+  const { usesTls } = session.frontEnd;
   const resume = session.suspend();
   const onGroups = session.guard((groups: readonly SlotGroup[]) => {
     resume();
     session.reply(
-      format({ groups, planNumber: slotMap.planNumber, ownId: slotMap.id, ownAddress }),
+      format({ groups, planNumber: slotMap.planNumber, ownId: slotMap.id, ownAddress, usesTls }),
     );
   });
   slotMap.groups(onGroups, location);

@@ -154,7 +154,8 @@ class SessionCaller implements Caller {
   }
 
   aclRules(): string | undefined {
-    return undefined;
+    const { permissions } = this.#session.client.user!;
+    return permissions.isUnrestricted ? undefined : permissions.rules;
   }
 
   isMemoryFull(): boolean {

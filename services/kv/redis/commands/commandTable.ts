@@ -1,7 +1,7 @@
 /**
  * The front end's command table, which extends the store's, and the dispatcher.
  * The dispatcher looks up a request's command. Before running
- * the command, it checks the arity, the client's authentication and the memory limit.
+ * the command, it checks the arity, the rights of the client's user and the memory limit.
  */
 
 import {
@@ -16,6 +16,7 @@ import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import { hasArity, runsInStore } from '../../store/commands/commandInfo.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import type { ClientState, RedisSession } from '../session.js';
+import { aclCommands, denialText } from './aclCommands.js';
 import { clientCommands, recordSelect } from './clientCommands.js';
 import { clusterCommands } from './clusterCommands.js';
 import {
@@ -38,7 +39,11 @@ export const redisCommands: readonly RedisCommand[] = mergeCommands([
   ...inGroup('transactions', transactionCommands),
   ...inGroup('connection', clientCommands),
   ...inGroup('cluster', clusterCommands),
-  ...inGroup('server', [...serverCommands, ...introspectionCommands(() => redisCommands)]),
+  ...inGroup('server', [
+    ...serverCommands,
+    ...introspectionCommands(() => redisCommands),
+    ...aclCommands(() => redisCommands),
+  ]),
 ]);
 
 /** Runs the request's command, or replies with an error. */
@@ -52,8 +57,17 @@ export function runCommand(request: Request, session: RedisSession): void {
   if (!hasArity(command, request.count) || command.run === undefined)
     return rejectCommand(command, wrongArity(command.name), session);
   client.lastCommand = command.name;
-  if (!client.isAuthenticated && !command.flags.includes('no_auth')) {
+  if (client.user === undefined && !command.flags.includes('no_auth')) {
     return reject(authenticationRequired, session);
+  }
+  const denial = client.user?.permissions.denialOf(command, request);
+  if (denial !== undefined) {
+    session.frontEnd.totals.deniedCommands++;
+    return rejectCommand(
+      command,
+      errorReply(`NOPERM ${denialText(denial, command.name)}`),
+      session,
+    );
   }
   if (usesOtherDatabase(command, client)) return reject(databaseNotSelected, session);
   if (session.frontEnd.port.memory?.isFull === true && mayGrow(command, client)) {

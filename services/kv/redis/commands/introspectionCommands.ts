@@ -15,7 +15,13 @@ import {
   setReply,
   statusReply,
 } from '../../protocol/reply.js';
-import { argument, argumentText, keyword, type Request } from '../../protocol/request.js';
+import {
+  argument,
+  argumentText,
+  keyword,
+  type Request,
+  skipArguments,
+} from '../../protocol/request.js';
 import { hasArity } from '../../store/commands/commandInfo.js';
 import { keyIndexes } from '../../store/commands/keyPositions.js';
 import {
@@ -125,7 +131,7 @@ function listReply(table: readonly RedisCommand[], request: Request): Reply {
   const pattern = argumentText(request, 4);
   switch (keyword(request, 3)) {
     case 'pattern':
-      return array(names.filter((name) => globMatch(pattern.toLowerCase(), name)).map(bulkText));
+      return array(names.filter((name) => globMatch(pattern, name)).map(bulkText));
     case 'aclcat':
       return array(
         entries
@@ -140,8 +146,7 @@ function listReply(table: readonly RedisCommand[], request: Request): Reply {
 }
 
 function getKeysReply(table: readonly RedisCommand[], request: Request): Reply {
-  const { bytes, count, starts, ends } = request;
-  const quoted = { bytes, count: count - 2, starts: starts.slice(2), ends: ends.slice(2) };
+  const quoted = skipArguments(request, 2);
   const name = keyword(quoted, 0);
   const parent = table.find((entry) => entry.name === name);
   const target = parent && subcommandOf(parent, quoted);

@@ -62,6 +62,9 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
       [
         ['total_connections_received', frontEnd.totals.connections],
         ['total_commands_processed', frontEnd.totals.commands],
+        ['rejected_connections', frontEnd.totals.rejectedConnections],
+        ['acl_access_denied_auth', frontEnd.totals.failedLogins],
+        ['acl_access_denied_cmd', frontEnd.totals.deniedCommands],
       ],
     ],
     // Every server accepts writes, whatever its Raft role, so it reports itself as a master.

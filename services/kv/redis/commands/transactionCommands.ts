@@ -105,6 +105,7 @@ function interceptedSession(
   return {
     client,
     frontEnd,
+    isInTransaction: true,
     suspend,
     guard: (callback) => session.guard(callback),
     end,

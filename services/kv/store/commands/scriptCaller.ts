@@ -19,6 +19,7 @@ import {
 } from './command.js';
 import { hasArity } from './commandInfo.js';
 import { operationsByOpcode, storeCommandsByName } from './commandTable.js';
+import { type Denial, type Permissions, permissionsOf } from './permissions.js';
 
 export interface StoreScriptCallerOptions extends CallerFields {
   readonly context: CommandContext;
@@ -38,6 +39,14 @@ const undeclaredSlot = errorReply(
     'with several groups, a script may use only the slots of its KEYS',
 );
 
+const denied = (action: string): Reply =>
+  errorReply(`ERR The user executing the script can't ${action}`);
+const denials: Readonly<Record<Denial, Reply>> = {
+  command: denied('run this command or subcommand'),
+  key: denied('access at least one of the keys mentioned in the command arguments'),
+  channel: denied('publish to the channel mentioned in the command'),
+};
+
 /** No command has a longer name. */
 const nameLengthMax = 32;
 
@@ -47,6 +56,7 @@ export class StoreScriptCaller implements ScriptCaller {
   readonly #slots: ReadonlySet<number> | undefined;
   /** The state before the first write. */
   #checkpoint: Keyspace | undefined;
+  readonly #permissions: Permissions | undefined;
 
   constructor(options: StoreScriptCallerOptions) {
     const { context, declaredKeys, aclRules, isMemoryFull } = options;
@@ -54,6 +64,7 @@ export class StoreScriptCaller implements ScriptCaller {
     this.#slots =
       declaredKeys &&
       new Set(declaredKeys.map(({ bytes, start, end }) => keySlot(bytes, start, end)));
+    this.#permissions = aclRules === undefined ? undefined : permissionsOf(aclRules);
     this.#caller = {
       nowMs: () => context.keyspace.now,
       random: () => context.random(),
@@ -72,7 +83,10 @@ export class StoreScriptCaller implements ScriptCaller {
   }
 
   isPermitted(words: readonly string[]): boolean | undefined {
-    return findCommand(words) && true;
+    const command = findCommand(words);
+    return (
+      command && this.#permissions?.denialOf(command, Arguments.fromWords(words)) === undefined
+    );
   }
 
   rollBack(): void {
@@ -100,6 +114,8 @@ export class StoreScriptCaller implements ScriptCaller {
     const { isReadOnly, isMemoryFull } = this.#options;
     if (!hasArity(command, args.count)) return wrongArgumentCount;
     if (flags.includes('noscript')) return notAllowed;
+    const denial = this.#permissions?.denialOf(command, args);
+    if (denial !== undefined) return denials[denial];
     if (isReadOnly && (flags.includes('write') || flags.includes('may_replicate')))
       return writeNotAllowed;
     // As in Redis, a script that has begun to write may finish.

@@ -1,0 +1,34 @@
+/** Turns the command line's protection of the Redis port into options of a server. */
+import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
+import { loadRedisUsers } from '../../services/kv/checkRedisAuth.js';
+import { aclFile } from '../../services/kv/nodeAclFile.js';
+import { loadRedisTls } from '../../services/kv/redis/nodeRedisTls.js';
+import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
+import { throwAsCliError } from '../cliError.js';
+import type { RedisProtectionOptions } from './redisOptions.js';
+
+interface CommandOptions extends RedisProtectionOptions {
+  readonly redis?: { readonly host: string };
+  readonly password?: string;
+  readonly redisWithoutPassword?: boolean;
+}
+
+/** Reads the files at once, and throws a `CliError` if a server could not start with them. */
+export function loadRedisProtection(
+  options: CommandOptions,
+): Pick<KvServerOptions, 'password' | 'acl' | 'redisTls' | 'noPasswordBeyondLoopback'> {
+  const { redisTlsCert: cert, redisTlsKey: key = '', redisTlsClientCa: clientCa } = options;
+  const protection = {
+    password: options.password,
+    acl: options.aclFile === undefined ? undefined : aclFile(options.aclFile),
+    redisTls: cert === undefined ? undefined : tlsFiles({ cert, key, clientCa }),
+    noPasswordBeyondLoopback: options.redisWithoutPassword,
+  };
+  try {
+    loadRedisUsers({ ...protection, redisHost: options.redis?.host });
+    if (protection.redisTls !== undefined) loadRedisTls(protection.redisTls, () => {});
+  } catch (error) {
+    throwAsCliError(error);
+  }
+  return protection;
+}

@@ -1,0 +1,134 @@
+/**
+ * Users and logins of one Redis front end. Users are configuration of a process, and are not
+ * replicated. `aclFile.ts` parses them, and `store/commands/permissions.ts` checks their commands.
+ *
+ * Failed logins are counted for each client host and user. Each doubles the time that the next
+ * logins wait for their reply, up to a second. A correct login waits too, or a client could take
+ * the lack of a quick reply for a failure. Nobody is locked out, because an attacker could then
+ * lock out the application.
+ */
+import type { Clock } from '../../../../actors/time/clock.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
+import { type AclUser, type AclUsers, defaultUserName } from './aclFile.js';
+
+export interface AccessControlOptions {
+  /** Reads the users. Throws an error for the operator. */
+  readonly loadUsers: () => AclUsers;
+  /** Whether the users come from an ACL file. */
+  readonly hasAclFile: boolean;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'schedule'>;
+  /** Returns a SHA-256 digest in hexadecimal. Without it, no hashed password matches. */
+  readonly sha256: ((bytes: Uint8Array) => string) | undefined;
+}
+
+export interface LoginResult {
+  /** Undefined if the login has failed. */
+  readonly user: AclUser | undefined;
+  /** How long the reply must wait, in ms. */
+  readonly delayMs: number;
+}
+
+const firstDelayMs = 50;
+const delayMaxMs = 1_000;
+/** Failures are forgotten this long after the last one. */
+const failureMemoryMs = 60_000;
+const trackedSourcesMax = 10_000;
+
+export class AccessControl {
+  readonly #options: AccessControlOptions;
+  #users: AclUsers = new Map();
+  /** The recent failures by host and user, with the most recent last. */
+  readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
+
+  /** There is no user until `reload` has been called. */
+  constructor(options: AccessControlOptions) {
+    this.#options = options;
+  }
+
+  get users(): AclUsers {
+    return this.#users;
+  }
+
+  get hasAclFile(): boolean {
+    return this.#options.hasAclFile;
+  }
+
+  /** The user of a connection that has not logged in, if `default` needs no password. */
+  get anonymousUser(): AclUser | undefined {
+    const user = this.#users.get(defaultUserName);
+    return user?.isEnabled && user.isOpen ? user : undefined;
+  }
+
+  /** Loads the users. Returns an error, and keeps the previous users, if that fails. */
+  reload(): Error | undefined {
+    try {
+      this.#users = this.#options.loadUsers();
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
+  }
+
+  /** `address` is the client's `host:port`. */
+  logIn(address: string, name: string, password: Uint8Array): LoginResult {
+    const user = this.#users.get(name);
+    const isValid = this.#matches(user, password) && user!.isEnabled;
+    const source = sourceOf(address, name);
+    const count = this.#failureCountOf(source) + (isValid ? 0 : 1);
+    if (!isValid) {
+      this.#failures.delete(source);
+      this.#failures.set(source, { count, atMs: this.#options.clock.monotonicMs() });
+      if (this.#failures.size > trackedSourcesMax)
+        this.#failures.delete(this.#failures.keys().next().value!);
+    }
+    const delayMs = count === 0 ? 0 : Math.min(delayMaxMs, firstDelayMs * 2 ** (count - 1));
+    return { user: isValid ? user : undefined, delayMs };
+  }
+
+  hasRecentFailure(address: string, name: string): boolean {
+    return this.#failureCountOf(sourceOf(address, name)) > 0;
+  }
+
+  after(delayMs: number, run: () => void): void {
+    this.#options.clock.schedule(delayMs, run);
+  }
+
+  /** Returns the hashes of all passwords of a user. */
+  hashesOf({ passwords, passwordHashes }: AclUser): readonly string[] {
+    const { sha256 } = this.#options;
+    const hashes = sha256 ? passwords.map((password) => sha256(latin1Bytes(password))) : [];
+    return [...new Set([...hashes, ...passwordHashes])];
+  }
+
+  #failureCountOf(source: string): number {
+    const failures = this.#failures.get(source);
+    const isRecent =
+      failures && this.#options.clock.monotonicMs() - failures.atMs < failureMemoryMs;
+    return isRecent ? failures.count : 0;
+  }
+
+  #matches(user: AclUser | undefined, password: Uint8Array): boolean {
+    const hash = latin1Bytes(this.#options.sha256?.(password) ?? '');
+    if (user === undefined) return false;
+    return (
+      user.isOpen ||
+      user.passwords.some((secret) => constantTimeEquals(secret, password)) ||
+      user.passwordHashes.some((secret) => constantTimeEquals(secret, hash))
+    );
+  }
+}
+
+export const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':'));
+
+/** Unknown names count like known ones, so that the delay does not reveal which users exist. */
+function sourceOf(address: string, name: string): string {
+  return `${hostOf(address)} ${name.slice(0, 64)}`;
+}
+
+/** Always reads all of `candidate`, so that the time does not reveal how much of it is correct. */
+function constantTimeEquals(secret: string, candidate: Uint8Array): boolean {
+  let difference = secret.length ^ candidate.length;
+  for (let index = 0; index < candidate.length; index++)
+    difference |= candidate[index]! ^ secret.charCodeAt(index % secret.length);
+  return difference === 0;
+}

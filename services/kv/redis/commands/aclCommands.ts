@@ -1,0 +1,164 @@
+/** The ACL command, and the errors for commands that a user may not run. */
+import { wrongArity } from '../../protocol/errors.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import {
+  array,
+  bulk,
+  bulkText,
+  emptyArray,
+  errorReply,
+  mapReply,
+  nil,
+  ok,
+  type Reply,
+  setReply,
+} from '../../protocol/reply.js';
+import { argument, argumentText, keyword, skipArguments } from '../../protocol/request.js';
+import { aclCategories, hasArity } from '../../store/commands/commandInfo.js';
+import type { Denial } from '../../store/commands/permissions.js';
+import type { AccessControl } from '../access/accessControl.js';
+import { type AclUser, fromBytewise } from '../access/aclFile.js';
+import {
+  type CommandHandler,
+  command,
+  container,
+  noKeys,
+  type RedisCommand,
+  subcommandOf,
+  withSubcommands,
+} from './command.js';
+
+/** Describes a denial in Redis's words. */
+export function denialText(denial: Denial, commandName: string): string {
+  const action =
+    denial === 'command'
+      ? `run the '${commandName}' command`
+      : `access one of the ${denial}s used as arguments`;
+  return `this user has no permissions to ${action}`;
+}
+
+const bytewiseReply = (text: string): Reply => bulk(latin1Bytes(text));
+
+const flagsOf = ({ isEnabled, isOpen }: AclUser): string[] =>
+  isOpen ? [isEnabled ? 'on' : 'off', 'nopass'] : [isEnabled ? 'on' : 'off'];
+
+/** Returns a user as a line of an ACL file, with hashed passwords. */
+function describeUser(user: AclUser, access: AccessControl): string {
+  const hashes = access.hashesOf(user).map((hash) => `#${hash}`);
+  return ['user', user.name, ...flagsOf(user), ...hashes, user.permissions.rules].join(' ');
+}
+
+const whoAmI: CommandHandler = (_request, session) =>
+  session.reply(bytewiseReply(session.client.user?.name ?? ''));
+
+const listNames: CommandHandler = (_request, session) =>
+  session.reply(array([...session.frontEnd.access.users.keys()].sort().map(bytewiseReply)));
+
+const listUsers: CommandHandler = (_request, session) => {
+  const { access } = session.frontEnd;
+  const lines = [...access.users.values()].map((user) => describeUser(user, access));
+  session.reply(array(lines.sort().map(bytewiseReply)));
+};
+
+const getUser: CommandHandler = (request, session) => {
+  const { access } = session.frontEnd;
+  const user = access.users.get(latin1(argument(request, 2)));
+  if (user === undefined) return session.reply(nil);
+  const rules = user.permissions.rules.split(' ');
+  const rulesLike = (pattern: RegExp): Reply =>
+    bytewiseReply(rules.filter((rule) => pattern.test(rule)).join(' '));
+  session.reply(
+    mapReply([
+      ['flags', setReply(flagsOf(user).map(bulkText))],
+      ['passwords', array(access.hashesOf(user).map(bulkText))],
+      ['commands', rulesLike(/^[+-]/u)],
+      ['keys', rulesLike(/^[~%]/u)],
+      ['channels', rulesLike(/^&/u)],
+      ['selectors', emptyArray],
+    ]),
+  );
+};
+
+/**
+ * ACL LOAD. It closes the connections of every user whose line has changed, because they may have
+ * queued commands or subscriptions that the new rules forbid.
+ */
+const load: CommandHandler = (_request, session) => {
+  const { access, clients, report } = session.frontEnd;
+  if (!access.hasAclFile)
+    return session.reply(errorReply('ERR This server is not configured to use an ACL file'));
+  const error = access.reload();
+  if (error !== undefined)
+    return session.reply(errorReply(`ERR ${error.message}; the previous users stay in use`));
+  report(`loaded ${access.users.size} users from the ACL file`);
+  session.reply(ok);
+  for (const client of clients.values()) {
+    if (client.user === undefined) continue;
+    const user = access.users.get(client.user.name);
+    if (user && describeUser(user, access) === describeUser(client.user, access)) continue;
+    if (client === session.client) session.end();
+    else client.kill();
+  }
+};
+
+const refuseChange: CommandHandler = (_request, session) =>
+  session.reply(
+    errorReply('ERR users are defined by the ACL file of each process: edit it, and send ACL LOAD'),
+  );
+
+/** Defines ACL. `table` is a function because the table contains ACL itself. */
+export function aclCommands(table: () => readonly RedisCommand[]): readonly RedisCommand[] {
+  const listCategories: CommandHandler = (request, session) => {
+    if (request.count === 2) return session.reply(array(aclCategories.map(bulkText)));
+    const category = keyword(request, 2);
+    if (request.count > 3 || !aclCategories.includes(category))
+      return session.reply(errorReply(`ERR Unknown category '${category.slice(0, 128)}'`));
+    const members = withSubcommands(table()).filter((entry) => entry.categories.includes(category));
+    session.reply(array(members.map(({ name }) => bulkText(name))));
+  };
+  const dryRun: CommandHandler = (request, session) => {
+    const name = latin1(argument(request, 2));
+    const user = session.frontEnd.access.users.get(name);
+    if (user === undefined)
+      return session.reply(errorReply(`ERR User '${fromBytewise(name.slice(0, 128))}' not found`));
+    const quoted = skipArguments(request, 3);
+    const commandName = keyword(quoted, 0);
+    const parent = table().find((entry) => entry.name === commandName);
+    const target = parent && subcommandOf(parent, quoted);
+    if (target === undefined)
+      return session.reply(
+        errorReply(`ERR Command '${argumentText(quoted, 0).slice(0, 128)}' not found`),
+      );
+    if (!hasArity(target, quoted.count)) return session.reply(wrongArity(target.name));
+    const denial = user.permissions.denialOf(target, quoted);
+    session.reply(denial === undefined ? ok : bulkText(denialText(denial, target.name)));
+  };
+  const flags = 'noscript loading stale';
+  const admin = (usage: string, arity: number, summary: string, run: CommandHandler) =>
+    command(`acl|${usage}`, arity, `admin ${flags}`, noKeys, summary, run);
+  return [
+    container('acl', -2, 'Shows the users of this process.', [
+      command('acl|whoami', 2, flags, noKeys, 'Returns the user of this connection.', whoAmI),
+      command(
+        'acl|cat [category]',
+        -2,
+        flags,
+        noKeys,
+        'Lists the categories, or the commands of one.',
+        listCategories,
+      ),
+      admin('users', 2, 'Returns the names of the users.', listNames),
+      admin('list', 2, 'Returns the users with their rules.', listUsers),
+      admin('getuser username', 3, 'Returns the rules of a user.', getUser),
+      admin(
+        'dryrun username command [arg...]',
+        -4,
+        'Checks whether a user may run a command.',
+        dryRun,
+      ),
+      admin('load', 2, 'Reads the ACL file again.', load),
+      admin('setuser username [rule...]', -3, 'Refused: edit the ACL file.', refuseChange),
+      admin('deluser username...', -3, 'Refused: edit the ACL file.', refuseChange),
+    ]),
+  ];
+}
