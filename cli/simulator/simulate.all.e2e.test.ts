@@ -139,6 +139,36 @@ describe('raftchart simulate', () => {
   });
 });
 
+describe.runIf(triesAll)('raftchart simulate --groups', () => {
+  it('searches the key-value service', async () => {
+    const args = ['simulate', '--groups', '2', '--runs', '2', '--seed', '1', '--json'];
+    const { code, stdout } = await run(newFolder(), ...args);
+    expect(code).toBe(0);
+    const { sometimes, scope } = JSON.parse(stdout);
+    expect([scope.groups, sometimes['a history was strictly serializable']]).toEqual([2, 2]);
+  });
+
+  it('shrinks a violation, writes its page, and replays it', async () => {
+    const folder = newFolder();
+    // The only server of a group never returns, so its keys stay unavailable.
+    const crash = { at: 1_500, dur: 600_000, group: 'main/2', fault: { kind: 'crash', server: 0 } };
+    const load = [1_200, 1_300].map((at) => ({ at, client: 0, command: ['MSET a v1. b v2.'] }));
+    const groups = ['main', 'main/2'];
+    const schedule = { servers: 1, groups, forMs: 2_000, quietMs: 4_000, windows: [crash], load };
+    writeFileSync(path.join(folder, 'down.json'), JSON.stringify(schedule));
+    const args = ['simulate', '--schedule', 'down.json', '--runs', '1', '--seed', '1'];
+    const found = await run(folder, ...args);
+    expect([found.code, found.stderr.includes('raftchart:')]).toEqual([1, false]);
+    const [, file] = /npx raftchart replay (\S+)/u.exec(found.stdout)!;
+    expect(JSON.parse(readFileSync(path.join(folder, file!), 'utf8')).load ?? []).toEqual([]);
+    const page = readFileSync(path.join(folder, path.dirname(file!), 'page.html'), 'utf8');
+    expect(page).toContain('g2s1');
+    const replayed = await run(folder, 'replay', file!);
+    expect(replayed.code).toBe(1);
+    expect(replayed.stdout).toContain(/^Broken at .*$/mu.exec(found.stdout)![0]);
+  });
+});
+
 describe('raftchart replay', () => {
   it('draws a run up to an instant', async () => {
     const folder = newFolder();

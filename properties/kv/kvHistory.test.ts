@@ -30,7 +30,7 @@ function verdictOf(rows: readonly Row[], options: Partial<KvCheckOptions> = {}):
     hasSteadyClocks: true,
     settledMs: 5_000,
     lostKeys: new Map(),
-    loggedTokens: new Set(['v1.', 'v2.']),
+    loggedTokens: new Map(['v1.', 'v2.'].map((token) => [token, undefined])),
     ...options,
   }).verdict;
 }

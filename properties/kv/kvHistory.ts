@@ -10,12 +10,14 @@
  * - Pipelined requests on one slot must take effect in their order. The earlier request sets a mark
  *   that the later one needs.
  */
+import { maxOf } from '../../machines/arrays.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import type { Operation } from '../../sim/linearizability/operation.js';
 import type { Verdict } from '../../sim/linearizability/verdict.js';
 import { type Linearization, linearizationPointsOf } from '../../sim/page/linearization.js';
+import { findGuidedOrder, type GuidedStep, replyTimesOf } from './guidedSearch.js';
 import type { KvOperation } from './kvClients.js';
 import { keysOf, kvCommands, type ModelStore, type Words } from './kvCommands.js';
 import { ObservedValues, tokenNamesIn } from './observedValues.js';
@@ -30,17 +32,19 @@ export interface KvCheckOptions {
   readonly settledMs: number;
   /** For each key whose data may have been lost with a group, the time of that loss. */
   readonly lostKeys: ReadonlyMap<string, number>;
-  /** The tokens in applied entries. A write without a reply or such a token never took effect. */
-  readonly loggedTokens: ReadonlySet<string>;
+  /**
+   * The tokens in applied entries, each with the time of its first entry if that is known. A
+   * write without a reply or such a token never took effect.
+   */
+  readonly loggedTokens: ReadonlyMap<string, number | undefined>;
 }
 
 /** The values by key, and the marks of expiries, watches and order, whose names have a space. */
 type State = ReadonlyMap<string, string>;
 
-interface Step {
+interface Step extends GuidedStep {
   /** The index of the step's operation in the history. */
   readonly index: number;
-  readonly slots: readonly number[];
   readonly isReadOnly: boolean;
   /** The marks without which the step cannot happen. */
   readonly needs: string[];
@@ -169,7 +173,15 @@ function verdictOf(steps: readonly StepOperation[], observed: ObservedValues): V
     const next = model.step(state, input, output) as Map<string, string> | false;
     return next && observed.allows(state, next, output) && next;
   };
-  const verdict = checkLinearizable(steps, { ...model, step }, { states: statesMax });
+  const prunedModel = { ...model, step };
+  const guidedVerdict = (stateLimits: readonly number[]): Verdict | undefined => {
+    const order = findGuidedOrder(steps, prunedModel, stateLimits);
+    return order && { verdict: 'linearizable', order };
+  };
+  // Only the search without assumptions can prove a violation.
+  const verdict =
+    guidedVerdict([statesMax / 4]) ?? checkLinearizable(steps, prunedModel, { states: statesMax });
+  if (verdict.verdict === 'undecided') return guidedVerdict([statesMax, 5 * statesMax]) ?? verdict;
   if (verdict.verdict !== 'violated') return verdict;
   // Pruning stops at the write that dooms a read. Without it, the explanation names that read.
   const plainVerdict = checkLinearizable(steps, model, { states: statesMax / 10 });
@@ -202,6 +214,7 @@ class StepBuilder {
   readonly #keys: readonly string[];
   readonly #options: KvCheckOptions;
   readonly #steps: StepOperation[] = [];
+  readonly #replyTimes: ReturnType<typeof replyTimesOf>;
   /** The latest completed step of each connection on each slot. */
   readonly #latestSteps = new Map<string, StepOperation>();
   /** When the expiry that each command has set is due at the latest, in ms. */
@@ -213,6 +226,7 @@ class StepBuilder {
     this.#history = history;
     this.#keys = keys;
     this.#options = options;
+    this.#replyTimes = replyTimesOf(history);
     const watches = history.flatMap((item) => (item.outcome === 'notDone' ? [] : item.watches));
     const isKept = ({ outcome, commands }: KvOperation) =>
       outcome === 'done' && !keysOf(commands).some((key) => options.lostKeys.has(key));
@@ -233,6 +247,12 @@ class StepBuilder {
   #wasNeverLogged({ outcome, input = '' }: KvOperation): boolean {
     const tokens = outcome === 'unknown' ? tokenNamesIn(input) : [];
     return tokens.length > 0 && !tokens.some((token) => this.#options.loggedTokens.has(token));
+  }
+
+  /** Returns when the last of an operation's tokens first appeared in an applied entry. */
+  #loggedMsOf({ input = '' }: KvOperation): number | undefined {
+    const times = tokenNamesIn(input).flatMap((name) => this.#options.loggedTokens.get(name) ?? []);
+    return times.length === 0 ? undefined : maxOf(times);
   }
 
   #addWatch(index: number, operation: KvOperation): void {
@@ -308,7 +328,14 @@ class StepBuilder {
     if (!isKnown && kind === 'query') return undefined;
     // A later WATCH is less likely to be invalidated, so its place matters.
     const isReadOnly = kind === 'query' && nameOf(operation) !== 'WATCH';
-    const input = { ...newStep(index, keys, run, text ?? operation.input!), isReadOnly };
+    const loggedMs = this.#loggedMsOf(operation);
+    const input = {
+      ...newStep(index, keys, run, text ?? operation.input!),
+      isReadOnly,
+      loggedMs,
+      ...this.#replyTimes.get(operation),
+      isDoubtful: outcome !== 'done' && loggedMs === undefined,
+    };
     const step: StepOperation = isKnown
       ? { client, input, called, returned, output: output!, outcome }
       : { client, input, called, outcome: 'unknown' };
@@ -336,7 +363,14 @@ class StepBuilder {
 
 function newStep(index: number, keys: readonly string[], run: Step['run'], text: string): Step {
   const slots = [...new Set(keys.map(slotOfKey))];
-  return { index, slots, isReadOnly: false, needs: [], grants: [], run, toJSON: () => text };
+  const traits = {
+    isReadOnly: false,
+    isDoubtful: false,
+    loggedMs: undefined,
+    readyMs: 0,
+    turnMs: 0,
+  };
+  return { index, keys, slots, ...traits, needs: [], grants: [], run, toJSON: () => text };
 }
 
 function flush(store: Store, key: string): 'OK' {

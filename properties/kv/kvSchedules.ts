@@ -100,11 +100,18 @@ export function kvSchedules(options: KvScheduleOptions = {}): fc.Arbitrary<KvSch
 }
 
 /** Returns the operator's request for a change of the plan, with the addresses of new groups. */
-export function planRequest(schedule: Omit<KvSchedule, 'load'>, event: ShardsEvent): string {
-  const withAddresses = (group: string) => [group, Object.values(serverAddresses(schedule, group))];
-  const groups = event.type === 'join' && Object.keys(event.groups).map(withAddresses);
-  const fullEvent = groups ? { ...event, groups: Object.fromEntries(groups) } : event;
+function planRequest(schedule: Omit<KvSchedule, 'load'>, event: ShardsEvent): string {
+  const fullEvent = event.type === 'join' ? joinOf(schedule, Object.keys(event.groups)) : event;
   return `RAFTCHART PLAN ${JSON.stringify(fullEvent)}`;
+}
+
+/** Returns the event by which groups join with their addresses. */
+export function joinOf(
+  schedule: Omit<KvSchedule, 'load'>,
+  groups: readonly string[],
+): Extract<ShardsEvent, { type: 'join' }> {
+  const withAddresses = (group: string) => [group, Object.values(serverAddresses(schedule, group))];
+  return { type: 'join', groups: Object.fromEntries(groups.map(withAddresses)) };
 }
 
 /** Turns drawn requests into command lines. */

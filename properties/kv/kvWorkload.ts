@@ -1,6 +1,5 @@
 /** The clients and the operator of a simulated key-value cluster, and the checks on replies. */
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import type { ShardsEvent } from '../../services/shards/planning/nextConfiguration.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
 import { type SiteProcess, sitesOf } from '../../sim/groups/sites.js';
@@ -12,16 +11,16 @@ import { withTiedParts } from '../shards/lostData.js';
 import { KvClients, type KvOperation } from './kvClients.js';
 import { isKeyAt, isWrite, keysOf, parseRequest, type Words } from './kvCommands.js';
 import { checkKvHistory, slotOfKey } from './kvHistory.js';
-import { type KvSchedule, type Pipeline, planRequest } from './kvSchedules.js';
+import { KvOperator } from './kvOperator.js';
+import { joinOf, type KvSchedule, type Pipeline } from './kvSchedules.js';
 import { countKvSituations, kvSituations } from './kvSituations.js';
 import { tokenNamesIn } from './observedValues.js';
-import { isError } from './respClient.js';
 import { launchKvProcess } from './simulatedProcess.js';
 
 export const slotView = statusView(slotCount);
 
-/** The clients that repeat a request until it succeeds. */
-const [finalReader, repairer] = [7, 8];
+/** The client that reads all keys at the end, until it succeeds. */
+const finalReader = 7;
 /** A repeated request moves on to the next process after this time, in ms. */
 const attemptMs = 1_500;
 const retryDelayMs = 100;
@@ -37,31 +36,33 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #schedule: KvSchedule;
   readonly #context: WorkloadContext;
   readonly #clients: KvClients;
+  readonly #operator: KvOperator;
   readonly #states = new NewestStates(slotView);
   /**
    * The keys whose data may have been lost with a group, and when. From then on, clients use
    * another key of the same slot in place of each, and that key is checked without any allowance.
    */
   readonly #lostKeys = new Map<string, number>();
-  readonly #loggedTokens = new Set<string>();
+  readonly #loggedTokens = new Map<string, number | undefined>();
   /** The highest index that each group has applied. */
   readonly #appliedIndexes = new Map<string, number>();
   #settledMs = Number.POSITIVE_INFINITY;
   /** Why the history fails the check that includes the order of each connection. */
   #orderViolation: string | undefined;
-  /** What the operator or the final reader is still waiting for, by client. */
-  readonly #unmetGoals = new Map<number, string>();
+  /** Why the final reads have not succeeded yet. */
+  #finalReadProblem: string | undefined;
+  readonly #slicedCounts = { 'an entry ran in slices': 0, 'a read ran in slices': 0 };
 
   constructor(schedule: KvSchedule, context: WorkloadContext) {
     this.#schedule = schedule;
     this.#context = context;
     this.#clients = new KvClients(context);
+    this.#operator = new KvOperator(context);
     this.laws = [this.#serializabilityLaw(), this.#orderLaw(), this.#availabilityLaw()];
     // The groups of the first site join by themselves.
     const outsiders = sitesOf(schedule).slice(1).flat();
     if (outsiders.length === 0) return;
-    const groups = Object.fromEntries(outsiders.map((name) => [name, []]));
-    context.clock.schedule(joinMs, () => this.#changePlan({ type: 'join', groups }));
+    context.clock.schedule(joinMs, () => this.#operator.change(joinOf(schedule, outsiders)));
   }
 
   get history(): readonly KvOperation[] {
@@ -69,7 +70,9 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   launch(running: SiteProcess): void {
-    launchKvProcess(running, this.#schedule, this.#context);
+    launchKvProcess(running, this.#schedule, this.#context, (work) => {
+      this.#slicedCounts[`${work} ran in slices`]++;
+    });
   }
 
   request({ client, command = [], abortAfterMs, stallMs }: GroupLoadItem<Pipeline>): void {
@@ -102,13 +105,16 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#states.record(applied);
     if (index <= (this.#appliedIndexes.get(group) ?? 0)) return;
     this.#appliedIndexes.set(group, index);
-    for (const token of tokenNamesIn(decoder.decode(bytes))) this.#loggedTokens.add(token);
+    for (const token of tokenNamesIn(decoder.decode(bytes)))
+      this.#loggedTokens.set(token, this.#loggedTokens.get(token) ?? this.#context.clock.nowMs);
   }
 
   #onLoss(loss: GroupLoss): void {
     // A survivor applies its old entries unobserved, and some may never have been applied before.
-    for (const { input = '' } of this.history)
-      for (const token of tokenNamesIn(input)) this.#loggedTokens.add(token);
+    for (const { input = '' } of this.history) {
+      for (const token of tokenNamesIn(input))
+        if (!this.#loggedTokens.has(token)) this.#loggedTokens.set(token, undefined);
+    }
     this.#appliedIndexes.delete(loss.group);
     const keysByWrite = this.history
       .filter(({ commands }) => commands.some(isWrite))
@@ -119,16 +125,7 @@ export class KvWorkload implements Workload<Pipeline> {
     for (const key of lost)
       if (!this.#lostKeys.has(key)) this.#lostKeys.set(key, this.#context.clock.nowMs);
     this.#states.forget(loss);
-    if (loss.survivor === undefined) this.#changePlan({ type: 'lose', groups: [loss.group] });
-  }
-
-  #changePlan(event: ShardsEvent): void {
-    const request = planRequest(this.#schedule, event);
-    this.#repeat(
-      repairer,
-      () => [request],
-      ({ output }) => !isError(output) || /is no group here|joined already/u.test(output.error),
-    );
+    if (loss.survivor === undefined) this.#operator.change({ type: 'lose', groups: [loss.group] });
   }
 
   /** Reads every key, and then asks the cluster to check itself. */
@@ -142,27 +139,24 @@ export class KvWorkload implements Workload<Pipeline> {
       input !== 'RAFTCHART CHECK' ||
       (typeof output === 'string' &&
         (JSON.parse(output) as { problems: [] }).problems.length === 0);
-    this.#repeat(finalReader, reads, isGood);
+    this.#repeat(reads, isGood);
   }
 
   /** Sends a pipeline to one process after another, until every reply is good. */
-  #repeat(
-    client: number,
-    pipeline: () => Pipeline,
-    isGood: (operation: KvOperation) => boolean,
-  ): void {
+  #repeat(pipeline: () => Pipeline, isGood: (operation: KvOperation) => boolean): void {
     const done = (operations: readonly KvOperation[]) => {
       const bad = operations.find((item) => item.outcome !== 'done' || !isGood(item));
       if (operations.length > 0 && bad === undefined) {
-        this.#unmetGoals.delete(client);
+        this.#finalReadProblem = undefined;
         return;
       }
       const reply = JSON.stringify(bad?.output) ?? 'no reply';
-      this.#unmetGoals.set(client, bad ? `${bad.input} still gets ${reply}` : 'no process listens');
-      this.#clients.failOver(client);
-      this.#context.clock.schedule(retryDelayMs, () => this.#repeat(client, pipeline, isGood));
+      this.#finalReadProblem = bad ? `${bad.input} still gets ${reply}` : 'no process listens';
+      this.#clients.failOver(finalReader);
+      this.#context.clock.schedule(retryDelayMs, () => this.#repeat(pipeline, isGood));
     };
-    this.#clients.send(client, pipeline().map(parseRequest), { abortAfterMs: attemptMs, done });
+    const requests = pipeline().map(parseRequest);
+    this.#clients.send(finalReader, requests, { abortAfterMs: attemptMs, done });
   }
 
   #serializabilityLaw(): GroupsLaw {
@@ -170,6 +164,8 @@ export class KvWorkload implements Workload<Pipeline> {
       'a history was strictly serializable': 0,
       'a history was too hard to check': 0,
       'a recovered group served again': 0,
+      'a shards command ended with success': 0,
+      ...this.#slicedCounts,
       ...Object.fromEntries(kvSituations.map((situation) => [situation, 0])),
     };
     const watch: GroupsWatch = {
@@ -187,6 +183,8 @@ export class KvWorkload implements Workload<Pipeline> {
         const isServing = ({ group }: GroupLoss) =>
           this.#states.all.some(([name, { owned }]) => name === group && owned.length > 0);
         if (this.#schedule.losses?.some(isServing)) sometimes['a recovered group served again']++;
+        Object.assign(sometimes, this.#slicedCounts);
+        sometimes['a shards command ended with success'] = this.#operator.doneCount;
         countKvSituations(this.history, sometimes);
         return undefined;
       },
@@ -209,15 +207,10 @@ export class KvWorkload implements Workload<Pipeline> {
   #availabilityLaw(): GroupsLaw {
     const sometimes = { 'every key was read after the faults': 0 };
     const describeProblem = () => {
-      const hanging = this.history.find(
-        ({ returned, client }) => returned === undefined && client !== repairer,
-      );
-      if (
-        hanging === undefined ||
-        hasLastingFault(this.#schedule) ||
-        this.#unmetGoals.has(finalReader)
-      )
-        return this.#unmetGoals.get(finalReader);
+      if (this.#finalReadProblem !== undefined) return this.#finalReadProblem;
+      if (this.#operator.unfinished !== undefined) return this.#operator.unfinished;
+      const hanging = this.history.find(({ returned }) => returned === undefined);
+      if (hanging === undefined || hasLastingFault(this.#schedule)) return undefined;
       return `${hanging.input} of client ${hanging.client} has waited since ${hanging.called} ms`;
     };
     const watch: GroupsWatch = {
@@ -225,7 +218,7 @@ export class KvWorkload implements Workload<Pipeline> {
       faultsEnded: () => {
         const { clock } = this.#context;
         this.#settledMs = clock.nowMs + finalReadDelayMs;
-        this.#unmetGoals.set(finalReader, 'the final reads get no reply');
+        this.#finalReadProblem = 'the final reads get no reply';
         clock.schedule(finalReadDelayMs, () => this.#readAllKeys());
       },
       isWaiting: () => describeProblem() !== undefined,
@@ -236,7 +229,8 @@ export class KvWorkload implements Workload<Pipeline> {
     };
     return {
       name: 'Availability',
-      sentence: 'Once the faults are over, every request ends and every key is served.',
+      sentence:
+        'Once the faults are over, every request and command ends, and every key is served.',
       watch: () => watch,
     };
   }

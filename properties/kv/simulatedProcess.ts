@@ -1,4 +1,5 @@
 /** Runs the production key-value process on the simulator's sockets, disks and clocks. */
+import type { Slicing, Steps } from '../../actors/applying/slicing.js';
 import type { KvPlatform } from '../../services/kv/hosting/platform.js';
 import { KvProcess } from '../../services/kv/kvProcess.js';
 import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
@@ -7,10 +8,15 @@ import type { SiteProcess } from '../../sim/groups/sites.js';
 import { SyncPromise } from '../../sim/groups/syncPromise.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 
+type SlicedWork = 'an entry' | 'a read';
+
+const idleStepCount = 200;
+
 /** The front end logs this after an exception that closed a connection. */
 const exceptionNotice = /unexpected error/iu;
 
-const firstRedisPort = 7_001;
+/** The Redis port of the process with this number. */
+export const redisPortOf = (process: number): number => 7_001 + process;
 
 /**
  * Starts a key-value process, as `raftchart serve` does.
@@ -19,6 +25,7 @@ export function launchKvProcess(
   running: SiteProcess,
   { settings, bufferBytes, sliceKeys }: GroupsSchedule,
   { onStateMachine, clock }: WorkloadContext,
+  onSliced: (work: SlicedWork) => void,
 ): void {
   const { id, members } = running;
   const [first, ...groups] = members.map(({ clusterId, addresses }) => ({
@@ -32,6 +39,7 @@ export function launchKvProcess(
     random: () => running.random.integer(2 ** 30, 'process') / 2 ** 30,
     createServer(options) {
       onStateMachine(options.clusterId, id, options.stateMachine);
+      observeSlicing(options.stateMachine.slicing!, onSliced);
       return memberOf(options.clusterId).createServer(options);
     },
     connect: ({ servers }) => running.connect(servers),
@@ -46,7 +54,7 @@ export function launchKvProcess(
         ? undefined
         : { unansweredBytesMax: bufferBytes, unsentBytesMax: bufferBytes },
   };
-  const redisPort = firstRedisPort + running.number;
+  const redisPort = redisPortOf(running.number);
   const server = new KvProcess({ ...first!, groups, id, redisPort, settings }, platform);
   server.onNotice(({ line }) => {
     if (!exceptionNotice.test(line)) return;
@@ -58,6 +66,27 @@ export function launchKvProcess(
   server.onRemoval(() => server.stop(() => {}));
   // The host of each server checks why a start fails.
   server.start(() => {});
+}
+
+/** Calls `onSliced` whenever the state machine asks to do some work in slices. */
+function observeSlicing<C, R>(slicing: Slicing<C, R>, onSliced: (work: SlicedWork) => void): void {
+  const [prepare, read] = [slicing.prepare.bind(slicing), slicing.read.bind(slicing)];
+  slicing.prepare = (command, index, at) => {
+    const steps = prepare(command, index, at);
+    if (steps !== undefined) onSliced('an entry');
+    return steps;
+  };
+  slicing.read = (request, entry) => {
+    const steps = read(request, entry);
+    if (steps !== undefined) onSliced('a read');
+    return steps && afterIdleSteps(steps);
+  };
+}
+
+/** Makes a read of a few keys span several ticks, like a read of many, so that writes pass it. */
+function* afterIdleSteps<T>(steps: Steps<T>): Steps<T> {
+  for (let count = 0; count < idleStepCount; count++) yield;
+  return yield* steps;
 }
 
 function createListener(running: SiteProcess, { onSocket }: ListenerHandlers): ClientListener {

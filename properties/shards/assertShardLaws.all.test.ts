@@ -22,6 +22,7 @@ describe('the search of a sharded state machine', () => {
     const runs = triesAll ? 12 : 1;
     const { sometimes } = assertShardLaws({ stateMachine: sums, ...requests, runs });
     expect(sometimes['a history was strictly serializable']).toBeGreaterThan(runs / 2);
+    if (triesAll) expect(sometimes['commands shared a batch']).toBeGreaterThan(0);
     expect(sometimes['a shard came to another group']).toBeGreaterThan(0);
   });
 

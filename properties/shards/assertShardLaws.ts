@@ -172,7 +172,10 @@ function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> 
   const content = query
     ? fc.oneof(commands, commands, fc.record({ query: listOf(query) }))
     : commands;
-  const request = fc.record({ time: draftTime(), client: fc.nat(clientCount - 1), content });
+  /** A request that follows at once has the time and the client of the one before it. */
+  const followsAtOnce = fc.constantFrom(false, false, true);
+  const client = fc.nat(clientCount - 1);
+  const request = fc.record({ time: draftTime(), client, followsAtOnce, content });
   const requests = fc.array(request, { minLength: 20, maxLength: 60, size: 'max' });
   return fc.tuple(cluster, requests).map(([{ schedule, planEvents, timeOf }, drawnRequests]) => {
     const join: ShardsEvent = {
@@ -183,8 +186,12 @@ function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> 
     const load: GroupLoadItem<Requests>[] = [
       ...changes.map(({ at, event }) => ({ at, client: operator, command: [event] })),
       ...drawnRequests
+        .map((drawn, n) => ({
+          ...(drawn.followsAtOnce ? (drawnRequests[n - 1] ?? drawn) : drawn),
+          content: drawn.content,
+        }))
         .filter(({ content: lists }) => Object.values(lists).every(({ length }) => length > 0))
-        .map(({ time, client, content: lists }) => ({ at: timeOf(time), client, ...lists })),
+        .map((drawn) => ({ at: timeOf(drawn.time), client: drawn.client, ...drawn.content })),
     ];
     return { ...schedule, load: load.sort((a, b) => a.at - b.at) };
   });

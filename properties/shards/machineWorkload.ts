@@ -58,6 +58,8 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   readonly #states: NewestStates;
   readonly #clients = new Map<number, Client>();
   #operator: GroupClient | undefined;
+  #batchCount = 0;
+  #isUndecided = false;
   /** The shards whose data may have been lost with a group, and when. */
   readonly #lostShards = new Map<number, number>();
 
@@ -65,7 +67,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     this.#options = options;
     this.#context = context;
     this.#states = new NewestStates(statusView(options.machine.shardCount));
-    this.laws = [this.#serializabilityLaw()];
+    this.laws = [this.#serializabilityLaw(), this.#decidabilityLaw()];
   }
 
   request({ client, command, query }: GroupLoadItem<readonly unknown[]>): void {
@@ -154,19 +156,27 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
       clock,
       timeoutMs: callTimeoutMs,
       batching,
-      send: (group, kind, request, done) =>
-        void groupClient.send(
-          group,
-          kind === 'execute' ? 'command' : 'query',
-          request,
-          (outcome) => {
-            if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
-            done(settledOf(outcome));
-          },
-        ),
+      send: (group, kind, request, done) => {
+        if (this.#isBatch(request)) this.#batchCount++;
+        groupClient.send(group, kind === 'execute' ? 'command' : 'query', request, (outcome) => {
+          if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
+          done(settledOf(outcome));
+        });
+      },
     });
     this.#clients.set(number, { owners, router });
     return { owners, router };
+  }
+
+  /** Whether a request is a one-phase transaction that no client has asked for. */
+  #isBatch(request: unknown): boolean {
+    const order = jsonShardCodec.transactions!.readOrder(request);
+    if (order?.order !== 'run' || order.commands.length < 2) return false;
+    return order.commands.every((command) =>
+      this.history.some(
+        ({ input }) => input!.commands?.length === 1 && input!.commands[0] === command,
+      ),
+    );
   }
 
   #connect(client: number): GroupClient {
@@ -214,15 +224,25 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     this.#changePlan({ type: 'lose', groups: [loss.group] }, true);
   }
 
+  #decidabilityLaw(): GroupsLaw {
+    const ended = () => (this.#isUndecided ? 'the check gave up' : undefined);
+    return {
+      name: 'Linearizability (undecided)',
+      sentence: 'The linearizability check finishes within its limits.',
+      watch: () => ({ sometimes: {}, ended }),
+    };
+  }
+
   #serializabilityLaw(): GroupsLaw {
     const sometimes = {
       'a history was strictly serializable': 0,
-      'a history was too hard to check': 0,
+      'commands shared a batch': 0,
     };
     const ended = () => {
       const result = this.linearize();
       if (result?.verdict === 'linearizable') sometimes['a history was strictly serializable']++;
-      if (result?.verdict === 'undecided') sometimes['a history was too hard to check']++;
+      sometimes['commands shared a batch'] = this.#batchCount;
+      this.#isUndecided = result?.verdict === 'undecided';
       return result?.explanation;
     };
     return {

@@ -1,0 +1,144 @@
+/**
+ * Looks for a serial order of a history under assumptions that usually hold and that shrink the
+ * search. The assumptions only rule orders out. So an order that is found proves the history
+ * correct, and a failure proves nothing.
+ */
+import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
+import type { Model } from '../../sim/linearizability/model.js';
+import type { Operation } from '../../sim/linearizability/operation.js';
+import type { KvOperation } from './kvClients.js';
+
+export interface GuidedStep {
+  readonly keys: readonly string[];
+  readonly slots: readonly number[];
+  /** When the step's values first appeared in a log, in ms. Undefined if it has none. */
+  readonly loggedMs: number | undefined;
+  /** Since when the reply may have been waiting for earlier replies of its connection, in ms. */
+  readonly readyMs: number;
+  /** When the previous reply of the connection was ready, in ms. */
+  readonly turnMs: number;
+  /** Whether the step has an unknown outcome, and no log shows that it ran. */
+  readonly isDoubtful: boolean;
+}
+
+type ReplyTimes = Pick<GuidedStep, 'readyMs' | 'turnMs'>;
+
+/** Estimates the earliest time at which a completed step took effect, in ms. */
+type Estimate = (step: GuidedStep) => number;
+
+/** From bold to cautious. The figures are typical delays of replies in the simulator, in ms. */
+const estimates: readonly Estimate[] = [
+  ({ loggedMs, readyMs, turnMs }) => loggedMs ?? Math.max(turnMs - 4, readyMs - 40),
+  ({ loggedMs, readyMs }) => loggedMs ?? readyMs - 8,
+  ({ loggedMs, turnMs }) => loggedMs ?? turnMs - 20,
+  ({ loggedMs }) => loggedMs ?? 0,
+];
+
+type Steps<I, O> = readonly Operation<I, O>[];
+
+/**
+ * Returns the indexes of the steps in a valid order, or undefined if it finds none. All assumptions
+ * are tried with the first limit on search states, then with the next.
+ */
+export function findGuidedOrder<S, I extends GuidedStep, O>(
+  steps: Steps<I, O>,
+  model: Model<S, I, O>,
+  stateLimits: readonly number[],
+): readonly number[] | undefined {
+  const points: { readonly index: number; readonly ms: number }[] = [];
+  for (const component of componentsOf(observableSteps(steps))) {
+    const order = orderOf(component, model, stateLimits);
+    if (order === undefined) return undefined;
+    let ms = 0;
+    for (const step of order) {
+      ms = Math.max(ms, step.called);
+      points.push({ index: steps.indexOf(step), ms });
+    }
+  }
+  return points.sort((a, b) => a.ms - b.ms).map(({ index }) => index);
+}
+
+function orderOf<S, I extends GuidedStep, O>(
+  steps: Steps<I, O>,
+  model: Model<S, I, O>,
+  stateLimits: readonly number[],
+): Steps<I, O> | undefined {
+  const certain = observableSteps(steps.filter(({ input }) => !input.isDoubtful));
+  const candidates = certain.length < steps.length ? [certain, steps] : [steps];
+  const attempts = candidates.flatMap((kept) => estimates.map((estimate) => ({ kept, estimate })));
+  const exhausted = new Set<(typeof attempts)[number]>();
+  for (const states of stateLimits) {
+    for (const attempt of attempts) {
+      if (exhausted.has(attempt)) continue;
+      const { kept, estimate } = attempt;
+      const narrowed = kept.map((step) => narrow(step, estimate));
+      const verdict = checkLinearizable(narrowed, model, { states });
+      if (verdict.verdict === 'linearizable') return verdict.order.map((index) => kept[index]!);
+      if (verdict.verdict === 'violated') exhausted.add(attempt);
+    }
+  }
+  return undefined;
+}
+
+function narrow<I extends GuidedStep, O>(step: Operation<I, O>, estimate: Estimate) {
+  const { input, called, returned } = step;
+  if (returned === undefined) return { ...step, called: calledMsOf(step) };
+  return { ...step, called: Math.min(returned, Math.max(called, estimate(input))) };
+}
+
+function calledMsOf({ input, called }: Operation<GuidedStep, unknown>): number {
+  return Math.max(called, input.loggedMs ?? 0);
+}
+
+/** Returns the completed steps, and the unknown ones whose effects can reach them. */
+function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, O> {
+  const unknown = steps.filter(({ outcome }) => outcome !== 'done');
+  const observable = new Set<Operation<I, O>>();
+  const completed = steps.filter(({ outcome }) => outcome === 'done');
+  // The latest step comes first, so that an unknown step is followed up with its latest deadline.
+  for (const step of completed.toSorted((a, b) => b.returned! - a.returned!)) {
+    const chain = [step];
+    observable.add(step);
+    for (const { input } of chain) {
+      for (const other of unknown) {
+        if (observable.has(other) || calledMsOf(other) > step.returned!) continue;
+        if (!other.input.keys.some((key) => input.keys.includes(key))) continue;
+        observable.add(other);
+        chain.push(other);
+      }
+    }
+  }
+  return steps.filter((step) => observable.has(step));
+}
+
+/** Divides the steps into sets that share no slot. */
+function componentsOf<I extends GuidedStep, O>(steps: Steps<I, O>): readonly Steps<I, O>[] {
+  let slotSets: (readonly number[])[] = [];
+  for (const { slots } of steps.map(({ input }) => input)) {
+    const isTied = (set: readonly number[]) => slots.some((slot) => set.includes(slot));
+    const merged = new Set([...slotSets.filter(isTied).flat(), ...slots]);
+    slotSets = [...slotSets.filter((set) => !isTied(set)), [...merged]];
+  }
+  return slotSets.map((set) => steps.filter(({ input }) => set.includes(input.slots[0]!)));
+}
+
+/** Returns the `readyMs` and `turnMs` of each operation. */
+export function replyTimesOf(
+  history: readonly KvOperation[],
+): ReadonlyMap<KvOperation, ReplyTimes> {
+  const times = new Map<KvOperation, ReplyTimes>();
+  const latest = new Map<number, KvOperation>();
+  for (const operation of history) {
+    const { connection, called, returned = called } = operation;
+    // The later pages of a SCAN are requested after the operations that follow it.
+    if (operation.commands[0]![0] === 'SCAN') continue;
+    const previous = latest.get(connection);
+    const turnMs = previous?.returned ?? 0;
+    times.set(
+      operation,
+      returned === turnMs ? times.get(previous!)! : { readyMs: returned, turnMs },
+    );
+    latest.set(connection, operation);
+  }
+  return times;
+}

@@ -1,0 +1,85 @@
+/**
+ * The operator who adds the groups of other sites and gives up a lost group. The operator runs the
+ * procedure of `raftchart shards`, and repeats it until the change has taken effect.
+ */
+import {
+  AdminClient,
+  type AdminReply,
+  type SendAdminCommand,
+} from '../../services/kv/hosting/adminClient.js';
+import type { PlanRequest } from '../../services/kv/hosting/planRequests.js';
+import {
+  type ProcedureOutcome,
+  ShardsProcedure,
+} from '../../services/kv/hosting/shardsProcedure.js';
+import type { WorkloadContext } from '../../sim/groups/workload.js';
+import { exactClock } from '../../sim/time/exactClock.js';
+import { encodeRequests, isError, ReplyParser } from './respClient.js';
+import { redisPortOf } from './simulatedProcess.js';
+
+/** A connection fails after this many ms without a reply. A process waits 4 s for a silent group. */
+const connectionTimeoutMs = 5_000;
+const retryDelayMs = 100;
+
+/** The failures after which a change is pointless, because other changes have overtaken it. */
+const overtaken = /is no group here|joined already|a later change has replaced/u;
+
+export class KvOperator {
+  readonly #context: WorkloadContext;
+  /** The changes that have not ended, each with the state of its procedure. */
+  readonly #pending = new Map<PlanRequest, string>();
+  #doneCount = 0;
+
+  constructor(context: WorkloadContext) {
+    this.#context = context;
+  }
+
+  /** The number of procedures that have reported success. */
+  get doneCount(): number {
+    return this.#doneCount;
+  }
+
+  /** Describes a change that has not ended, if there is one. */
+  get unfinished(): string | undefined {
+    for (const [request, state] of this.#pending) return `${JSON.stringify(request)} ${state}`;
+    return undefined;
+  }
+
+  change(request: PlanRequest): void {
+    const { clock, processes } = this.#context;
+    if (!this.#pending.has(request)) this.#pending.set(request, 'has not ended');
+    const addresses = processes().map((_, number) => `127.0.0.1:${redisPortOf(number)}`);
+    const options = { client: new AdminClient(addresses, this.#send), clock: exactClock(clock) };
+    const onOutcome = (outcome: ProcedureOutcome): void => {
+      if (outcome.type === 'done') this.#doneCount++;
+      if (outcome.type === 'done' || overtaken.test(outcome.message))
+        return void this.#pending.delete(request);
+      this.#pending.set(request, `last ended with: ${outcome.message}`);
+      clock.schedule(retryDelayMs, () => this.change(request));
+    };
+    void new ShardsProcedure(request, options, onOutcome);
+  }
+
+  readonly #send: SendAdminCommand = (address, command, _timeoutMs, done) => {
+    const { clock, processes } = this.#context;
+    const target = processes().find((_, number) => address.endsWith(`:${redisPortOf(number)}`));
+    const parser = new ReplyParser();
+    let isFinished = false;
+    const finish = (reply: AdminReply): void => {
+      if (isFinished) return;
+      isFinished = true;
+      socket?.destroy();
+      done(reply);
+    };
+    const onClose = () => finish({ type: 'silent', text: `cannot reach ${address}` });
+    const onData = (chunk: Uint8Array): void => {
+      for (const reply of parser.push(chunk)) {
+        const isFailure = isError(reply);
+        finish({ type: isFailure ? 'error' : 'json', text: isFailure ? reply.error : `${reply}` });
+      }
+    };
+    const socket = target?.connect({ onData, onClose });
+    socket?.send(encodeRequests([command]));
+    clock.schedule(socket === undefined ? 1 : connectionTimeoutMs, onClose);
+  };
+}
