@@ -10,13 +10,14 @@ import { fileURLToPath } from 'node:url';
 import { definitions } from '../sim/format/faultSchema.js';
 import { historySchemas } from '../sim/format/historySchema.js';
 import { resultSchema } from '../sim/format/resultFormat.js';
-import { scheduleSchema } from '../sim/format/scheduleFormat.js';
+import { groupsScheduleSchema, scheduleSchema } from '../sim/format/scheduleFormat.js';
 import type { Schema } from '../sim/format/schema.js';
 import { traceSchema } from '../sim/format/traceFormat.js';
 
 /** The schemas by file name. */
 export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ['schedule.json', scheduleSchema],
+  ['schedule-groups.json', groupsScheduleSchema],
   ['trace.json', traceSchema],
   ['result.json', resultSchema],
   ...Object.entries(historySchemas).map(([model, schema]): [string, Schema] => [

@@ -9,6 +9,9 @@ export const requiredOfGroups: readonly string[] = [
   'a snapshot was installed, and the log after it was kept',
   'an entry was larger than a message',
   'a thrifty cluster went on under a lasting fault',
+  'an entry ran in slices',
+  'a read ran in slices',
+  'a shards command ended with success',
 
   // clients
   'a history was strictly serializable',
