@@ -5,7 +5,7 @@ import type { InstanceStore } from '../state/instanceStore.js';
 import { type NumberedMessage, type Watermark, watermarksOf } from '../state/outbox.js';
 
 /** Executes a command at least once, in the group that owns its shard. */
-export type RouteCommand = (command: SystemCommand) => Promise<unknown>;
+export type RouteCommand = (command: SystemCommand, done: (isApplied: boolean) => void) => void;
 
 const retryDelayMs = 100;
 
@@ -68,13 +68,11 @@ export class OutboxSender {
 
   #sendToGroup(to: number, messages: readonly NumberedMessage[]): void {
     this.#busyShards.add(to);
-    this.#route?.({ duty: 'deliver', messages, release: this.#getStore().release }).then(
-      () => {
-        for (const watermark of watermarksOf(messages)) this.#unconfirmed.push(watermark);
-        this.#confirm();
-      },
-      () => this.#continueAfter(false, () => this.#busyShards.delete(to)),
-    );
+    this.#route?.({ duty: 'deliver', messages, release: this.#getStore().release }, (isApplied) => {
+      if (!isApplied) return this.#continueAfter(false, () => this.#busyShards.delete(to));
+      for (const watermark of watermarksOf(messages)) this.#unconfirmed.push(watermark);
+      this.#confirm();
+    });
   }
 
   /** Removes delivered messages from the outbox. If the command is lost, they are sent again. */

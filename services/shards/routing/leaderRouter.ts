@@ -20,7 +20,9 @@ export interface LeaderRouterOptions<C> {
 const timeoutMs = 1_000;
 
 /** Returns a function that executes a command in the other group that owns its shards. */
-export function leaderRouter<C>(options: LeaderRouterOptions<C>): (command: C) => Promise<unknown> {
+export function leaderRouter<C>(
+  options: LeaderRouterOptions<C>,
+): (command: C, done: (isApplied: boolean) => void) => void {
   const { group, machine, neighbours, clock, status, redirectTargetOf } = options;
   const hosted = [{ name: group, serverId: '', shardStatus: status, leaderId: () => '' }];
   const routingTable = new RoutingTable({ hosted, defaultGroup: () => group });
@@ -37,20 +39,21 @@ export function leaderRouter<C>(options: LeaderRouterOptions<C>): (command: C) =
         if (parseRedirect(error ?? {}) === undefined) routingTable.learnOwner(shards[0]!, group);
         done({ error });
       };
-      new Promise((resolve) => resolve(neighbours.execute(target, message))).then(
-        (value) => done({ value }),
-        onError,
-      );
+      // The simulator cannot run native promises, so the neighbours' promise is not wrapped in one.
+      try {
+        neighbours.execute(target, message).then((value) => done({ value }), onError);
+      } catch (error) {
+        onError(error);
+      }
     },
   });
-  return (message) =>
-    new Promise((resolve, reject) => {
-      const shards = machine.shardsOf(message);
-      router.route({
-        kind: 'execute',
-        message,
-        shards: shards === 'all' || shards.length === 0 ? [0] : shards,
-        done: (outcome) => ('error' in outcome ? reject(outcome.error) : resolve(outcome.value)),
-      });
+  return (message, done) => {
+    const shards = machine.shardsOf(message);
+    router.route({
+      kind: 'execute',
+      message,
+      shards: shards === 'all' || shards.length === 0 ? [0] : shards,
+      done: (outcome) => done(!('error' in outcome)),
     });
+  };
 }
