@@ -14,6 +14,7 @@ export interface CertificateWithKey {
 export interface Claims {
   readonly uris?: readonly string[];
   readonly dnsNames?: readonly string[];
+  readonly ipv4Addresses?: readonly string[];
   /** First and last year of validity. Default: 2000 to 2100. */
   readonly years?: readonly [number, number];
 }
@@ -46,13 +47,14 @@ function certificate(
   issuer: { readonly name: string; readonly key: KeyObject },
   subject: string,
   publicKey: KeyObject,
-  { uris = [], dnsNames = [], years = [2000, 2100] }: Claims,
+  { uris = [], dnsNames = [], ipv4Addresses = [], years = [2000, 2100] }: Claims,
   isCa: boolean,
 ): string {
   const ecdsaWithSha256 = der(0x30, der(0x06, [0x2a, 0x86, 0x48, 0xce, 0x3d, 4, 3, 2]));
   const names = [
     ...uris.map((uri) => der(0x86, ascii(uri))),
     ...dnsNames.map((dns) => der(0x82, ascii(dns))),
+    ...ipv4Addresses.map((address) => der(0x87, address.split('.').map(Number))),
   ];
   const constraints = extension(19, der(0x30, isCa ? der(0x01, [0xff]) : []));
   const altNames = names.length === 0 ? [] : extension(17, der(0x30, names.flat()));
