@@ -6,7 +6,12 @@ import { addressText } from '../optionValues.js';
 import { poll } from '../polling.js';
 import { type ClusterView, fetchClusterView, respondingGroup } from './groups/clusterView.js';
 import type { GroupOptions } from './groups/selectGroups.js';
-import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
+import {
+  assertNoError,
+  defaultReplyTimeoutMs,
+  type RedisAccess,
+  sendRedisCommands,
+} from './redisClient.js';
 import { fetchReport, firstError } from './serverReports.js';
 
 /** The wait for one snapshot. A snapshot that takes longer continues on the server. */
@@ -21,7 +26,7 @@ export async function takeSnapshots(options: GroupOptions): Promise<void> {
   const view = await fetchClusterView(options);
   for (const { address, group } of snapshotTargets(view, options.group)) {
     const startedMs = performance.now();
-    const { id, snapshotIndex } = await takeSnapshot(address, options.password, group);
+    const { id, snapshotIndex } = await takeSnapshot(address, options, group);
     const durationMs = Math.round(performance.now() - startedMs);
     const serverLabel = group === undefined ? id : `${id} in ${group}`;
     const message = `a snapshot up to index ${snapshotIndex} is in place`;
@@ -54,13 +59,13 @@ function* snapshotTargets(
 
 async function takeSnapshot(
   address: Address,
-  password: string | undefined,
+  access: RedisAccess,
   group: string | undefined,
 ): Promise<KvReport> {
-  const fetchGroupReport = () => fetchReport(address, password, defaultReplyTimeoutMs, group);
+  const fetchGroupReport = () => fetchReport(address, access, defaultReplyTimeoutMs, group);
   const { id, lastApplied } = await fetchGroupReport();
   const command = ['RAFTCHART', 'SNAPSHOT', ...(group === undefined ? [] : [group])];
-  const [reply] = await sendRedisCommands(address, [command], password);
+  const [reply] = await sendRedisCommands(address, [command], access);
   assertNoError(address, reply!);
   const finalReport = await poll(snapshotTimeoutMs, pollIntervalMs, async () => {
     const report = await fetchGroupReport();

@@ -36,7 +36,7 @@ const replyTimeoutMs = 2_000;
  */
 export async function transferLeadership(givenOptions: TransferOptions): Promise<void> {
   const options = await locateGroup(givenOptions);
-  const { to, password, group } = options;
+  const { to, group } = options;
   const results = await fetchGroupReports(options);
   const leader = leaderReport(results);
   if (leader === undefined) throw noLeaderError(results);
@@ -46,7 +46,7 @@ export async function transferLeadership(givenOptions: TransferOptions): Promise
   const args = group === undefined ? [to ?? []].flat() : [to ?? '', group];
   const command = ['RAFTCHART', 'TRANSFER', ...args];
   const startedMs = performance.now();
-  const [reply] = await sendRedisCommands(address, [command], password, replyTimeoutMs);
+  const [reply] = await sendRedisCommands(address, [command], options, replyTimeoutMs);
   assertNoError(address, reply!);
   const newLeader = await waitForNewLeader(leader, options);
   const durationMs = Math.round(performance.now() - startedMs);
