@@ -3,6 +3,7 @@
 import type { MembersChange } from '../actors/membersFormat.js';
 import type { PlanRequest } from '../services/kv/hosting/planRequests.js';
 import type { RepairRequest } from '../services/kv/hosting/repairRequests.js';
+import type { BackupActions } from './cluster/backup/backupCommands.js';
 import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import type { MemberOptions } from './cluster/members/member.js';
@@ -24,7 +25,7 @@ import type { ReplayOptions } from './simulator/replay.js';
 import type { SimulateOptions } from './simulator/simulate.js';
 
 /** The commands' implementations. They are injected, so that the parser loads without them. */
-export interface Actions {
+export interface Actions extends BackupActions {
   start(options: StartOptions): Promise<void>;
   init(options: InitOptions): Promise<void>;
   serve(options: ServeOptions): Promise<void>;
