@@ -30,6 +30,7 @@ const actions: Actions = {
   get: async (key, options) => (await import('./cluster/keyCommands.js')).getKey(key, options),
   set: async (key, value, options) =>
     (await import('./cluster/keyCommands.js')).setKey(key, value, options),
+  playground: async (options) => (await import('./simulator/playground.js')).playground(options),
   simulate: async (options) => (await import('./simulator/simulate.js')).simulate(options),
   replay: async (file, options) => (await import('./simulator/replay.js')).replay(file, options),
   merge: async (files, options) => (await import('./simulator/merge.js')).merge(files, options),
