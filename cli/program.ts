@@ -6,6 +6,7 @@ import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
+import { addRedisLogin, addRedisProtection } from './cluster/redisOptions.js';
 import { addServerProtection, assertServerTls } from './cluster/securityOptions.js';
 import type { ServeOptions } from './cluster/serve.js';
 import {
@@ -86,7 +87,7 @@ export function program(version: string, actions: Actions): Command {
 }
 
 function addStart(raftchart: Command, actions: Actions): void {
-  raftchart
+  const start = raftchart
     .command('start')
     .description('run a cluster on this machine, one process for each server; Ctrl-C stops it')
     .option('--data <folder>', 'folder for the data of all servers', folderValue, './data')
@@ -109,8 +110,8 @@ function addStart(raftchart: Command, actions: Actions): void {
     .addOption(passwordOption('password for Redis clients (AUTH)'))
     .addOption(httpOption('the next servers use the next ports; default: off'))
     .addOption(logFormatOption('print log lines in this format instead of the table'))
-    .addOption(logLevelOption())
-    .action((options: StartOptions) => actions.start(options));
+    .addOption(logLevelOption());
+  addRedisProtection(start).action((options: StartOptions) => actions.start(options));
 }
 
 const httpOption = (details: string) =>
@@ -187,7 +188,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(new Option('--supervised').hideHelp())
     .addHelpText('after', `\n${environmentHelp}`);
   serve.options.find((option) => option.name() === 'id')!.makeOptionMandatory(false);
-  addServerProtection(addFirstStartOptions(serve)).action(
+  addServerProtection(addRedisProtection(addFirstStartOptions(serve))).action(
     (options: ServeOptions, command: Command) => {
       const { id, waitForInit } = options;
       if (id !== undefined) assertListedInServers({ ...options, id }, command);
@@ -252,11 +253,12 @@ function addAdminCommands(raftchart: Command, actions: Actions): void {
 /** Adds the options of a command that queries all servers. */
 function addConnectOptions(command: Command): Command {
   const description = 'Redis addresses of the servers';
-  return command
+  command
     .addOption(
       optionWithDefault('--connect <addresses>', description, addressesValue, defaultAddresses),
     )
     .addOption(passwordOption('password of the servers'));
+  return addRedisLogin(command);
 }
 
 function addRecover(raftchart: Command, actions: Actions): void {
@@ -275,18 +277,20 @@ function addRecover(raftchart: Command, actions: Actions): void {
 
 function addKeyCommands(raftchart: Command, actions: Actions): void {
   const keyCommand = (usage: string, description: string): Command =>
-    raftchart
-      .command(usage)
-      .description(description)
-      .addOption(
-        optionWithDefault(
-          '--connect <address>',
-          'Redis address of any server',
-          addressValue,
-          defaultAddress,
-        ),
-      )
-      .addOption(passwordOption('password of the server'));
+    addRedisLogin(
+      raftchart
+        .command(usage)
+        .description(description)
+        .addOption(
+          optionWithDefault(
+            '--connect <address>',
+            'Redis address of any server',
+            addressValue,
+            defaultAddress,
+          ),
+        )
+        .addOption(passwordOption('password of the server')),
+    );
   keyCommand('get <key>', 'print the value of a key').action((key: string, options: KeyOptions) =>
     actions.get(key, options),
   );

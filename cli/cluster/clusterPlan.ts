@@ -4,6 +4,7 @@ import { type Address, parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { CliError } from '../cliError.js';
 import { raftPortOffset } from '../optionValues.js';
+import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
 
 export interface PlannedServer {
   readonly id: ServerId;
@@ -96,7 +97,11 @@ export function nextServerId(usedIds: readonly ServerId[]): ServerId {
  */
 export function replacementLines(
   plan: ClusterPlan,
-  { password, redisCluster }: { readonly password?: string; readonly redisCluster?: boolean } = {},
+  {
+    password,
+    redisCluster,
+    ...protection
+  }: RedisProtectionOptions & { readonly password?: string; readonly redisCluster?: boolean } = {},
 ): readonly string[] {
   const { cluster, folder, servers, absent = {}, retired = [] } = plan;
   const usedIds = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];
@@ -114,6 +119,7 @@ export function replacementLines(
       cluster === 'main' ? [] : `--cluster ${cluster}`,
       `--listen ${loopback}:${raftPort} --redis ${loopback}:${raftPort - raftPortOffset}`,
       redisCluster === true ? '--redis-cluster' : [],
+      redisProtectionArguments(protection).map(shellWord),
     ];
     return [
       `${id} has no data in ${folder}, and is not started. If it is lost, replace it:`,

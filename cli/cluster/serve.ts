@@ -5,7 +5,6 @@ import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Settings } from '../../machines/settings.js';
-import { checkRedisAuth } from '../../services/kv/checkRedisAuth.js';
 import { firstGroup } from '../../services/kv/hosting/groupName.js';
 import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
@@ -21,6 +20,8 @@ import { isGroupRemoved, markGroupRemoved, removedGroupText } from './groups/rem
 import { bootstrapFolder, type InitOptions } from './init.js';
 import { fetchMembership, prepareJoin } from './members/join.js';
 import { joinInstructions } from './members/joinAdvice.js';
+import type { RedisProtectionOptions } from './redisOptions.js';
+import { loadRedisProtection } from './redisProtection.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOptions.js';
 import { HttpPort } from './serve/httpPort.js';
 import { waitForInit } from './serve/waitForInit.js';
@@ -42,6 +43,7 @@ const unknownId = '?';
 export interface ResolvedServeOptions
   extends Omit<InitOptions, 'servers'>,
     ProtectionOptions,
+    RedisProtectionOptions,
     ServeLogOptions {
   /** The addresses of all servers, as for `init`. Default: those stored in the data folder. */
   readonly servers?: InitOptions['servers'];
@@ -107,9 +109,6 @@ export async function serve(options: ServeOptions): Promise<void> {
   supervisor.onStopRequest((mode) => surroundings.onStopRequest(mode));
   try {
     const createServer = serverFactory(options);
-    const { password, redis, redisWithoutPassword: noPasswordBeyondLoopback } = options;
-    const authError = checkRedisAuth({ redisHost: redis.host, password, noPasswordBeyondLoopback });
-    if (authError !== undefined) throwAsCliError(new Error(authError));
     await surroundings.http?.listen(options.http!);
     if (options.waitForInit === true) {
       const storedId = await waitForInit(options.data, () => announceWait(options, surroundings));
@@ -182,7 +181,7 @@ async function prepareFolder(options: ResolvedServeOptions): Promise<readonly st
 function serverFactory(
   options: ServeOptions,
 ): (id: ServerId, groups: readonly KvGroupOptions[]) => KvServer {
-  const { cluster, servers = {}, listen, data, redis, password, drainMs } = options;
+  const { cluster, servers = {}, listen, data, redis, drainMs } = options;
   const tls = tlsPathsOf(options);
   const serverOptions = {
     cluster,
@@ -192,9 +191,8 @@ function serverFactory(
     redisHost: redis.host,
     redisPort: redis.port,
     announce: options.announce && addressText({ port: redis.port, ...options.announce }),
-    password,
+    ...loadRedisProtection(options),
     isForClusters: options.redisCluster,
-    noPasswordBeyondLoopback: options.redisWithoutPassword,
     tls: tls === undefined ? undefined : tlsFiles(tls),
     clientToken: readTokenFile(options.clientTokenFile),
     plainTextBeyondLoopback: options.plainTextBeyondLoopback,

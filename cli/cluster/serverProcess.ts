@@ -23,6 +23,8 @@ const drainMs = 2_000;
 export interface ServerSettings {
   /** The password for Redis clients, if any. */
   readonly password: string | undefined;
+  /** The arguments for the users and the TLS of the Redis port. */
+  readonly protection?: readonly string[];
   /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster: boolean;
   /** Memory limit for each server's data, in bytes; 0 means no limit. */
@@ -63,12 +65,12 @@ export class ServerProcess {
   constructor(
     plan: ClusterPlan,
     planned: PlannedServer,
-    { password, redisCluster, maxmemory }: ServerSettings,
+    { password, protection = [], redisCluster, maxmemory }: ServerSettings,
     listener: ServerListener,
   ) {
     this.planned = planned;
     this.#listener = listener;
-    const args = [...commandLine(plan, planned), `--maxmemory=${maxmemory}`];
+    const args = [...commandLine(plan, planned), ...protection, `--maxmemory=${maxmemory}`];
     if (redisCluster) args.push('--redis-cluster');
     if (planned.http !== undefined) args.push(`--http=${addressText(planned.http)}`);
     this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...args], {

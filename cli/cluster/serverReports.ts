@@ -3,12 +3,16 @@ import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
+import {
+  assertNoError,
+  defaultReplyTimeoutMs,
+  type RedisAccess,
+  sendRedisCommands,
+} from './redisClient.js';
 
 /** The options of commands that query several servers. */
-export interface ServersOptions {
+export interface ServersOptions extends RedisAccess {
   readonly connect: readonly Address[];
-  readonly password?: string;
 }
 
 /** The status report of one server, or the error that occurred while fetching it. */
@@ -20,14 +24,14 @@ export interface ReportResult {
 
 /** Queries all servers concurrently. A server that fails yields a result with `error`. */
 export function fetchReports(
-  { connect, password }: ServersOptions,
+  options: ServersOptions,
   timeoutMs = defaultReplyTimeoutMs,
   group?: string,
 ): Promise<readonly ReportResult[]> {
   return Promise.all(
-    connect.map(async (address): Promise<ReportResult> => {
+    options.connect.map(async (address): Promise<ReportResult> => {
       try {
-        const report = await fetchReport(address, password, timeoutMs, group);
+        const report = await fetchReport(address, options, timeoutMs, group);
         return { address, report, error: undefined };
       } catch (error) {
         if (!(error instanceof CliError)) throw error;
@@ -43,12 +47,12 @@ export function fetchReports(
  */
 export async function fetchReport(
   address: Address,
-  password: string | undefined,
+  access: RedisAccess | undefined,
   timeoutMs = defaultReplyTimeoutMs,
   group?: string,
 ): Promise<KvReport> {
   const command = ['RAFTCHART', 'STATUS', ...(group === undefined ? [] : [group])];
-  const [reply] = await sendRedisCommands(address, [command], password, timeoutMs);
+  const [reply] = await sendRedisCommands(address, [command], access, timeoutMs);
   const isOtherProduct = reply?.type === 'error' && reply.text.startsWith('ERR unknown command');
   if (!isOtherProduct) assertNoError(address, reply!);
   const report = reply?.type === 'bytes' ? parseReport(reply.bytes) : undefined;

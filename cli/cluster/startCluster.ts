@@ -37,10 +37,12 @@ import {
   resolveGroupCount,
 } from './groups/bootstrapGroups.js';
 import { groupAddress } from './groups/groupPorts.js';
+import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
+import { loadRedisProtection } from './redisProtection.js';
 import { ClusterLog, type ClusterLogOptions } from './serve/clusterLog.js';
 import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
 
-export interface StartOptions extends PlanOptions, ClusterLogOptions {
+export interface StartOptions extends PlanOptions, ClusterLogOptions, RedisProtectionOptions {
   /** The first server's address for metrics and probes. Default: none. */
   readonly http?: Address;
   /** The password for Redis clients, if any. */
@@ -61,6 +63,7 @@ const noticeDelayMs = 1_000;
  * or all servers are down. No process is left behind in either case.
  */
 export async function startCluster(options: StartOptions): Promise<void> {
+  loadRedisProtection(options);
   const storedPlan = await planFromData(options);
   const fullPlan = planWithHttp(storedPlan ?? clusterPlan(options), options.http);
   let cluster: LocalCluster | undefined;
@@ -91,8 +94,13 @@ export async function startCluster(options: StartOptions): Promise<void> {
   for (const line of [...missingDataLines, ...replacementLines(plan, options)])
     display.printLine(line, 'warn');
   const { password, redisCluster = false } = options;
+  const protection = redisProtectionArguments(options);
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
-  cluster = new LocalCluster({ ...plan, groups }, { password, redisCluster, maxmemory }, display);
+  cluster = new LocalCluster(
+    { ...plan, groups },
+    { password, protection, redisCluster, maxmemory },
+    display,
+  );
   await cluster.ended;
 }
 

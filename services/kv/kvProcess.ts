@@ -34,7 +34,7 @@ import type { LogLevel, LogRecord } from '../monitoring/logger.js';
 import type { KvObservation } from '../monitoring/observation.js';
 import type { HasMonitoredSource, MonitoredSource } from '../monitoring/source.js';
 import { type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
-import { checkRedisAuth } from './checkRedisAuth.js';
+import { checkRedisAuth, loadRedisUsers } from './checkRedisAuth.js';
 import { GroupConnections } from './hosting/groupConnections.js';
 import { firstGroup } from './hosting/groupName.js';
 import { GroupReconciler } from './hosting/groupReconciler.js';
@@ -421,6 +421,8 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       tcpPort: redisPort,
       announce: this.#options.announce,
       password,
+      loadUsers: this.#options.acl === undefined ? undefined : () => loadRedisUsers(this.#options),
+      tls: this.#options.redisTls,
       lingerMs: drainMs,
       limits: { ...this.#platform.redisLimits, clientsMax },
       report: (line) => this.#log('Redis clients', line),

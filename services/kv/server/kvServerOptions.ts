@@ -2,6 +2,7 @@
 import type { TlsSource } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
+import type { RedisTlsSource } from '../redis/platform.js';
 
 /**
  * The options of this process's server in one group. A group is a Raft cluster that holds some or
@@ -38,6 +39,13 @@ export interface KvServerOptions extends KvGroupOptions {
    * native clients on other machines also use this password as their token. Default: none.
    */
   readonly password?: string;
+  /**
+   * The Redis users, as the text of an ACL file or a function that returns it; see `aclFile`.
+   * Default: one user, who may do everything.
+   */
+  readonly acl?: string | (() => string) | undefined;
+  /** Certificates for Redis clients, who must then use TLS; see `tlsFiles`. Default: none. */
+  readonly redisTls?: RedisTlsSource | undefined;
   /**
    * Treats every Redis client as cluster-aware, as Redis Cluster does: clients are redirected to a
    * slot's leader, and keyspace commands cover only the slots that this process leads. Default
