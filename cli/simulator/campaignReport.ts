@@ -12,9 +12,24 @@ export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as
 /** The invariant name under which an undecided linearizability check is reported. */
 const undecidedLawName = 'Linearizability (undecided)';
 
+type Situations = Run['sometimes'];
+
+/** The runs of several groups whose history the check could not decide. */
+const uncheckedCountOf = (sometimes: Situations) =>
+  sometimes['a history was too hard to check'] ?? 0;
+
+/** A search is undecided if a larger share of its histories is unchecked. */
+const uncheckedShareMax = 0.05;
+
 /** Returns the command's exit code, given the names of the violated invariants. */
-export function verdictCode(violatedLaws: readonly string[]): number {
-  if (violatedLaws.length === 0) return verdictCodes.held;
+export function verdictCode(
+  violatedLaws: readonly string[],
+  { sometimes = {}, runs = 1 }: { readonly sometimes?: Situations; readonly runs?: number } = {},
+): number {
+  if (violatedLaws.length === 0) {
+    const isUndecided = uncheckedCountOf(sometimes) > uncheckedShareMax * runs;
+    return isUndecided ? verdictCodes.undecided : verdictCodes.held;
+  }
   return violatedLaws.every((law) => law === undecidedLawName)
     ? verdictCodes.undecided
     : verdictCodes.broken;
@@ -57,11 +72,14 @@ export function runResult(seed: number, run: Run) {
   return { ok, seed, virtualMs, events, digest, violations, faults, sometimes, detected };
 }
 
-export function runLines({ ok, virtualMs, events, digest, violations, detected }: Run): string[] {
+export function runLines(run: Run): string[] {
+  const { ok, virtualMs, events, digest, violations, detected, sometimes } = run;
+  const held =
+    uncheckedCountOf(sometimes) > 0 ? 'the history was too hard to check' : 'all invariants held';
   return [
     ...violations.slice(0, 1).flatMap(violationLines),
     ...detected.map(({ at, server, message }) => `${server} refused at ${at} ms: ${message}`),
-    `${ok ? 'all invariants held' : 'an invariant was violated'}; ${formatNumber(virtualMs)} ` +
+    `${ok ? held : 'an invariant was violated'}; ${formatNumber(virtualMs)} ` +
       `virtual ms, ${formatNumber(events)} events, digest ${digest}`,
   ];
 }
@@ -104,11 +122,18 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
     '',
     ...transitionLines(campaign.transitions),
     ...(campaign.ok
-      ? ['All invariants held.']
+      ? [passedLine(campaign)]
       : Object.entries(broken).map(
           ([law, count]) => `${law}: broken by ${countText(count, 'run')}`,
         )),
   ];
+}
+
+function passedLine({ sometimes, runs }: Campaign): string {
+  const count = uncheckedCountOf(sometimes);
+  if (count === 0) return 'All invariants held.';
+  const share = `${formatNumber(count)} of ${countText(runs, 'run')}`;
+  return `No invariant was violated, but the history of ${share} was too hard to check.`;
 }
 
 export function failureLines({ violation, run }: Failure, folder: string | Error): string[] {

@@ -37,7 +37,7 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
       for (const line of violationLines(failure.violation)) console.log(line);
   }
   process.exitCode = checkCoverage(combined, scope)
-    ? verdictCode(Object.keys(combined.broken))
+    ? verdictCode(Object.keys(combined.broken), combined)
     : verdictCodes.broken;
 }
 

@@ -38,7 +38,7 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
     for (const line of spaceTime(servers, trace, { linesMax: options.lines })) console.log(line);
     for (const line of ['', ...runLines(run)]) console.log(line);
   }
-  process.exitCode = verdictCode(violatedLaws(run));
+  process.exitCode = verdictCode(violatedLaws(run), run);
 }
 
 function violatedLaws({ violations }: Run): string[] {

@@ -94,7 +94,7 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   }
   if (folder instanceof Error) console.error(`raftchart: ${writeErrorText(folder)}`);
   process.exitCode = checkCoverage(result, scope)
-    ? verdictCode(Object.keys(result.broken))
+    ? verdictCode(Object.keys(result.broken), result)
     : verdictCodes.broken;
 }
 
