@@ -27,6 +27,14 @@ const actions: Actions = {
   status: async (options) => (await import('./cluster/status.js')).showStatus(options),
   transfer: async (options) => (await import('./cluster/transfer.js')).transferLeadership(options),
   snapshot: async (options) => (await import('./cluster/snapshot.js')).takeSnapshots(options),
+  backup: async (file, options) =>
+    (await import('./cluster/backup/backup.js')).backUp(file, options),
+  restore: async (file, options) =>
+    (await import('./cluster/backup/restore.js')).restore(file, options),
+  importKeys: async (source, options) =>
+    (await import('./cluster/backup/importKeys.js')).importKeys(source, options),
+  exportKeys: async (file, options) =>
+    (await import('./cluster/backup/exportKeys.js')).exportKeys(file, options),
   get: async (key, options) => (await import('./cluster/keyCommands.js')).getKey(key, options),
   set: async (key, value, options) =>
     (await import('./cluster/keyCommands.js')).setKey(key, value, options),

@@ -2,6 +2,7 @@
 import { Command, Option } from 'commander';
 import { logFormats, logLevels } from '../services/monitoring/logger.js';
 import type { Actions } from './actions.js';
+import { addBackupCommands } from './cluster/backup/backupCommands.js';
 import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
@@ -75,6 +76,7 @@ export function program(version: string, actions: Actions): Command {
   addMemberCommands(raftchart, actions, addConnectOptions);
   addShardsCommands(raftchart, actions, addConnectOptions);
   addRecover(raftchart, actions);
+  addBackupCommands(raftchart, actions, addConnectOptions);
   addKeyCommands(raftchart, actions);
   addSimulatorCommands(raftchart, actions);
   addMapReduce(raftchart, actions);

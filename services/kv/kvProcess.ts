@@ -44,6 +44,7 @@ import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
 import { displacementText, HostedIdentities } from './hosting/hostedIdentities.js';
 import { kvGroupPeers } from './hosting/kvGroupPeers.js';
 import type { KvPlatform } from './hosting/platform.js';
+import { ProcessBackups } from './hosting/processBackups.js';
 import { processPort } from './hosting/processCommandPort.js';
 import { relocate } from './hosting/relocation.js';
 import { ShardsAdmin, type ShardsAdminOptions } from './hosting/shardsAdmin.js';
@@ -119,6 +120,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
   readonly #connections: GroupConnections;
   readonly #identities: HostedIdentities<KvGroupServer>;
   readonly #port: CommandPort;
+  readonly #backups: ProcessBackups;
   readonly #redisServer: RedisServer;
   readonly #reconciler: GroupReconciler;
   readonly #remoteMemory: RemoteMemory;
@@ -149,16 +151,11 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       return group !== undefined && this.#identities.isGenuine(group) ? group : undefined;
     };
     const displacedGroup = () => this.#identities.displacedGroup()?.name;
-    const connections = new GroupConnections({
-      platform,
-      hosted: genuine,
-      plan,
-      obstacle: () => {
-        const displaced = displacedGroup();
-        return displaced && displacementText(displaced);
-      },
-      log,
-    });
+    const obstacle = () => {
+      const displaced = displacedGroup();
+      return displaced && displacementText(displaced);
+    };
+    const connections = new GroupConnections({ platform, hosted: genuine, plan, obstacle, log });
     this.#connections = connections;
     const maxBytes = options.dataBytesMax ?? platform.dataBytesMax();
     for (const group of [ownOptions, ...groups]) {
@@ -197,9 +194,17 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     const remoteGroupNames = () => Object.keys(plan().groups).filter((name) => !genuine(name));
     this.#remoteMemory = new RemoteMemory({ groups: remoteGroupNames, connectionTo, clock });
     const remoteMemory = this.#remoteMemory;
+    const backups = new ProcessBackups({
+      ...access,
+      hosted: genuine,
+      connect: (group, servers) => connections.connect(group, servers),
+      obstacle,
+    });
+    this.#backups = backups;
     const hostedGroups = { groups: this.#activeGroups, routed: this.#identities.genuineGroups };
     this.#port = processPort({
       ...hostedGroups,
+      backups,
       connectionTo,
       shardsAdmin,
       access,
@@ -242,6 +247,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     this.#reconciler.stop();
     this.#groupRemoval.stop();
     this.#redisServer.close(() => {
+      this.#backups.stop();
       const stop = (group: KvGroupServer, stopped: () => void) => group.stop(stopped);
       forEachConcurrently(this.#groups, stop, () =>
         this.#connections.close(() => {
