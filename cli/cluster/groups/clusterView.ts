@@ -200,14 +200,14 @@ function rejectForeign(process: ProcessResult, { groups, left }: GroupDirectory)
 async function fetchJson<T>(
   address: Address,
   subcommand: string,
-  { password }: ServersOptions,
+  options: ServersOptions,
   timeoutMs = defaultReplyTimeoutMs,
 ): Promise<T | undefined> {
   try {
     const [reply] = await sendRedisCommands(
       address,
       [['RAFTCHART', subcommand]],
-      password,
+      options,
       timeoutMs,
     );
     return reply?.type === 'bytes' ? JSON.parse(new TextDecoder().decode(reply.bytes)) : undefined;

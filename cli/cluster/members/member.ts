@@ -126,7 +126,7 @@ function reflectsChange(
 async function startChange(
   change: MembersChange,
   { from, index: ifIndex }: MembersView,
-  { password, group }: MemberOptions,
+  { group, ...access }: MemberOptions,
 ): Promise<number> {
   const command = [
     'RAFTCHART',
@@ -134,7 +134,7 @@ async function startChange(
     JSON.stringify({ ...change, ifIndex }),
     ...groupArgs(group),
   ];
-  const [reply] = await sendRedisCommands(from, [command], password);
+  const [reply] = await sendRedisCommands(from, [command], access);
   if (reply!.type === 'text') return Number(reply!.text);
   throw new CliError(
     reply!.type === 'error' ? reply!.text.replace(/^ERR /u, '') : 'unexpected reply',

@@ -48,13 +48,13 @@ export const groupArgs = (group: string | undefined): readonly string[] =>
 
 async function fetchViewFrom(
   from: Address,
-  { password, group }: GroupOptions,
+  { group, ...access }: GroupOptions,
 ): Promise<MembersView> {
   const commands = [
     ['RAFTCHART', 'MEMBERS', ...groupArgs(group)],
     ['RAFTCHART', 'STATUS', ...groupArgs(group)],
   ];
-  const [members, status] = await sendRedisCommands(from, commands, password, replyTimeoutMs);
+  const [members, status] = await sendRedisCommands(from, commands, access, replyTimeoutMs);
   if (members!.type === 'error' && /unknown (?:sub)?command/u.test(members!.text)) {
     const serverLabel = `the server at ${addressText(from)}`;
     throw new CliError(

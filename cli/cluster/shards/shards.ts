@@ -68,18 +68,12 @@ function print(document: object, lines: readonly string[], { json }: ShardsOptio
 
 /** Runs `run` with a client of the cluster, and then closes the connections that are still open. */
 export async function withAdminClient<T>(
-  { connect, password }: ServersOptions,
+  { connect, ...access }: ServersOptions,
   run: (client: AdminClient) => Promise<T>,
 ): Promise<T> {
   const completion = new AbortController();
   const send: SendAdminCommand = (address, command, timeoutMs, done) =>
-    void sendRedisCommands(
-      parseAddress(address)!,
-      [command],
-      password,
-      timeoutMs,
-      completion.signal,
-    )
+    void sendRedisCommands(parseAddress(address)!, [command], access, timeoutMs, completion.signal)
       .then(
         ([reply]): AdminReply => {
           if (reply!.type === 'error') return { type: 'error', text: reply!.text };
