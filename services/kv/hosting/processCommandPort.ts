@@ -6,6 +6,7 @@ import type { KvReport } from '../server/kvReport.js';
 import type { KvGroupServer } from './groupServer.js';
 import type { RemoteMemory } from './groupsMemoryLimit.js';
 import { GroupsMemory } from './groupsMemoryLimit.js';
+import type { ProcessBackups } from './processBackups.js';
 import { runRepairRequest } from './repairRequests.js';
 import type { GroupClient, ShardsAdmin } from './shardsAdmin.js';
 import { checkShards, type ShardsCheckOptions } from './shardsCheck.js';
@@ -21,6 +22,7 @@ export interface ProcessPortOptions {
   readonly connectionTo: (group: string) => GroupClient;
   /** Handles the cluster-wide admin commands. */
   readonly shardsAdmin: ShardsAdmin;
+  readonly backups: ProcessBackups;
   /** The memory state of the groups that are not hosted here. */
   readonly remoteMemory: RemoteMemory;
   readonly clock: Clock;
@@ -34,7 +36,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
     status: () => infoFieldsOf(groups, memory),
     wallMs: () => groups[0]!.actor.wallMs(),
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
-    admin: createProcessAdmin(groups, shardsAdmin, access),
+    admin: createProcessAdmin(groups, shardsAdmin, access, options.backups),
   };
   return new GroupsPort({ hosted: routed, remote: connectionTo, processInfo, clock });
 }
@@ -61,6 +63,7 @@ function createProcessAdmin(
   groups: readonly KvGroupServer[],
   shardsAdmin: ShardsAdmin,
   access: ShardsCheckOptions,
+  backups: ProcessBackups,
 ): ProcessAdmin {
   // A group leaves `groups` when its server stops for good.
   const first = () => groups[0]!;
@@ -74,6 +77,7 @@ function createProcessAdmin(
     snapshot: () => firstError(groups.map(({ admin }) => admin.snapshot())),
     report: () => (groups.length === 1 ? first().report() : combinedReportOf(groups)),
     ...shardsAdmin.commands,
+    backup: (client, offset, done) => backups.read(client, offset, done),
     check: (done) => checkShards(access, (report) => done(undefined, report)),
     plan: (text, done) =>
       runRepairRequest(access, text, done, () => shardsAdmin.commands.plan(text, done)),
