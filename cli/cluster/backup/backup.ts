@@ -1,0 +1,146 @@
+/** `raftchart backup`: fetches a backup through one process, and verifies it while it writes it. */
+import { createHash } from 'node:crypto';
+import type { Address } from '../../../actors/transport/address.js';
+import { verifyBackup } from '../../../services/backup/backup.js';
+import { BackupDecoder, type BackupHeader } from '../../../services/backup/backupFormat.js';
+import { CliError, throwAsCliError } from '../../cliError.js';
+import { addressText } from '../../optionValues.js';
+import { countText } from '../../terminal/formatCount.js';
+import { ConnectionError, RedisConnection, replyError } from '../redisClient.js';
+import { textOf } from '../resp.js';
+import type { ServersOptions } from '../serverReports.js';
+import { sizeText } from '../shards/shardsTable.js';
+import { interruptibly, isPipe, openInput, Progress, writeOutput } from './streams.js';
+
+export interface BackupCommandOptions extends ServersOptions {
+  /** Whether to check an existing file instead. */
+  readonly verify?: boolean;
+}
+
+/** A process tries for 10 s to capture the state, and its last attempt has several steps. */
+const captureTimeoutMs = 45_000;
+const readTimeoutMs = 15_000;
+/** How often a backup starts over after it has been interrupted. */
+const restartsMax = 3;
+
+/** A process has reported that it lost a server in the middle of a backup. */
+class BackupInterrupted extends CliError {}
+
+/** Rejects with a {@link CliError} on failure. A file that exists is then unchanged. */
+export async function backUp(file: string, options: BackupCommandOptions): Promise<void> {
+  if (options.verify === true) return verify(file);
+  const isPiped = await isPipe(file);
+  const download = await interruptibly((signal) => tryProcesses(file, isPiped, options, signal));
+  const summary = `${file}: ${download.summary()}`;
+  if (isPiped) console.error(summary);
+  else console.log(summary);
+}
+
+/** Tries one address after another, until a backup succeeds or none of them responds. */
+async function tryProcesses(
+  file: string,
+  isPiped: boolean,
+  options: ServersOptions,
+  signal: AbortSignal,
+): Promise<Download> {
+  const { connect: addresses } = options;
+  let restartCount = 0;
+  let silentErrors: ConnectionError[] = [];
+  for (let attempt = 0; ; attempt++) {
+    const address = addresses[attempt % addresses.length]!;
+    const connection = new RedisConnection(address, options, signal);
+    const download = new Download(connection);
+    try {
+      await download.start();
+      await writeOutput(file, download.chunks());
+      return download;
+    } catch (error) {
+      const isLost = error instanceof ConnectionError;
+      if (signal.aborted || !(isLost || error instanceof BackupInterrupted)) throw error;
+      if (isLost && download.bytes === 0) {
+        if (silentErrors.push(error) === addresses.length) throw silentErrors[0]!;
+        continue;
+      }
+      const cause = isLost ? `${addressText(address)} failed (${error.reason})` : error.message;
+      if (isPiped || ++restartCount > restartsMax)
+        throw new CliError(`the backup was interrupted: ${cause}; run the command again`);
+      download.progress.clear();
+      console.error(`${cause}; starting over`);
+      silentErrors = [];
+    } finally {
+      download.progress.clear();
+      connection.close();
+    }
+  }
+}
+
+/** One attempt at a backup. */
+class Download {
+  readonly progress = new Progress();
+  bytes = 0;
+  readonly #connection: RedisConnection;
+  readonly #decoder = new BackupDecoder(() => {});
+  readonly #hash = createHash('sha256');
+  #chunk: Uint8Array = new Uint8Array(0);
+
+  constructor(connection: RedisConnection) {
+    this.#connection = connection;
+  }
+
+  /** Has the cluster capture its state. */
+  async start(): Promise<void> {
+    this.#chunk = await this.#fetch(captureTimeoutMs);
+  }
+
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    for (; this.#chunk.length > 0; this.#chunk = await this.#fetch(readTimeoutMs)) {
+      this.#hash.update(this.#chunk);
+      this.progress.update(() => `received ${sizeText(this.bytes)} in ${this.progress.seconds} s`);
+      yield this.#chunk;
+    }
+  }
+
+  summary(): string {
+    const size = `${sizeText(this.bytes)} in ${this.progress.seconds} s`;
+    return `${describeBackup(this.#decoder.finish())}, ${size}, SHA-256 ${this.#hash.digest('hex')}`;
+  }
+
+  async #fetch(timeoutMs: number): Promise<Uint8Array> {
+    const command = ['RAFTCHART', 'BACKUP', String(this.bytes)];
+    const [reply] = await this.#connection.send([command], timeoutMs);
+    if (reply?.type !== 'bytes') throw errorOf(this.#connection.address, textOf(reply));
+    try {
+      if (reply.bytes.length === 0) this.#decoder.finish();
+      else this.#decoder.push(reply.bytes);
+    } catch (error) {
+      throwAsCliError(error);
+    }
+    this.bytes += reply.bytes.length;
+    return reply.bytes;
+  }
+}
+
+function errorOf(address: Address, text: string): CliError {
+  const server = `the server at ${addressText(address)}`;
+  if (text.startsWith('TRYAGAIN ')) return new BackupInterrupted(text.slice('TRYAGAIN '.length));
+  if (text.startsWith('ERR unknown command'))
+    return new CliError(`${server} is not a raftchart server`);
+  if (text.startsWith('ERR unknown subcommand'))
+    return new CliError(`${server} runs a release without backups; upgrade it first`);
+  return replyError(address, text);
+}
+
+async function verify(file: string): Promise<void> {
+  const hash = createHash('sha256');
+  const header = await verifyBackup(async function* () {
+    for await (const chunk of openInput(file)) {
+      hash.update(chunk);
+      yield chunk;
+    }
+  }).catch((error: Error) => throwAsCliError(new Error(`${file}: ${error.message}`)));
+  console.log(`${file} is intact: ${describeBackup(header)}, SHA-256 ${hash.digest('hex')}`);
+}
+
+export function describeBackup({ groups, createdMs }: BackupHeader): string {
+  return `${countText(groups.length, 'group')} as of ${new Date(createdMs).toISOString()}`;
+}

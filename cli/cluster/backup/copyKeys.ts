@@ -1,0 +1,308 @@
+/**
+ * Reads all keys of a server that speaks the Redis protocol, with ordinary commands, and passes on
+ * the commands that recreate them. `import` sends these to a cluster, and `export` to a file.
+ *
+ * The copy is not a point-in-time view: as with SCAN, it has every key that exists throughout.
+ */
+import { Buffer } from 'node:buffer';
+import { type Address, parseAddress } from '../../../actors/transport/address.js';
+import { CliError } from '../../cliError.js';
+import { countText } from '../../terminal/formatCount.js';
+import { assertNoError, type RedisAccess, RedisConnection } from '../redisClient.js';
+import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../resp.js';
+import {
+  batchesOf,
+  collectionReaders,
+  KeySkipped,
+  pageTimeoutMs,
+  readError,
+  wordsOf,
+} from './keyValues.js';
+import { Progress } from './streams.js';
+
+export interface KeySource {
+  /** An open connection to any node. */
+  readonly connection: RedisConnection;
+  readonly access: RedisAccess;
+  readonly database: number;
+  readonly match?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface KeySink {
+  /** Longer strings are reported without being read. */
+  readonly stringBytesMax: number;
+  /**
+   * Resolves with the reason for each command that was rejected, by position. Rejects with {@link
+   * WriteUncertain} if the commands may have been run in part. The second word is always the key.
+   */
+  write(commands: readonly RedisCommand[]): Promise<ReadonlyMap<number, string>>;
+}
+
+/** A write may or may not have taken effect. Its keys are copied again from their start. */
+export class WriteUncertain extends CliError {}
+
+interface ScannedKey {
+  readonly key: Uint8Array;
+  readonly type: string;
+  /** In ms since 1970; undefined if the key does not expire. */
+  readonly expiresAt: string | undefined;
+}
+
+const scanCount = 1_000;
+/** The number of collections that are copied at once. */
+const concurrency = 16;
+const attemptsMax = 5;
+const examplesMax = 5;
+
+export class KeyCopier {
+  readonly progress = new Progress();
+  keyCount = 0;
+  readonly #source: KeySource;
+  readonly #sink: KeySink;
+  /** What was not copied: the number of keys and some of their names, by reason. */
+  readonly #omissions = new Map<string, { count: number; readonly examples: string[] }>();
+
+  constructor(source: KeySource, sink: KeySink) {
+    this.#source = source;
+    this.#sink = sink;
+  }
+
+  /** Copies the keys of every node. Rejects with a {@link CliError} if a server fails. */
+  async run(): Promise<void> {
+    const { connection, access, signal } = this.#source;
+    try {
+      const nodes = await clusterNodes(connection);
+      if (nodes === undefined) return await this.#copyNode(connection);
+      for (const address of nodes.primaries) {
+        const node = new RedisConnection(address, access, signal);
+        await this.#copyNode(node).finally(() => node.close());
+      }
+      if ((await clusterNodes(connection))?.layout !== nodes.layout)
+        this.#omit('keys may be missing, because slots changed nodes during the copy');
+    } finally {
+      this.progress.clear();
+    }
+  }
+
+  /** Prints what was not copied. If there is any, throws a {@link CliError}. */
+  reportOmissions(): void {
+    for (const [reason, { count, examples }] of this.#omissions) {
+      const names = `${examples.join(', ')}${count > examples.length ? ', ...' : ''}`;
+      const keys = examples.length === 0 ? '' : `: ${countText(count, 'key')} (${names})`;
+      console.error(`not copied: ${reason}${keys}`);
+    }
+    if (this.#omissions.size > 0) throw new CliError('the copy is incomplete; see above');
+  }
+
+  async #copyNode(node: RedisConnection): Promise<void> {
+    const { database, match } = this.#source;
+    if (database !== 0) await requestOrFail(node, ['SELECT', String(database)]);
+    const hasExpireTime = await this.#survey(node);
+    const filter = match === undefined ? [] : ['MATCH', match];
+    let cursor = '0';
+    do {
+      const command = ['SCAN', cursor, ...filter, 'COUNT', String(scanCount)];
+      const [nextCursor, page] = itemsOf(await requestOrFail(node, command));
+      if (nextCursor === undefined)
+        throw new CliError('the source replied to SCAN without a cursor');
+      const keys = await this.#describe(node, distinct(wordsOf(page)), hasExpireTime);
+      await this.#copyStrings(
+        node,
+        keys.filter(({ type }) => type === 'string'),
+      );
+      await this.#copyCollections(
+        node,
+        keys.filter(({ type }) => type !== 'string'),
+      );
+      cursor = textOf(nextCursor);
+    } while (cursor !== '0');
+  }
+
+  /** Reports data outside the keys of the database. Returns whether the node has PEXPIRETIME. */
+  async #survey(node: RedisConnection): Promise<boolean> {
+    const [keyspace, libraries, expireTime] = await node.send([
+      ['INFO', 'keyspace'],
+      ['FUNCTION', 'LIST'],
+      ['PEXPIRETIME', 'key'],
+    ]);
+    if (keyspace!.type === 'error')
+      this.#omit(`other databases, if there are any: INFO replied ${textOf(keyspace)}`);
+    for (const [line, number, keys] of textOf(keyspace).matchAll(/^db(\d+):keys=(\d+).*/gmu)) {
+      if (Number(number) !== this.#source.database)
+        this.#omit(`database ${number}, which has ${countText(Number(keys), 'key')}`);
+      else if (/subexpiry=[1-9]/u.test(line)) this.#omit('the expiries of single hash fields');
+    }
+    if (itemsOf(libraries).length > 0) this.#omit('libraries of functions');
+    return !/^(?:ERR unknown command|NOPERM.*command)/u.test(textOf(expireTime));
+  }
+
+  /** Returns the type and the expiry of each key that still exists. */
+  async #describe(
+    node: RedisConnection,
+    keys: readonly Uint8Array[],
+    hasExpireTime: boolean,
+  ): Promise<readonly ScannedKey[]> {
+    const commands = keys.flatMap((key) => [
+      ['TYPE', key],
+      [hasExpireTime ? 'PEXPIRETIME' : 'PTTL', key],
+    ]);
+    const originMs = hasExpireTime ? 0n : BigInt(Date.now());
+    const replies = await node.send(commands, pageTimeoutMs);
+    return keys.flatMap((key, position) => {
+      const pair = replies.slice(2 * position, 2 * position + 2);
+      if (pair.some((reply) => this.#isError(reply, key))) return [];
+      const [type = '', time = ''] = pair.map(textOf);
+      if (type === 'none' || time === '-2') return [];
+      return { key, type, expiresAt: time === '-1' ? undefined : String(originMs + BigInt(time)) };
+    });
+  }
+
+  async #copyStrings(node: RedisConnection, keys: readonly ScannedKey[]): Promise<void> {
+    const { stringBytesMax } = this.#sink;
+    const lengths = await node.send(
+      keys.map(({ key }) => ['STRLEN', key]),
+      pageTimeoutMs,
+    );
+    const sized = keys.flatMap((scanned, position) => {
+      if (this.#isError(lengths[position]!, scanned.key)) return [];
+      const bytes = Number(textOf(lengths[position]));
+      if (bytes <= stringBytesMax) return { ...scanned, bytes };
+      this.#omit(`strings of more than ${stringBytesMax} bytes`, scanned.key);
+      return [];
+    });
+    for (const batch of batchesOf(sized, ({ bytes }) => bytes)) {
+      const values = await node.send(
+        batch.map(({ key }) => ['GET', key]),
+        pageTimeoutMs,
+      );
+      const commands = batch.flatMap(({ key, expiresAt }, position): RedisCommand[] => {
+        const value = values[position]!;
+        if (this.#isError(value, key) || value.type !== 'bytes') return [];
+        return [['SET', key, value.bytes, ...(expiresAt === undefined ? [] : ['PXAT', expiresAt])]];
+      });
+      const rejections = await withRetries(() => this.#sink.write(commands));
+      for (const [position, reason] of rejections)
+        this.#omit(reason, commands[position]![1] as Uint8Array);
+      this.#count(commands.length - rejections.size);
+    }
+  }
+
+  async #copyCollections(node: RedisConnection, keys: readonly ScannedKey[]): Promise<void> {
+    const queue = keys.values();
+    const work = async (): Promise<void> => {
+      for (const scanned of queue) await withRetries(() => this.#copyCollection(node, scanned));
+    };
+    await Promise.all(Array.from({ length: concurrency }, work));
+  }
+
+  async #copyCollection(connection: RedisConnection, scanned: ScannedKey): Promise<void> {
+    const { key, type, expiresAt } = scanned;
+    const read = collectionReaders.get(type);
+    if (read === undefined) return this.#omit(`the type ${type}, which raftchart lacks`, key);
+    const omittedParts: string[] = [];
+    let isStarted = false;
+    const write = async (commands: readonly RedisCommand[]): Promise<void> => {
+      const [reason] = (await this.#sink.write(commands)).values();
+      if (reason !== undefined) throw new KeySkipped(reason);
+    };
+    try {
+      // A page is written once the next one is known, so that a small key takes a single write.
+      let page: readonly RedisCommand[] | undefined;
+      for await (const next of read({
+        connection,
+        key,
+        onOmitted: (what) => omittedParts.push(what),
+      })) {
+        isStarted = page !== undefined;
+        if (page !== undefined) await write(page);
+        page = page === undefined ? [['DEL', key], ...next] : next;
+      }
+      if (page === undefined) return;
+      isStarted = true;
+      await write(expiresAt === undefined ? page : [...page, ['PEXPIREAT', key, expiresAt]]);
+    } catch (error) {
+      if (!(error instanceof KeySkipped)) throw error;
+      // A part of a collection would pass for the whole.
+      if (isStarted) await this.#sink.write([['DEL', key]]);
+      return this.#omit(error.message, key);
+    }
+    for (const what of omittedParts) this.#omit(what, key);
+    this.#count(1);
+  }
+
+  #count(keyCount: number): void {
+    this.keyCount += keyCount;
+    const { progress } = this;
+    progress.update(() => `copied ${countText(this.keyCount, 'key')} in ${progress.seconds} s`);
+  }
+
+  /** If the reply to a read is an error, records it and returns true. */
+  #isError(reply: RedisReply, key: Uint8Array): boolean {
+    if (reply.type === 'error') this.#omit(readError(reply).message, key);
+    return reply.type === 'error';
+  }
+
+  #omit(reason: string, key?: Uint8Array): void {
+    const omission = this.#omissions.get(reason) ?? { count: 0, examples: [] };
+    this.#omissions.set(reason, omission);
+    if (key !== undefined && omission.count++ < examplesMax) omission.examples.push(quoted(key));
+  }
+}
+
+async function withRetries<T>(run: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await run();
+    } catch (error) {
+      if (!(error instanceof WriteUncertain) || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+async function requestOrFail(node: RedisConnection, command: RedisCommand): Promise<RedisReply> {
+  const [reply] = await node.send([command], pageTimeoutMs);
+  assertNoError(node.address, reply!);
+  return reply!;
+}
+
+/** For a Redis Cluster, returns its primaries, and a text that changes when a slot moves. */
+async function clusterNodes(
+  node: RedisConnection,
+): Promise<{ readonly primaries: readonly Address[]; readonly layout: string } | undefined> {
+  if (!textOf(await requestOrFail(node, ['INFO', 'cluster'])).includes('cluster_enabled:1'))
+    return undefined;
+  const ranges = itemsOf(await requestOrFail(node, ['CLUSTER', 'SLOTS'])).map((range) => {
+    const [first, last, primary] = itemsOf(range);
+    const [host, port] = itemsOf(primary).map(textOf);
+    return {
+      slots: `${textOf(first)}-${textOf(last)}`,
+      ...nodeAddress(host!, port!, node.address),
+    };
+  });
+  const primaries = new Map(ranges.map(({ host, port }) => [`${host} ${port}`, { host, port }]));
+  const layout = ranges.map(({ slots, host, port }) => `${slots} ${host} ${port}`).sort();
+  return { primaries: [...primaries.values()], layout: layout.join() };
+}
+
+/** Returns an address that a cluster has named. Without a host, it is that of the node `via`. */
+export function nodeAddress(host: string, port: string, via: Address): Address {
+  if (host === '' || host === '?') return { host: via.host, port: Number(port) };
+  return parseAddress(`${host}:${port}`) ?? { host, port: Number(port) };
+}
+
+/** SCAN may return a key twice, and two copies of one list at once would mix. */
+function distinct(keys: readonly Uint8Array[]): readonly Uint8Array[] {
+  return [...new Map(keys.map((key) => [Buffer.from(key).toString('latin1'), key])).values()];
+}
+
+const nameBytesMax = 80;
+
+/** Quotes a key as redis-cli does. */
+function quoted(key: Uint8Array): string {
+  const text = Buffer.from(key.subarray(0, nameBytesMax))
+    .toString('latin1')
+    .replaceAll(/["\\]/gu, '\\$&')
+    .replaceAll(/[^ -~]/gu, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  return `"${text}${key.length > nameBytesMax ? '...' : ''}"`;
+}

@@ -1,0 +1,44 @@
+/** `raftchart export`: writes all keys as commands in the Redis protocol. */
+import { PassThrough } from 'node:stream';
+import { countText } from '../../terminal/formatCount.js';
+import { connectToAny } from '../redisClient.js';
+import { encodeCommands } from '../resp.js';
+import type { ServersOptions } from '../serverReports.js';
+import { KeyCopier, type KeySink } from './copyKeys.js';
+import { interruptibly, writeOutput } from './streams.js';
+
+export interface ExportOptions extends ServersOptions {
+  readonly match?: string;
+}
+
+const noRejections: ReadonlyMap<number, string> = new Map();
+
+/** Rejects with a `CliError` on failure, or if the copy is incomplete. */
+export function exportKeys(file: string, options: ExportOptions): Promise<void> {
+  return interruptibly(async (signal) => {
+    const connection = await connectToAny(options.connect, options, signal);
+    const output = new PassThrough();
+    const sink: KeySink = {
+      stringBytesMax: Number.POSITIVE_INFINITY,
+      write: (commands) =>
+        new Promise((resolve, reject) =>
+          output.write(encodeCommands(commands), (error) =>
+            error ? reject(error) : resolve(noRejections),
+          ),
+        ),
+    };
+    const source = { connection, access: options, database: 0, match: options.match, signal };
+    const copier = new KeyCopier(source, sink);
+    // The copy starts only once the output is open, and its failure ends the output.
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      copier.run().then(
+        () => output.end(),
+        (error: Error) => output.destroy(error),
+      );
+      yield* output;
+    }
+    await writeOutput(file, chunks());
+    console.error(`exported ${countText(copier.keyCount, 'key')} in ${copier.progress.seconds} s`);
+    copier.reportOmissions();
+  });
+}

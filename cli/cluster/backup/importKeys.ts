@@ -1,0 +1,195 @@
+/** `raftchart import`: copies the keys of a running Redis into a cluster. */
+import { readFile } from 'node:fs/promises';
+import { unescape as percentDecoded } from 'node:querystring';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Address } from '../../../actors/transport/address.js';
+import { stringBytesMax } from '../../../services/kv/store/commands/command.js';
+import { keySlot } from '../../../services/kv/store/keySlot.js';
+import { CliError, throwAsCliError } from '../../cliError.js';
+import { addressText } from '../../optionValues.js';
+import { countText } from '../../terminal/formatCount.js';
+import {
+  ConnectionError,
+  connectToAny,
+  type RedisAccess,
+  RedisConnection,
+  replyError,
+} from '../redisClient.js';
+import { type RedisCommand, textOf } from '../resp.js';
+import type { ServersOptions } from '../serverReports.js';
+import { KeyCopier, type KeySink, nodeAddress, WriteUncertain } from './copyKeys.js';
+import { pageTimeoutMs } from './keyValues.js';
+import { interruptibly } from './streams.js';
+
+export interface ImportOptions extends ServersOptions {
+  readonly match?: string;
+  readonly sourcePassword?: string;
+  /** Paths of PEM files. */
+  readonly sourceCa?: string;
+  readonly sourceCert?: string;
+  readonly sourceKey?: string;
+}
+
+/** Rejects with a {@link CliError} on failure, or if the copy is incomplete. */
+export async function importKeys(url: string, options: ImportOptions): Promise<void> {
+  const { address, access, database } = await parseSource(url, options);
+  await interruptibly(async (signal) => {
+    const connection = await connectToAny([address], access, signal).catch((error: unknown) => {
+      if (!(error instanceof ConnectionError)) throw error;
+      throw new CliError(`cannot reach the source at ${addressText(address)}: ${error.reason}`);
+    });
+    const sink = new ClusterSink(
+      await connectToAny(options.connect, options, signal),
+      options,
+      signal,
+    );
+    const copier = new KeyCopier(
+      { connection, access, database, match: options.match, signal },
+      sink,
+    );
+    await copier.run().catch((error: unknown) => {
+      if (!(error instanceof CliError)) throw error;
+      const cause =
+        error instanceof ConnectionError ? `the source failed: ${error.reason}` : error.message;
+      throw new CliError(`the import stopped after ${countText(copier.keyCount, 'key')}: ${cause}`);
+    });
+    console.log(`imported ${countText(copier.keyCount, 'key')} in ${copier.progress.seconds} s`);
+    copier.reportOmissions();
+  });
+}
+
+/** Error messages do not repeat the URL, because it may contain a password. */
+async function parseSource(
+  text: string,
+  options: ImportOptions,
+): Promise<{ readonly address: Address; readonly access: RedisAccess; readonly database: number }> {
+  const usageError = (message: string) => new CliError(message, { exitCode: 2 });
+  const withScheme = text.includes('://') ? text : `redis://${text}`;
+  const url = URL.canParse(withScheme) ? new URL(withScheme) : undefined;
+  const isValid =
+    url !== undefined &&
+    /^rediss?:$/u.test(url.protocol) &&
+    url.hostname !== '' &&
+    /^\/?\d{0,9}$/u.test(url.pathname + url.search + url.hash);
+  if (!isValid) {
+    const form = 'redis://[[user]:password@]host[:port][/database]';
+    throw usageError(`give the source as ${form}, with special characters percent-encoded`);
+  }
+  const [user, password] = [url.username, url.password].map(
+    (part) => percentDecoded(part) || undefined,
+  );
+  const { sourceCa, sourceCert, sourceKey, sourcePassword = password } = options;
+  const usesTls = url.protocol === 'rediss:';
+  if (!usesTls && (sourceCa ?? sourceCert ?? sourceKey) !== undefined)
+    throw usageError('--source-ca, --source-cert and --source-key need a rediss:// source');
+  const read = (path?: string) => (path ? readFile(path).catch(throwAsCliError) : undefined);
+  const [ca, cert, key] = await Promise.all([read(sourceCa), read(sourceCert), read(sourceKey)]);
+  // As for redis-cli, a single word before the `@` is the password.
+  const login =
+    sourcePassword === undefined ? { password: user } : { user, password: sourcePassword };
+  return {
+    address: { host: url.hostname.replace(/^\[(.*)\]$/u, '$1'), port: Number(url.port || 6379) },
+    access: { ...login, tls: usesTls ? { ca, cert, key } : undefined },
+    database: Number(url.pathname.slice(1)),
+  };
+}
+
+/** Errors after which the command was not run, and may succeed later. */
+const transientError = /^(?:TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|MOVED) /u;
+/** Errors that every further write would get too. */
+const fatalError = /^(?:OOM|NOAUTH|READONLY) /u;
+const retryDelayMs = 500;
+
+/** Writes to a cluster. It reconnects after a failure, and follows redirects. */
+class ClusterSink implements KeySink {
+  readonly stringBytesMax = stringBytesMax;
+  readonly #options: ServersOptions;
+  readonly #signal: AbortSignal;
+  #default: Promise<RedisConnection>;
+  /** The processes that redirects have named, by slot and by address. */
+  readonly #bySlot = new Map<number, RedisConnection>();
+  readonly #byAddress = new Map<string, RedisConnection>();
+
+  constructor(connection: RedisConnection, options: ServersOptions, signal: AbortSignal) {
+    this.#default = Promise.resolve(connection);
+    this.#options = options;
+    this.#signal = signal;
+  }
+
+  async write(commands: readonly RedisCommand[]): Promise<ReadonlyMap<number, string>> {
+    const rejections = new Map<number, string>();
+    const positionsByConnection = new Map<RedisConnection, number[]>();
+    const fallback = await this.#defaultConnection();
+    for (const [position, command] of commands.entries()) {
+      if (command.some(({ length }) => length > stringBytesMax)) {
+        rejections.set(position, `keys or elements of more than ${stringBytesMax} bytes`);
+        continue;
+      }
+      const owner =
+        this.#bySlot.size === 0 ? undefined : this.#bySlot.get(keySlot(command[1] as Uint8Array));
+      const connection = owner?.isClosed === false ? owner : fallback;
+      const positions = positionsByConnection.get(connection) ?? [];
+      positionsByConnection.set(connection, positions);
+      positions.push(position);
+    }
+    // Wait for all connections, so that no write of this attempt overtakes one of the next.
+    const results = await Promise.allSettled(
+      [...positionsByConnection].map(async ([connection, positions]) => {
+        const errors = await this.#send(
+          connection,
+          positions.map((position) => commands[position]!),
+        );
+        for (const [offset, text] of errors)
+          rejections.set(positions[offset]!, `the cluster replied: ${text}`);
+      }),
+    );
+    for (const result of results) if (result.status === 'rejected') throw result.reason as Error;
+    return rejections;
+  }
+
+  /** Resolves with the error replies by position. */
+  async #send(
+    connection: RedisConnection,
+    commands: readonly RedisCommand[],
+  ): Promise<readonly (readonly [position: number, text: string])[]> {
+    const replies = await connection.send(commands, pageTimeoutMs).catch(async (error: unknown) => {
+      if (!(error instanceof ConnectionError) || this.#signal.aborted) throw error;
+      await sleep(retryDelayMs);
+      throw new WriteUncertain(`${addressText(connection.address)} failed: ${error.reason}`);
+    });
+    const errors = replies.flatMap((reply, position) =>
+      reply.type === 'error' ? [[position, textOf(reply)] as const] : [],
+    );
+    const texts = errors.map(([, text]) => text);
+    const fatal = texts.find((text) => fatalError.test(text));
+    if (fatal !== undefined) throw replyError(connection.address, fatal);
+    const transient = texts.find((text) => transientError.test(text));
+    if (transient === undefined) return errors;
+    for (const text of texts) this.#learnRedirect(text, connection.address);
+    if (!transient.startsWith('MOVED')) await sleep(retryDelayMs);
+    throw new WriteUncertain(replyError(connection.address, transient).message);
+  }
+
+  #learnRedirect(text: string, via: Address): void {
+    const [, slot, host, port] = /^MOVED (\d+) (.*):(\d+)$/u.exec(text) ?? [];
+    if (slot === undefined) return;
+    const address = nodeAddress(host!, port!, via);
+    const known = this.#byAddress.get(addressText(address));
+    const connection =
+      known?.isClosed === false ? known : new RedisConnection(address, this.#options, this.#signal);
+    this.#byAddress.set(addressText(address), connection);
+    this.#bySlot.set(Number(slot), connection);
+  }
+
+  #defaultConnection(): Promise<RedisConnection> {
+    const { connect } = this.#options;
+    this.#default = this.#default.then((connection) =>
+      connection.isClosed
+        ? connectToAny(connect, this.#options, this.#signal).catch((error: Error) => {
+            throw new CliError(error.message);
+          })
+        : connection,
+    );
+    return this.#default;
+  }
+}

@@ -1,0 +1,160 @@
+/** Reads the value of one collection, page by page, as the commands that recreate it. */
+import type { RedisConnection } from '../redisClient.js';
+import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../resp.js';
+
+/** A key cannot be copied. The message is the reason, which other keys may share. */
+export class KeySkipped extends Error {}
+
+export interface CollectionSource {
+  readonly connection: RedisConnection;
+  readonly key: Uint8Array;
+  /** Reports a part of the key that is not copied. */
+  readonly onOmitted: (what: string) => void;
+}
+
+type Words = readonly Uint8Array[];
+type CollectionReader = (source: CollectionSource) => AsyncGenerator<readonly RedisCommand[]>;
+
+/** The number of elements in the first page, and the most in any page. */
+const [firstPageSize, pageSizeMax] = [64, 1_000];
+/** The size of one write, unless a single element is larger. Pages adapt to it. */
+export const batchBytes = 1024 * 1024;
+/** A large page of a busy server takes long, in ms. */
+export const pageTimeoutMs = 60_000;
+
+/** The readers by the result of TYPE. Each yields nothing if the key has vanished. */
+export const collectionReaders: ReadonlyMap<string, CollectionReader> = new Map([
+  ['hash', (source) => scan(source, 'HSCAN', 'HSET', (words) => pairsOf(words))],
+  ['set', (source) => scan(source, 'SSCAN', 'SADD', (words) => words.map((word) => [word]))],
+  [
+    'zset',
+    (source) =>
+      scan(source, 'ZSCAN', 'ZADD', (words) => pairsOf(words).map((pair) => pair.toReversed())),
+  ],
+  ['list', readList],
+  ['stream', readStream],
+] satisfies [string, CollectionReader][]);
+
+async function* scan(
+  source: CollectionSource,
+  scanCommand: string,
+  writeCommand: string,
+  elementsOf: (words: Words) => readonly Words[],
+): AsyncGenerator<readonly RedisCommand[]> {
+  let [cursor, count] = ['0', firstPageSize];
+  do {
+    const reply = await request(source, [scanCommand, source.key, cursor, 'COUNT', String(count)]);
+    const [nextCursor, page] = itemsOf(reply);
+    const elements = elementsOf(wordsOf(page));
+    if (elements.length > 0) yield writeCommands(writeCommand, source.key, elements);
+    [cursor, count] = [textOf(nextCursor), nextPageSize(elements)];
+  } while (cursor !== '0');
+}
+
+async function* readList(source: CollectionSource): AsyncGenerator<readonly RedisCommand[]> {
+  for (let start = 0, count = firstPageSize; ; ) {
+    const range = [String(start), String(start + count - 1)];
+    const page = wordsOf(await request(source, ['LRANGE', source.key, ...range]));
+    const elements = page.map((word) => [word]);
+    if (elements.length > 0) yield writeCommands('RPUSH', source.key, elements);
+    if (elements.length < count) return;
+    [start, count] = [start + count, nextPageSize(elements)];
+  }
+}
+
+const idPartMax = 2n ** 64n - 1n;
+
+async function* readStream(source: CollectionSource): AsyncGenerator<readonly RedisCommand[]> {
+  const { key } = source;
+  let lastId: string | undefined;
+  for (let start: string | undefined = '-', count = firstPageSize; start !== undefined; ) {
+    const page = await request(source, ['XRANGE', key, start, '+', 'COUNT', String(count)]);
+    const entries = itemsOf(page).map(itemsOf);
+    if (entries.length === 0) break;
+    const elements = entries.map(([, fields]) => wordsOf(fields));
+    yield entries.map(([id], position) => ['XADD', key, textOf(id), ...elements[position]!]);
+    lastId = textOf(entries.at(-1)![0]);
+    start = entries.length < count ? undefined : idAfter(lastId);
+    count = nextPageSize(elements);
+  }
+  const [infoReply] = await source.connection.send([['XINFO', 'STREAM', key]], pageTimeoutMs);
+  if (infoReply!.type === 'error') {
+    if (infoReply!.text.includes('no such key')) return;
+    throw new KeySkipped(`XINFO replied: ${textOf(infoReply)}`);
+  }
+  const info = new Map(
+    pairsOf(itemsOf(infoReply)).map((pair) => pair.map(textOf) as [string, string]),
+  );
+  if (Number(info.get('groups')) > 0) source.onOmitted('consumer groups of a stream');
+  // The last id may be that of a deleted entry. Later entries must have higher ids.
+  const generatedId = info.get('last-generated-id') ?? '0-0';
+  if (lastId === undefined) yield [['XADD', key, 'MAXLEN', '0', '0-1', 'field', 'value']];
+  if (generatedId !== (lastId ?? '0-1')) yield [['XSETID', key, generatedId]];
+}
+
+/** Returns the lowest id above `id`, if there is one. Redis has exclusive ranges only from 6.2. */
+function idAfter(id: string): string | undefined {
+  const [time = 0n, sequence = 0n] = id.split('-').map(BigInt);
+  if (sequence < idPartMax) return `${time}-${sequence + 1n}`;
+  return time < idPartMax ? `${time + 1n}-0` : undefined;
+}
+
+async function request({ connection }: CollectionSource, command: RedisCommand) {
+  const [reply] = await connection.send([command], pageTimeoutMs);
+  if (reply!.type === 'error') throw readError(reply!);
+  return reply!;
+}
+
+/** Returns the reason for an error reply to a read. */
+export function readError(reply: RedisReply): KeySkipped {
+  const text = textOf(reply);
+  if (text.startsWith('WRONGTYPE')) return new KeySkipped('the type changed during the copy');
+  const hasMoved = /^(?:MOVED|ASK) /u.test(text);
+  return new KeySkipped(
+    hasMoved ? 'the slot moved during the copy' : `the source replied: ${text}`,
+  );
+}
+
+/** Divides elements among commands of about {@link batchBytes}. */
+function writeCommands(
+  name: string,
+  key: Uint8Array,
+  elements: readonly Words[],
+): readonly RedisCommand[] {
+  return batchesOf(elements, sizeOf).map((batch) => [name, key, ...batch.flat()]);
+}
+
+/** Divides items into runs of at most {@link batchBytes}, or of a single item. */
+export function batchesOf<T>(items: readonly T[], bytesOf: (item: T) => number): readonly T[][] {
+  const batches: T[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    bytes += bytesOf(item);
+    if (bytes <= batchBytes && batches.at(-1)!.length < pageSizeMax) batches.at(-1)!.push(item);
+    else {
+      batches.push([item]);
+      bytes = bytesOf(item);
+    }
+  }
+  return batches;
+}
+
+function nextPageSize(elements: readonly Words[]): number {
+  const bytes = elements.reduce((sum, element) => sum + sizeOf(element), 0);
+  if (bytes === 0) return pageSizeMax;
+  return Math.min(pageSizeMax, Math.ceil((batchBytes * elements.length) / bytes));
+}
+
+function sizeOf(words: Words): number {
+  return words.reduce((sum, { length }) => sum + length, 0);
+}
+
+export function wordsOf(reply: RedisReply | undefined): Words {
+  return itemsOf(reply).flatMap((item) => (item.type === 'bytes' ? [item.bytes] : []));
+}
+
+function pairsOf<T>(items: readonly T[]): readonly (readonly T[])[] {
+  return Array.from({ length: items.length >> 1 }, (_, pair) =>
+    items.slice(2 * pair, 2 * pair + 2),
+  );
+}

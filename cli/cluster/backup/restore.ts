@@ -1,0 +1,181 @@
+/**
+ * `raftchart restore`: bootstraps one server of a new cluster from a backup.
+ *
+ * The server's folders are written beside their final place, and the first group's identity file
+ * is moved there last. So an interrupted restore never leaves a server that starts with a part of
+ * the data.
+ */
+import { createWriteStream } from 'node:fs';
+import { mkdir, mkdtemp, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { systemRandom } from '../../../actors/random.js';
+import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
+import { identityName } from '../../../actors/store/wal/walIdentity.js';
+import { inspectBackup, writeRestored } from '../../../services/backup/backup.js';
+import type { BackupHeader } from '../../../services/backup/backupFormat.js';
+import { syncFolder } from '../../../services/backup/nodeBackupFile.js';
+import { groupName, groupNumber } from '../../../services/kv/hosting/groupName.js';
+import { groupFolder } from '../../../services/kv/nodeKvFolder.js';
+import { CliError, throwAsCliError } from '../../cliError.js';
+import { groupAddresses } from '../groups/groupPorts.js';
+import type { InitOptions } from '../init.js';
+import { describeBackup } from './backup.js';
+import { interruptibly, isPipe, openInput, Progress } from './streams.js';
+
+type Servers = InitOptions['servers'];
+
+export interface RestoreOptions extends Omit<InitOptions, 'groups'> {
+  /** The servers of the groups that do not run on `servers`, by their new names. */
+  readonly place?: Readonly<Record<string, Servers>>;
+}
+
+/** A group of the new cluster. */
+interface PlacedGroup {
+  readonly oldName: string;
+  readonly name: string;
+  readonly servers: Servers;
+}
+
+const stagingName = 'restore.part';
+
+/** Rejects with a {@link CliError} on failure, and then leaves the folder as it was. */
+export async function restore(file: string, options: RestoreOptions): Promise<void> {
+  await assertEmpty(options.data);
+  await interruptibly(async (signal) => {
+    if (!(await isPipe(file))) return restoreFile(file, file, options, signal);
+    // A pipe can be read only once, and the backup must be verified first.
+    const folder = await mkdtemp(join(tmpdir(), 'raftchart-restore-'));
+    try {
+      const copy = join(folder, 'backup');
+      await pipeline(openInput(file), createWriteStream(copy), { signal });
+      await restoreFile(copy, file, options, signal);
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+  }).catch(throwAsCliError);
+}
+
+async function assertEmpty(folder: string): Promise<void> {
+  const names: readonly string[] = await readdir(folder).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOENT' ? [] : throwAsCliError(error),
+  );
+  if (names.includes(stagingName)) {
+    const staging = join(folder, stagingName);
+    throw new CliError(`${staging} belongs to another restore; if that one has died, remove it`);
+  }
+  if (names.some((name) => name !== 'lost+found' && !name.startsWith('.')))
+    throw new CliError(`${folder} is not empty; choose a new folder with --data`);
+}
+
+async function restoreFile(
+  path: string,
+  label: string,
+  options: RestoreOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { id, cluster, data } = options;
+  const read = (verb: string) => () => readWithProgress(path, verb, signal);
+  const backup = await inspectBackup(read('verified')).catch((error: Error) => {
+    throw new CliError(`${label}: ${error.message}; nothing was written`);
+  });
+  const groups = placeGroups(backup.header, options);
+  const hosted = groups.filter(({ servers }) => Object.hasOwn(servers, id));
+  if (hosted.length === 0) throw new CliError(`no group is placed on server ${id}`);
+  await createAtomically(data, (staging) =>
+    writeRestored(read('restored'), {
+      backup,
+      targets: hosted.map(({ oldName, name, servers }, position) => {
+        const store = directoryStore(groupFolder(staging, position === 0 ? 1 : groupNumber(name)));
+        return { group: oldName, id, cluster: name, servers, store };
+      }),
+      random: systemRandom(),
+      nameOf: (oldName) => groupName(cluster, groupNumber(oldName)),
+      addressesOf: (name) =>
+        Object.values(groups.find(({ oldName }) => oldName === name)?.servers ?? {}).sort(),
+    }),
+  );
+  const names = hosted.map(({ name }) => name);
+  const clusterOption = names[0] === 'main' ? '' : ` --cluster ${names[0]}`;
+  console.log(`${label} holds ${describeBackup(backup.header)}`);
+  console.log(`restored server ${id} of cluster ${names.join(', ')} in ${data}`);
+  console.log(`start it with: raftchart serve --id ${id} --data ${data}${clusterOption}`);
+}
+
+async function* readWithProgress(
+  path: string,
+  verb: string,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const { size } = await stat(path);
+  const progress = new Progress();
+  let bytes = 0;
+  try {
+    for await (const chunk of openInput(path)) {
+      signal.throwIfAborted();
+      yield chunk;
+      bytes += chunk.length;
+      if (bytes < size) progress.update(() => `${verb} ${Math.floor((100 * bytes) / size)}%`);
+    }
+  } finally {
+    progress.clear();
+  }
+}
+
+/** Returns the groups by ascending number. They keep their numbers, and use the ports of `init`. */
+function placeGroups(header: BackupHeader, options: RestoreOptions): readonly PlacedGroup[] {
+  const { cluster, servers, place = {} } = options;
+  if (header.service !== 'kv')
+    throw new CliError("this is the backup of a program's state machine; use restoreServer");
+  const groups = header.groups
+    .toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name))
+    .map(({ name: oldName }, position): PlacedGroup => {
+      const name = groupName(cluster, groupNumber(oldName));
+      if (Object.hasOwn(place, name)) return { oldName, name, servers: place[name]! };
+      const portOrdinal = position === 0 ? 1 : groupNumber(name);
+      return { oldName, name, servers: groupAddresses(servers, portOrdinal) };
+    });
+  const names = groups.map(({ name }) => name);
+  const unknownGroup = Object.keys(place).find((name) => !names.includes(name));
+  if (unknownGroup !== undefined)
+    throw new CliError(`--place: there is no group ${unknownGroup}, only ${names.join(', ')}`);
+  assertDistinctAddresses(groups);
+  return groups;
+}
+
+function assertDistinctAddresses(groups: readonly PlacedGroup[]): void {
+  const owners = new Map<string, string>();
+  for (const { name, servers } of groups) {
+    for (const [id, address] of Object.entries(servers)) {
+      const [owner, rival] = [`${id} in ${name}`, owners.get(address.toLowerCase())];
+      if (rival !== undefined)
+        throw new CliError(`${address} would be the address of ${rival} and of ${owner}`);
+      owners.set(address.toLowerCase(), owner);
+    }
+  }
+}
+
+/** Lets `write` fill a folder inside `data`, and then moves its content up. */
+async function createAtomically(
+  data: string,
+  write: (staging: string) => Promise<void>,
+): Promise<void> {
+  const staging = join(data, stagingName);
+  const firstCreated = await mkdir(data, { recursive: true, mode: 0o700 });
+  await mkdir(staging, { mode: 0o700 });
+  try {
+    await write(staging);
+  } catch (error) {
+    await rm(staging, { recursive: true, force: true });
+    if (firstCreated !== undefined) await rmdir(data).catch(() => {});
+    throw error;
+  }
+  const moveUp = (name: string) => rename(join(staging, name), join(data, name));
+  for (const name of await readdir(staging)) if (name !== identityName) await moveUp(name);
+  await syncFolder(data);
+  await moveUp(identityName);
+  await rmdir(staging);
+  await syncFolder(data);
+  if (firstCreated !== undefined) await syncFolder(dirname(data));
+}

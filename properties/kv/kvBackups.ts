@@ -1,0 +1,194 @@
+/** The backups of a simulated run: their clients, and the invariant that each is one instant. */
+import { restoreSnapshot } from '../../actors/snapshots/restoreSnapshot.js';
+import { memoryStore } from '../../actors/store/memoryStore.js';
+import { ByteWriter } from '../../actors/wire/bytes.js';
+import { ByteFeed, type ByteParser } from '../../actors/wire/incrementalParser.js';
+import type { BackupGroup } from '../../services/backup/backupFormat.js';
+import {
+  BackupInspector,
+  RestoreWriter,
+  type VerifiedBackup,
+} from '../../services/backup/restoreWriter.js';
+import { slotCount } from '../../services/kv/store/keySlot.js';
+import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
+import { slotCodec } from '../../services/kv/store/slots.js';
+import { type Shards, subtractRange } from '../../services/shardable/shardRanges.js';
+import { sharded } from '../../services/shards/sharded.js';
+import type { ShardStatus } from '../../services/shards/shardStatus.js';
+import type { GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
+import type { WorkloadContext } from '../../sim/groups/workload.js';
+import { encodeRequests } from './respClient.js';
+
+/** The request of a schedule that makes a backup. */
+export const backupRequest = 'BACKUP';
+
+export class KvBackups {
+  readonly law: GroupsLaw;
+  readonly #context: WorkloadContext;
+  /** For each group and index, the position of its first application among those of all groups. */
+  readonly #moments = new Map<string, Map<number, number>>();
+  #lastMoment = 0;
+  #lossCount = 0;
+  #violation: string | undefined;
+  readonly #sometimes = {
+    'a backup of several groups was restored': 0,
+    'a backup held an open move': 0,
+    'a backup held an open transaction': 0,
+    'a backup was abandoned': 0,
+  };
+
+  constructor(context: WorkloadContext) {
+    this.#context = context;
+    const watch: GroupsWatch = {
+      sometimes: this.#sometimes,
+      appliedIn: ({ group, index }) => {
+        const moments = this.#moments.get(group) ?? new Map<number, number>();
+        this.#moments.set(group, moments);
+        if (!moments.has(index)) moments.set(index, ++this.#lastMoment);
+        return this.#violation;
+      },
+      groupLost: ({ group }) => {
+        this.#moments.delete(group);
+        this.#lossCount++;
+      },
+      ended: () => this.#violation,
+    };
+    this.law = {
+      name: 'Consistent Backup',
+      sentence: 'A backup holds all groups as of one instant after its start, and can be restored.',
+      watch: () => watch,
+    };
+  }
+
+  /** Fetches a backup on a connection of its own, and checks it. */
+  start(client: number, abortAfterMs: number | undefined): void {
+    const { clock, processes } = this.#context;
+    const [startMoment, lossCount] = [this.#lastMoment, this.#lossCount];
+    const bytes = new ByteWriter();
+    const ask = () => socket?.send(encodeRequests([['RAFTCHART', 'BACKUP', String(bytes.length)]]));
+    let isEnded = false;
+    const onReply = (chunk: Uint8Array | undefined): void => {
+      if (chunk !== undefined && chunk.length > 0) {
+        bytes.bytes(chunk);
+        return ask();
+      }
+      isEnded = true;
+      socket?.destroy();
+      // A group that loses its majority uses its indexes a second time.
+      if (chunk !== undefined && lossCount === this.#lossCount)
+        this.#violation ??= this.#check(bytes.finish(), startMoment);
+    };
+    const feed = new ByteFeed(parseReplies(onReply));
+    const onData = (chunk: Uint8Array) => feed.push(chunk);
+    const socket = processes()[client % processes().length]!.connect({ onData, onClose() {} });
+    ask();
+    if (abortAfterMs === undefined || socket === undefined) return;
+    clock.schedule(abortAfterMs, () => {
+      if (!isEnded) this.#sometimes['a backup was abandoned']++;
+      socket.destroy();
+    });
+  }
+
+  #check(bytes: Uint8Array, startMoment: number): string | undefined {
+    try {
+      const inspector = new BackupInspector();
+      inspector.push(bytes);
+      const backup = inspector.finish();
+      const { groups } = backup.header;
+      const statuses = restoreAll(backup, bytes);
+      if (groups.length > 1) this.#sometimes['a backup of several groups was restored']++;
+      if (statuses.some(({ open }) => open.length > 0))
+        this.#sometimes['a backup held an open move']++;
+      if (statuses.some(({ transactions }) => transactions !== undefined))
+        this.#sometimes['a backup held an open transaction']++;
+      return this.#checkInstant(groups, startMoment) ?? checkRestored(backup, statuses);
+    } catch (error) {
+      return `a backup cannot be restored: ${(error as Error).message}`;
+    }
+  }
+
+  /** Checks that no group had gone past its part of the backup while another had not reached it. */
+  #checkInstant(groups: readonly BackupGroup[], startMoment: number): string | undefined {
+    const momentOf = (name: string, index: number) => this.#moments.get(name)?.get(index);
+    for (const { name, index } of groups) {
+      const outdatedMoment = momentOf(name, index + 1) ?? Number.POSITIVE_INFINITY;
+      const lack = `a backup lacks entry ${index + 1} of ${name}`;
+      if (outdatedMoment <= startMoment) return `${lack}, which was applied before it began`;
+      const later = groups.find(
+        (other) => (momentOf(other.name, other.index) ?? 0) > outdatedMoment,
+      );
+      if (later !== undefined)
+        return `${lack}, but has the later entry ${later.index} of ${later.name}`;
+    }
+    return undefined;
+  }
+}
+
+/** Parses bulk strings and errors. `onReply` receives undefined for an error. */
+function* parseReplies(onReply: (chunk: Uint8Array | undefined) => void): ByteParser<never> {
+  for (;;) {
+    let line = '';
+    while (!line.endsWith('\n')) line += String.fromCharCode((yield 1)[0]!);
+    const length = line.startsWith('$') ? Number(line.slice(1)) : undefined;
+    onReply(length === undefined ? undefined : (yield length + 2).subarray(0, length));
+  }
+}
+
+const newAddress = 'restored:1';
+const nameOf = (group: string) => group.replace('main', 'copy');
+
+/** Restores one server of each group under a new name, and returns their shard statuses. */
+function restoreAll(backup: VerifiedBackup, bytes: Uint8Array): readonly ShardStatus[] {
+  const tasks: (() => void)[] = [];
+  const defer = (run: () => void) => void tasks.push(run);
+  const run = (step: (done: (error: Error | undefined) => void) => void): void => {
+    step((error) => {
+      if (error !== undefined) throw error;
+    });
+    while (tasks.length > 0) tasks.shift()!();
+  };
+  const targets = backup.header.groups.map(({ name }) => {
+    const store = memoryStore({ defer });
+    return { group: name, id: 'r1', cluster: nameOf(name), servers: { r1: newAddress }, store };
+  });
+  const [random, addressesOf] = [{ integer: () => 0 }, () => [newAddress]];
+  const writer = new RestoreWriter({ backup, targets, random, nameOf, addressesOf });
+  run((done) => writer.open(done));
+  run((done) => writer.write(bytes, done));
+  run((done) => writer.commit(done));
+  return targets.map(({ cluster: group, store }, position) => {
+    const neighbours = { execute: () => new Promise<never>(() => {}) };
+    const options = { group, isFirst: group === 'copy', neighbours, codec: slotCodec };
+    const stateMachine = sharded(shardableKvStateMachine(), options);
+    const { index, term, stampMs } = backup.header.groups[position]!;
+    const base = { index, term, stampMs };
+    run((done) =>
+      restoreSnapshot({ store, stateMachine, base, defer, isCancelled: () => false }, done),
+    );
+    return slotCodec.readAnswer(stateMachine.query!(slotCodec.statusQuery)) as ShardStatus;
+  });
+}
+
+/** Checks that each slot is in the new cluster once, and that nothing names the old cluster. */
+function checkRestored(
+  { starts }: VerifiedBackup,
+  statuses: readonly ShardStatus[],
+): string | undefined {
+  const oldNames = starts.flatMap(({ metadata }) => [
+    metadata?.identity?.id,
+    ...Object.values(metadata?.plan?.groups ?? {}).flat(),
+    ...Object.values(metadata?.fronts ?? {}),
+  ]);
+  const text = JSON.stringify(statuses);
+  const trace = ['main', ...oldNames].find((name) => name && text.includes(`"${name}`));
+  if (trace !== undefined) return `a restored cluster still knows ${trace}`;
+  const countOf = (ranges: readonly Shards[]) =>
+    ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+  const missing = (ranges: readonly Shards[]) =>
+    ranges.reduce<readonly Shards[]>(subtractRange, [{ first: 0, last: slotCount - 1 }]);
+  const [lost] = missing(statuses.flatMap(({ owned }) => owned));
+  if (lost !== undefined) return `a restored cluster lacks slot ${lost.first}`;
+  const served = statuses.flatMap(({ owned, open }) => open.reduce(subtractRange, owned));
+  const isDisjoint = countOf(served) + countOf(missing(served)) === slotCount;
+  return isDisjoint ? undefined : 'two groups of a restored cluster serve the same slot';
+}
