@@ -11,6 +11,7 @@ import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
+import { run as collections } from './size/collections.js';
 import { run as instancesSize } from './size/instancesSize.js';
 import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
@@ -25,6 +26,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   simulator,
   linearizability,
   kvSize,
+  collections,
   instances,
   instancesSize,
   mapReduce,
