@@ -9,6 +9,7 @@ import { run as instances } from './instances/instances.js';
 import { run as linearizability } from './linearizability.js';
 import { run as mapReduce } from './mapReduce/mapReduce.js';
 import { run as mapReduceMemory } from './mapReduce/mapReduceMemory.js';
+import { run as redis } from './redis/redis.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
 import { run as collections } from './size/collections.js';
@@ -35,6 +36,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   stackSize,
   ladder,
   cluster,
+  redis,
   shards,
   transactions,
 };

@@ -9,6 +9,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { Extractor, ExtractorConfig, type ExtractorMessage } from '@microsoft/api-extractor';
+import { redisCommandsPage } from './redisCommandsPage.js';
 import { type ApiItem, entryPage } from './referencePage.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -48,6 +49,8 @@ export function writeReference(): ReadonlyMap<string, string> {
     const file = `${name.replaceAll('/', '-')}.md`;
     return `- [${name}](${file}): ${firstSentence(purposeOf(types))}`;
   });
+  pages.set('redis-commands.md', redisCommandsPage());
+  lines.push('- [Redis commands](redis-commands.md): the commands of the key-value store.');
   pages.set('README.md', `# Reference\n\n${intro}\n\n${lines.join('\n')}\n`);
   return pages;
 }
