@@ -1,5 +1,276 @@
-/** The commands on scripts and pub/sub. */
-import type { Operation, StoreCommand } from './command.js';
+/** PUBLISH and PUBSUB, and the operation by which a process registers its subscriptions. */
+import type { Steps } from '../../../../actors/applying/slicing.js';
+import { globFilter, globMatch } from '../../protocol/globMatch.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import { array, bulk, errorReply, integer, type Reply } from '../../protocol/reply.js';
+import {
+  type Registration,
+  type TopicCount,
+  TopicCounts,
+  type TopicKind,
+  topicBytesMax,
+  topicKind,
+  topicOf,
+} from '../groupState/subscriptions.js';
+import type { Keyspace } from '../keyspace.js';
+import { type CommandReader, commandFromFields } from '../kvCommand.js';
+import type { Arguments } from './arguments.js';
+import {
+  type CommandContext,
+  type CommandDefinition,
+  constantWork,
+  defineCommand,
+  keysPerStep,
+  noKeys,
+  type Operation,
+  oneKey,
+  oneReply,
+  perArgument,
+  replyTooLong,
+  type StoreCommand,
+  zeroReply,
+} from './command.js';
 
-export const pubSubCommands: readonly StoreCommand[] = [];
-export const pubSubOperations: readonly Operation[] = [];
+export const pubSubOpcode = {
+  publish: 106,
+  shardPublish: 107,
+  register: 108,
+  channels: 109,
+  shardChannels: 110,
+  subscriberCounts: 111,
+  shardSubscriberCounts: 112,
+  patternCount: 113,
+} as const;
+
+/** The subscribers of a process count for this long after its latest update, in ms of log time. */
+const countedMs = 4_000;
+/** A process receives messages for this long after its latest update, in ms of log time. */
+const registeredMs = 30_000;
+
+export const topicTooLong = errorReply(
+  `ERR the name of a channel or pattern may have at most ${topicBytesMax} bytes`,
+);
+
+export interface RegistrationUpdate {
+  readonly id: string;
+  readonly sequence: number;
+  /** Whether the update may create the registration. */
+  readonly isFirst: boolean;
+  readonly receivedIndex: number;
+  readonly changes: readonly TopicCount[];
+}
+
+/** The reply is 1, or 0 if the registration has expired. */
+export function encodeUpdate(update: RegistrationUpdate): Uint8Array {
+  const fields = [update.id, update.sequence, update.receivedIndex, ...update.changes.flat()];
+  const bytes = fields.map((field) => latin1Bytes(String(field)));
+  return commandFromFields(pubSubOpcode.register, Number(update.isFirst), bytes);
+}
+
+function register(command: CommandReader, context: CommandContext): Reply {
+  const text = () => latin1(command.field());
+  const [id, sequence, receivedIndex] = [text(), command.integer(), command.integer()];
+  const changes: TopicCount[] = [];
+  while (command.hasMore) changes.push([text(), Number(command.integer())]);
+  removeExpired(context);
+  const { keyspace } = context;
+  const previous = keyspace.groupState.registrations.get(id);
+  if (previous === undefined && command.flags === 0) return zeroReply;
+  // An update whose outcome was unknown may arrive after its retry.
+  if (previous !== undefined && sequence <= previous.sequence) return oneReply;
+  const counts = (previous?.counts ?? TopicCounts.empty).with(changes);
+  const registration = { sequence: Number(sequence), renewedAt: keyspace.now, counts };
+  const registrations = new Map(keyspace.groupState.registrations).set(id, registration);
+  keyspace.groupState = { ...keyspace.groupState, registrations };
+  context.emit({
+    type: 'registrationUpdated',
+    id,
+    sequence: registration.sequence,
+    receivedIndex: Number(receivedIndex),
+  });
+  return oneReply;
+}
+
+function removeExpired(context: CommandContext): void {
+  const { keyspace } = context;
+  for (const [id, { renewedAt }] of keyspace.groupState.registrations) {
+    if (renewedAt + registeredMs > keyspace.now) continue;
+    const registrations = new Map(keyspace.groupState.registrations);
+    registrations.delete(id);
+    keyspace.groupState = { ...keyspace.groupState, registrations };
+    context.emit({ type: 'registrationExpired', id });
+  }
+}
+
+const isCounted = ({ renewedAt }: Registration, { now }: Keyspace): boolean =>
+  renewedAt + countedMs > now;
+
+function countedTopics(keyspace: Keyspace): TopicCounts[] {
+  const registrations = [...keyspace.groupState.registrations.values()];
+  return registrations.filter((item) => isCounted(item, keyspace)).map(({ counts }) => counts);
+}
+
+const isTooLong = (args: Arguments, index: number): boolean =>
+  args.ends[index]! - args.starts[index]! > topicBytesMax;
+
+function* publish(kind: TopicKind, args: Arguments, context: CommandContext): Steps<Reply> {
+  if (isTooLong(args, 1)) return topicTooLong;
+  removeExpired(context);
+  const channel = args.text(1);
+  const topic = topicOf(kind, channel);
+  const recipients: string[] = [];
+  let total = 0;
+  let work = 0;
+  for (const [id, registration] of context.keyspace.groupState.registrations) {
+    const { counts } = registration;
+    let count = counts.get(topic);
+    for (const [pattern, subscribers] of kind === topicKind.channel ? counts.patterns : []) {
+      if (globMatch(pattern.slice(1), channel)) count += subscribers;
+      work += 1 + ((pattern.length * channel.length) >> 10);
+      for (; work >= keysPerStep; work -= keysPerStep) yield;
+    }
+    if (count > 0) recipients.push(id);
+    if (isCounted(registration, context.keyspace)) total += count;
+  }
+  if (recipients.length > 0)
+    context.emit({ type: 'published', topic, message: args.view(2).slice(), recipients });
+  return integer(total);
+}
+
+/** Returns the distinct names of one kind that have subscribers. */
+function* activeNames(kind: TopicKind, keyspace: Keyspace, pattern = '*'): Steps<Set<string>> {
+  const [prefix, isMatch] = [topicOf(kind, ''), globFilter(pattern)];
+  const names = new Set<string>();
+  let visited = 0;
+  for (const counts of countedTopics(keyspace)) {
+    for (const [topic] of kind === topicKind.pattern ? counts.patterns : counts) {
+      if (topic.startsWith(prefix) && isMatch(topic.slice(1))) names.add(topic.slice(1));
+      if (++visited % keysPerStep === 0) yield;
+    }
+  }
+  return names;
+}
+
+function withinLimit(reply: Reply, { replyBytesMax }: CommandContext): Reply {
+  return reply.length > replyBytesMax ? replyTooLong : reply;
+}
+
+const topicWork = (_args: Arguments, { groupState }: Keyspace): number =>
+  [...groupState.registrations.values()].reduce(
+    (sum, { counts }) => sum + counts.heldBytes / 64,
+    0,
+  );
+
+// PUBSUB goes through the log, because a query would not see the log time pass.
+const common = { group: 'pubsub', keys: noKeys, flags: 'may_replicate pubsub stale' } as const;
+
+const publishing = (kind: TopicKind) =>
+  ({
+    ...common,
+    arity: 3,
+    flags: 'may_replicate pubsub stale fast',
+    channels: oneKey,
+    reply: 'short',
+    work: constantWork,
+    syntax: 'channel message',
+    run: (args, context) => publish(kind, args, context),
+  }) satisfies Partial<CommandDefinition>;
+
+const listing = (kind: TopicKind) =>
+  ({
+    ...common,
+    arity: -2,
+    reply: 'long',
+    work: topicWork,
+    syntax: '[pattern]',
+    *run(args, context) {
+      if (args.count > 3) return errorReply('ERR syntax error');
+      if (args.count === 3 && isTooLong(args, 2)) return topicTooLong;
+      const pattern = args.count === 3 ? args.text(2) : undefined;
+      const names = yield* activeNames(kind, context.keyspace, pattern);
+      return withinLimit(array(Array.from(names, (name) => bulk(latin1Bytes(name)))), context);
+    },
+  }) satisfies Partial<CommandDefinition>;
+
+const counting = (kind: TopicKind) =>
+  ({
+    ...common,
+    arity: -2,
+    reply: 'long',
+    work: perArgument,
+    syntax: '[channel]...',
+    *run(args, context) {
+      const all = countedTopics(context.keyspace);
+      const replies: Reply[] = [];
+      for (let index = 2; index < args.count; index++) {
+        const topic = topicOf(kind, args.text(index));
+        const total = all.reduce((sum, counts) => sum + counts.get(topic), 0);
+        replies.push(bulk(args.view(index)), integer(total));
+        if (index % keysPerStep === 0) yield;
+      }
+      return withinLimit(array(replies), context);
+    },
+  }) satisfies Partial<CommandDefinition>;
+
+export const pubSubCommands: readonly StoreCommand[] = [
+  defineCommand({
+    ...publishing(topicKind.channel),
+    name: 'publish',
+    opcode: pubSubOpcode.publish,
+    summary: 'Sends a message to the subscribers of a channel, in all processes.',
+  }),
+  defineCommand({
+    ...publishing(topicKind.shardChannel),
+    name: 'spublish',
+    opcode: pubSubOpcode.shardPublish,
+    summary: 'Sends a message to the subscribers of a shard channel, in all processes.',
+  }),
+  defineCommand({
+    ...listing(topicKind.channel),
+    name: 'pubsub|channels',
+    opcode: pubSubOpcode.channels,
+    summary: 'Lists the channels that have subscribers.',
+  }),
+  defineCommand({
+    ...listing(topicKind.shardChannel),
+    name: 'pubsub|shardchannels',
+    opcode: pubSubOpcode.shardChannels,
+    summary: 'Lists the shard channels that have subscribers.',
+  }),
+  defineCommand({
+    ...counting(topicKind.channel),
+    name: 'pubsub|numsub',
+    opcode: pubSubOpcode.subscriberCounts,
+    summary: 'Counts the subscribers of channels, in all processes.',
+  }),
+  defineCommand({
+    ...counting(topicKind.shardChannel),
+    name: 'pubsub|shardnumsub',
+    opcode: pubSubOpcode.shardSubscriberCounts,
+    summary: 'Counts the subscribers of shard channels, in all processes.',
+  }),
+  defineCommand({
+    ...common,
+    name: 'pubsub|numpat',
+    opcode: pubSubOpcode.patternCount,
+    arity: 2,
+    reply: 'short',
+    work: constantWork,
+    syntax: '',
+    summary: 'Counts the distinct patterns that have subscribers.',
+    *run(_args, { keyspace }) {
+      return integer((yield* activeNames(topicKind.pattern, keyspace)).size);
+    },
+  }),
+];
+
+export const pubSubOperations: readonly Operation[] = [
+  {
+    opcode: pubSubOpcode.register,
+    level: 4,
+    keys: noKeys,
+    reply: 'short',
+    work: constantWork,
+    run: register,
+  },
+];

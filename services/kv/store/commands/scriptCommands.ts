@@ -1,5 +1,274 @@
-/** The commands on scripts and pub/sub. */
-import type { Operation, StoreCommand } from './command.js';
+/**
+ * EVAL and SCRIPT. Every server runs a script when it applies the entry (`../../lua/engine.ts`).
+ *
+ * A script that raises an error keeps its earlier writes, as in Redis. A script that exceeds a
+ * limit is rolled back: Redis would have let it finish, so its author cannot expect half of it.
+ */
+import { type CompiledScript, compileScript, runScript } from '../../lua/engine.js';
+import { notAnInteger, outOfMemoryError, ReplyError } from '../../protocol/errors.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import { array, bulk, errorReply, nil, ok, type Reply } from '../../protocol/reply.js';
+import { sha1Hex } from '../../protocol/sha1.js';
+import { ScriptSources, type StoredScript, sourceBytesMax } from '../groupState/scriptSources.js';
+import type { Keyspace } from '../keyspace.js';
+import type { Arguments } from './arguments.js';
+import {
+  type CommandContext,
+  constantWork,
+  countedKeys,
+  defineCommand,
+  noKeys,
+  type Operation,
+  oneReply,
+  replyBytesMax,
+  replyTooLong,
+  type ScriptCaller,
+  type StoreCommand,
+  zeroReply,
+} from './command.js';
+import { readShebang } from './shebang.js';
 
-export const scriptCommands: readonly StoreCommand[] = [];
-export const scriptOperations: readonly Operation[] = [];
+export const scriptOpcode = {
+  eval: 100,
+  evalReadOnly: 101,
+  evalSha: 102,
+  evalShaReadOnly: 103,
+  load: 104,
+  flush: 105,
+  exists: 240,
+  /** A query of the routing, which returns the source of a SHA-1 or null. */
+  source: 241,
+} as const;
+
+export const shaLength = 40;
+export const noScript = errorReply('NOSCRIPT No matching script. Please use EVAL.');
+
+// Limits and costs are replicated behaviour; see `../../lua/meter.ts`.
+const scriptStepsMax = 20_000_000;
+/** A batch starts no further script after this many steps. A transaction may use the sum. */
+const batchStepsMax = 2_000_000;
+const compileStepsPerByte = 16;
+/** The cost of a run itself, and that of storing a script besides compiling it. */
+const runSteps = 200;
+const storeSteps = 2_000;
+/** A command that pauses has visited about 256 elements. */
+const stepsPerPause = 5_000;
+/** The checkpoint before a script's first write, and the copies that it causes. */
+const checkpointSteps = 400;
+const rollBackSteps = 500_000;
+/** A script's reply always fits, unless the earlier replies of its entry exceed this. */
+const earlierRepliesBytesMax = 1024 * 1024;
+
+const tooManyKeys = errorReply("ERR Number of keys can't be greater than number of args");
+const negativeKeys = errorReply("ERR Number of keys can't be negative");
+const sourceTooLong = errorReply(`ERR a script may have at most ${sourceBytesMax} bytes`);
+const writeFlag = errorReply('ERR Can not execute a script with write flag using *_ro command.');
+const badFlushOption = errorReply('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+const entryExhausted = errorReply(
+  'ERR the scripts of this transaction have exceeded the limit of steps; this one was not run',
+);
+const scriptReplyTooLong = errorReply('ERR the reply of the script is too long; nothing was done');
+
+/** Returns an argument as a SHA-1 in lower case. */
+export function shaArgument(args: Arguments, index: number): string {
+  return args.ends[index]! - args.starts[index]! === shaLength ? args.keyword(index) : '';
+}
+
+/** Throws `ReplyError`. */
+function codeOf(script: StoredScript): CompiledScript {
+  const { source } = script;
+  const code = script.code ?? compileScript(source.slice(readShebang(source)?.length));
+  if (code instanceof Uint8Array) throw new ReplyError(code);
+  return (script.code = code);
+}
+
+function setScripts(keyspace: Keyspace, scripts: ScriptSources): void {
+  if (scripts !== keyspace.groupState.scripts)
+    keyspace.groupState = { ...keyspace.groupState, scripts };
+}
+
+/** Stores a source if it compiles. Throws `ReplyError`. */
+function storeSource(source: Uint8Array, isKept: boolean, context: CommandContext): StoredScript {
+  if (source.length > sourceBytesMax) throw new ReplyError(sourceTooLong);
+  const { scripts } = context.keyspace.groupState;
+  const sha = sha1Hex(source);
+  let script = scripts.get(sha);
+  context.scriptSteps += source.length >> 1;
+  if (script === undefined) {
+    context.scriptSteps += storeSteps + compileStepsPerByte * source.length;
+    script = { sha, source: latin1(source) };
+    codeOf(script);
+  }
+  setScripts(context.keyspace, scripts.with(script, isKept));
+  return script;
+}
+
+/** Throws `ReplyError`. */
+function findScript(sha: string, { keyspace }: CommandContext): StoredScript {
+  const { scripts } = keyspace.groupState;
+  const script = scripts.get(sha);
+  if (script === undefined) throw new ReplyError(noScript);
+  setScripts(keyspace, scripts.with(script, true));
+  return script;
+}
+
+/** Returns the steps that the next script of the entry may use. Throws `ReplyError`. */
+function availableSteps({
+  isBatch,
+  scriptSteps,
+  replyBytesMax: bytesLeft,
+}: CommandContext): number {
+  // The commands of a batch come from different clients, so none may use up the share of another.
+  // This reply ends the batch, and its remaining commands go into the next entry.
+  const isUsed = scriptSteps > batchStepsMax || bytesLeft < replyBytesMax - earlierRepliesBytesMax;
+  if (isBatch && isUsed) throw new ReplyError(replyTooLong);
+  const steps = Math.min(scriptStepsMax, scriptStepsMax + batchStepsMax - scriptSteps);
+  if (steps <= 0) throw new ReplyError(entryExhausted);
+  return steps;
+}
+
+function callCommand(
+  caller: ScriptCaller,
+  words: readonly string[],
+  charge: (steps: number) => void,
+): Reply {
+  const { hasWritten } = caller;
+  const started = caller.call(words);
+  if (caller.hasWritten !== hasWritten) charge(checkpointSteps);
+  if (started instanceof Uint8Array) return started;
+  for (let step = started.next(); ; step = started.next()) {
+    if (step.done === true) return step.value;
+    charge(stepsPerPause);
+  }
+}
+
+function evaluate(
+  args: Arguments,
+  context: CommandContext,
+  { isBySha, isReadOnly }: { readonly isBySha: boolean; readonly isReadOnly: boolean },
+): Reply {
+  if (isBySha && shaArgument(args, 1) === '') return noScript;
+  const keyCount = args.integer(2);
+  if (keyCount === undefined) return notAnInteger;
+  if (keyCount > args.count - 3) return tooManyKeys;
+  if (keyCount < 0) return negativeKeys;
+  const stepsMax = availableSteps(context);
+  const script = isBySha
+    ? findScript(shaArgument(args, 1), context)
+    : storeSource(args.view(1), false, context);
+  const flags = readShebang(script.source)?.flags;
+  const declaresWrites = flags?.includes('no-writes') === false;
+  if (declaresWrites && isReadOnly) return writeFlag;
+  const words = Array.from({ length: args.count - 3 }, (_, i) => args.text(3 + i));
+  const keys = words.splice(0, Number(keyCount));
+  const caller = context.beginScript({
+    keys: keys.map((_, i) => args.span(3 + i)),
+    isReadOnly: isReadOnly || (flags !== undefined && !declaresWrites),
+    ignoresMemoryLimit: flags?.includes('allow-oom') === true,
+  });
+  if (declaresWrites && caller.isMemoryFull) return outOfMemoryError;
+  const { reply, steps, isAborted } = runScript(
+    codeOf(script),
+    { sha: script.sha, keys, args: words, stepsMax },
+    {
+      call: (command, charge) => callCommand(caller, command, charge),
+      isPermitted: (command) => caller.isPermitted(command),
+      random: () => context.random(),
+    },
+  );
+  context.scriptSteps += runSteps + steps;
+  const isTooLong = reply.length > context.replyBytesMax;
+  if (!isAborted && !isTooLong) return reply;
+  caller.rollBack();
+  if (caller.hasWritten) context.scriptSteps += rollBackSteps;
+  return isTooLong ? scriptReplyTooLong : reply;
+}
+
+function evalCommand(name: string, opcode: number, summary: string): StoreCommand {
+  const variant = { isBySha: name.includes('sha'), isReadOnly: name.endsWith('_ro') };
+  return defineCommand({
+    name,
+    opcode,
+    arity: -3,
+    flags: 'may_replicate noscript stale',
+    group: 'scripting',
+    keys: countedKeys(2),
+    reply: 'long',
+    work: constantWork,
+    runsCommands: true,
+    syntax: `${variant.isBySha ? 'sha1' : 'script'} numkeys [key]... [arg]...`,
+    summary,
+    run: (args, context) => evaluate(args, context, variant),
+  });
+}
+
+const scriptSubcommand = {
+  group: 'scripting',
+  keys: noKeys,
+  reply: 'short',
+  work: constantWork,
+} as const;
+
+export const scriptCommands: readonly StoreCommand[] = [
+  evalCommand('eval', scriptOpcode.eval, 'Runs a Lua script atomically.'),
+  evalCommand('eval_ro', scriptOpcode.evalReadOnly, 'Runs a Lua script that must not write.'),
+  evalCommand('evalsha', scriptOpcode.evalSha, 'Runs a stored script atomically.'),
+  evalCommand('evalsha_ro', scriptOpcode.evalShaReadOnly, 'Runs a stored script read-only.'),
+  defineCommand({
+    ...scriptSubcommand,
+    name: 'script|load',
+    opcode: scriptOpcode.load,
+    arity: 3,
+    flags: 'may_replicate noscript stale',
+    syntax: 'script',
+    summary: 'Stores a script, and returns its SHA-1.',
+    run(args, context) {
+      availableSteps(context);
+      return bulk(latin1Bytes(storeSource(args.view(2), true, context).sha));
+    },
+  }),
+  defineCommand({
+    ...scriptSubcommand,
+    name: 'script|flush',
+    opcode: scriptOpcode.flush,
+    arity: -2,
+    flags: 'may_replicate noscript',
+    syntax: '[ASYNC|SYNC]',
+    summary: 'Removes all stored scripts.',
+    run(args, { keyspace }) {
+      const hasOption = args.count === 3 && ['sync', 'async'].includes(args.keyword(2));
+      if (args.count > 2 && !hasOption) return badFlushOption;
+      setScripts(keyspace, ScriptSources.empty);
+      return ok;
+    },
+  }),
+  defineCommand({
+    ...scriptSubcommand,
+    name: 'script|exists',
+    opcode: scriptOpcode.exists,
+    arity: -3,
+    flags: 'readonly noscript',
+    syntax: 'sha1...',
+    summary: 'Returns for each SHA-1 whether its script is stored.',
+    run: (args, { keyspace }) =>
+      array(
+        Array.from({ length: args.count - 2 }, (_, i) =>
+          keyspace.groupState.scripts.get(shaArgument(args, 2 + i)) ? oneReply : zeroReply,
+        ),
+      ),
+  }),
+];
+
+export const scriptOperations: readonly Operation[] = [
+  {
+    opcode: scriptOpcode.source,
+    level: 4,
+    keys: noKeys,
+    reply: 'long',
+    work: constantWork,
+    run(command, { keyspace }) {
+      const script = keyspace.groupState.scripts.get(latin1(command.field()));
+      return script === undefined ? nil : bulk(latin1Bytes(script.source));
+    },
+  },
+];

@@ -1,6 +1,6 @@
 /**
  * The subscriptions of each process, as a group knows them. All values are immutable.
- * `../../pubSub/pubSub.ts` describes the protocol.
+ * `../../redis/pubSub/pubSub.ts` describes the protocol.
  */
 
 /** The three namespaces of subscriptions. The numbers are stored. */

@@ -1,0 +1,38 @@
+/** Reads the flags in the first line of a script, such as `#!lua flags=no-writes`. */
+import { ReplyError } from '../../protocol/errors.js';
+import { errorReply } from '../../protocol/reply.js';
+
+const knownFlags = new Set([
+  'no-writes',
+  'allow-oom',
+  'allow-stale',
+  'no-cluster',
+  'allow-cross-slot-keys',
+]);
+const shebangBytesMax = 1024;
+
+export interface Shebang {
+  readonly flags: readonly string[];
+  /** The length of the line, without its line break. */
+  readonly length: number;
+}
+
+function refuse(message: string): never {
+  throw new ReplyError(errorReply(`ERR ${message}`));
+}
+
+/** Returns undefined if the script has no shebang. Throws `ReplyError`. */
+export function readShebang(source: string): Shebang | undefined {
+  if (!source.startsWith('#!')) return undefined;
+  const length = source.indexOf('\n');
+  if (length < 0 || length > shebangBytesMax) refuse('Invalid script shebang');
+  const [engine, ...options] = source.slice(0, length).match(/[^ \t\r]+/gu)!;
+  if (engine !== '#!lua') refuse(`Unexpected engine in script shebang: ${engine}`);
+  const flags = options.flatMap((option) => {
+    if (!option.startsWith('flags=')) refuse(`Unknown lua shebang option: ${option}`);
+    return option === 'flags=' ? [] : option.slice('flags='.length).split(',');
+  });
+  const unknown = flags.find((flag) => !knownFlags.has(flag));
+  if (unknown !== undefined) refuse(`Unexpected flag in script shebang: ${unknown}`);
+  return { flags, length };
+}
