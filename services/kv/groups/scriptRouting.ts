@@ -6,7 +6,8 @@
  * a group for the first time, this process finds the source in any group and loads it there. The
  * command waits meanwhile, and the shard router keeps later commands for its slots behind it.
  *
- * SCRIPT LOAD, EXISTS and FLUSH go to all groups.
+ * A transaction may also use a source that a client of this process has sent, so it survives the
+ * removal of the only group that had the script. SCRIPT LOAD, EXISTS and FLUSH go to all groups.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { FieldReader } from '../protocol/fields.js';
@@ -16,12 +17,14 @@ import { sha1Hex } from '../protocol/sha1.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { nestedCommandReader, unlessMalformed } from '../store/commands/commandTraits.js';
 import { noScript, scriptOpcode, shaLength } from '../store/commands/scriptCommands.js';
+import { sourceBytesMax } from '../store/groupState/scriptSources.js';
 import {
   CommandReader,
   commandFromFields,
   commandHeaderBytes,
   encodeCommand,
   isContainer,
+  operation,
 } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
@@ -31,12 +34,15 @@ export interface ScriptRoutingOptions {
   /** The names of all groups. */
   readonly groups: () => readonly string[];
   readonly access: (group: string) => GroupAccess;
+  readonly sent: SentScripts;
   readonly clock: Clock;
 }
 
-/** After this long, a group that has not answered counts as lacking the script, in ms. */
+/** A search for a source ends after this long, in ms. */
 const searchTimeoutMs = 3_000;
 const knownScriptsMax = 10_000;
+const sentBytesMax = 8 * 1024 * 1024;
+const sentOverheadBytes = 512;
 const inlinedBytesMax = 8 * 1024 * 1024;
 
 /** For each EVALSHA command, the EVAL command that does the same. */
@@ -44,34 +50,66 @@ const evalOpcodes: Readonly<Record<number, number>> = {
   [scriptOpcode.evalSha]: scriptOpcode.eval,
   [scriptOpcode.evalShaReadOnly]: scriptOpcode.evalReadOnly,
 };
+/** Running a transaction without its script would apply only its other commands. */
+const unreachable: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
 const none: readonly never[] = [];
+
+/** The latest sources that the clients of this process have sent. */
+export class SentScripts {
+  readonly #bySha = new Map<string, { readonly source: Uint8Array; inFlightCount: number }>();
+  #byteCount = 0;
+
+  /** Notes the sources in a client's command. Returns the callback for its outcome. */
+  track(command: Uint8Array, done: OnOutcome): OnOutcome {
+    if (command[0] === scriptOpcode.flush) this.#shrinkTo(0);
+    const carriers = commandsIn(command, carriesSource);
+    if (carriers.length === 0) return done;
+    const sources = carriers.map(scriptField).filter(({ length }) => length <= sourceBytesMax);
+    const items = sources.map((source) => {
+      const sha = sha1Hex(source);
+      const item = this.#bySha.get(sha) ?? { source: new Uint8Array(source), inFlightCount: 0 };
+      if (!this.#bySha.delete(sha)) this.#byteCount += source.length + sentOverheadBytes;
+      this.#bySha.set(sha, item);
+      item.inFlightCount++;
+      return item;
+    });
+    this.#shrinkTo(sentBytesMax);
+    return (outcome) => {
+      for (const item of items) item.inFlightCount--;
+      done(outcome);
+    };
+  }
+
+  /** A script whose commands have ended may have been flushed through another process. */
+  get(sha: string, mayBeStale: boolean): Uint8Array | undefined {
+    const item = this.#bySha.get(sha);
+    return item && (mayBeStale || item.inFlightCount > 0) ? item.source : undefined;
+  }
+
+  #shrinkTo(bytesMax: number): void {
+    for (const [sha, { source }] of this.#bySha) {
+      if (this.#byteCount <= bytesMax) break;
+      this.#bySha.delete(sha);
+      this.#byteCount -= source.length + sentOverheadBytes;
+    }
+  }
+}
+
+/** The result of a search: a source, or whether every group has said that it lacks the script. */
+type Found = Uint8Array | 'absent' | 'unreachable';
 
 export class ScriptRouting {
   readonly #options: ScriptRoutingOptions;
   /** For each group, the scripts that it is known to have. */
   readonly #known = new Map<string, Set<string>>();
   /** The callbacks that wait for a script to be loaded into a group, by group and SHA-1. */
-  readonly #loading = new Map<string, (() => void)[]>();
-  /** The sources of the commands in flight, which no group may have yet. */
-  readonly #sourcesInFlight = new Set<{ readonly source: Uint8Array; sha?: string }>();
+  readonly #loading = new Map<string, ((found: Found) => void)[]>();
   /** The commands without keys that have not been sent. The shard router does not order them. */
   readonly #keyless: ((onSent: () => void) => void)[] = [];
   #isKeylessWaiting = false;
 
   constructor(options: ScriptRoutingOptions) {
     this.#options = options;
-  }
-
-  /** Notes the sources in a client's command until the returned callback has been called. */
-  track(command: Uint8Array, done: OnOutcome): OnOutcome {
-    const carriers = commandsIn(command, carriesSource);
-    if (carriers.length === 0) return done;
-    const items = carriers.map((carrier) => ({ source: scriptField(carrier) }));
-    for (const item of items) this.#sourcesInFlight.add(item);
-    return (outcome) => {
-      for (const item of items) this.#sourcesInFlight.delete(item);
-      done(outcome);
-    };
   }
 
   /** Runs a command in a group, once the group has the scripts that the command names. */
@@ -83,35 +121,43 @@ export class ScriptRouting {
       return onSent?.();
     }
     const known = this.#knownIn(group);
+    const isTransaction = command[0] === operation.transaction;
+    let isComplete = true;
+    const load = (sha: string, next: () => void) =>
+      this.#load(group, sha, isTransaction, (found) => {
+        isComplete &&= found !== 'unreachable';
+        next();
+      });
+    const onOutcome: OnOutcome = (outcome) => {
+      // The group has flushed or evicted scripts.
+      if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
+      done(outcome);
+    };
     const missing = shas.filter((sha) => !known.has(sha));
-    forEachThen(
-      missing,
-      (sha, loaded) => this.#load(group, sha, loaded),
-      () => {
-        access(group).execute(command, (outcome) => {
-          // The group has flushed or evicted scripts.
-          if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
-          done(outcome);
-        });
-        onSent?.();
-      },
-    );
+    forEachThen(missing, load, () => {
+      if (isTransaction && !isComplete) done(unreachable);
+      else access(group).execute(command, onOutcome);
+      onSent?.();
+    });
   }
 
   /**
-   * Replaces each EVALSHA of a transaction by EVAL. The coordinator of a transaction across groups
-   * may change, and the next one would not load the scripts.
+   * Passes a command across groups to `run`, with EVAL in place of EVALSHA. The coordinator of a
+   * transaction may change, and the next one would not load the scripts.
    */
-  inlineSources(transaction: Uint8Array, done: (transaction: Uint8Array) => void): void {
-    const shas = isContainer(transaction[0]) ? shasIn(transaction) : none;
-    if (shas.length === 0) return done(transaction);
-    const sources = new Map<string, Uint8Array | undefined>();
-    const find = (sha: string, found: () => void) =>
-      this.#findSource(sha, (source) => {
-        sources.set(sha, source);
-        found();
+  withSources(command: Uint8Array, run: (command: Uint8Array) => void, fail: OnOutcome): void {
+    const shas = isContainer(command[0]) ? shasIn(command) : none;
+    if (shas.length === 0) return run(command);
+    const sources = new Map<string, Found>();
+    const find = (sha: string, next: () => void) =>
+      this.#findSource(sha, true, (found) => {
+        sources.set(sha, found);
+        next();
       });
-    forEachThen(shas, find, () => done(withSources(transaction, sources)));
+    forEachThen(shas, find, () => {
+      if ([...sources.values()].includes('unreachable')) fail(unreachable);
+      else run(inlineSources(command, sources));
+    });
   }
 
   /** Runs a command without keys in `group`, behind the earlier ones, or else in all groups. */
@@ -166,48 +212,50 @@ export class ScriptRouting {
   }
 
   /** Loads a script into a group, if any group has it. */
-  #load(group: string, sha: string, done: () => void): void {
-    const key = `${sha} ${group}`;
+  #load(group: string, sha: string, mayBeStale: boolean, done: (found: Found) => void): void {
+    const key = `${sha} ${mayBeStale} ${group}`;
     const waiting = this.#loading.get(key);
     if (waiting !== undefined) return void waiting.push(done);
     const callbacks = [done];
     this.#loading.set(key, callbacks);
-    const finish = () => {
+    const finish = (found: Found) => {
       this.#loading.delete(key);
-      for (const callback of callbacks) callback();
+      for (const callback of callbacks) callback(found);
     };
-    const send = (source: Uint8Array, attemptsLeft: number): void => {
+    const send = (source: Uint8Array, mayRetry: boolean): void => {
       const command = encodeCommand(scriptOpcode.load, 0, latin1Bytes('load'), source);
       this.#options.access(group).execute(command, (outcome) => {
-        if (outcome.type !== 'done' && attemptsLeft > 1) return send(source, attemptsLeft - 1);
+        if (outcome.type === 'unknown' && mayRetry) return send(source, false);
         if (isSuccess(outcome)) this.#knownIn(group).add(sha);
-        finish();
+        finish(outcome.type === 'done' ? source : 'unreachable');
       });
     };
-    this.#findSource(sha, (source) => (source === undefined ? finish() : send(source, 2)));
+    this.#findSource(sha, mayBeStale, (found) =>
+      typeof found === 'string' ? finish(found) : send(found, true),
+    );
   }
 
-  #findSource(sha: string, done: (source: Uint8Array | undefined) => void): void {
-    for (const item of this.#sourcesInFlight) {
-      if ((item.sha ??= sha1Hex(item.source)) === sha) return done(item.source);
-    }
-    const { groups, access, clock } = this.#options;
+  #findSource(sha: string, mayBeStale: boolean, done: (found: Found) => void): void {
+    const { groups, access, sent, clock } = this.#options;
+    const source = sent.get(sha, mayBeStale);
+    if (source !== undefined) return done(source);
     let isDone = false;
-    const finish = (source?: Uint8Array) => {
+    let haveAllAnswered = true;
+    const finish = (found: Found) => {
       if (isDone) return;
       isDone = true;
       cancelTimeout();
-      done(source);
+      done(found);
     };
-    const cancelTimeout = clock.schedule(searchTimeoutMs, () => finish());
+    const cancelTimeout = clock.schedule(searchTimeoutMs, () => finish('unreachable'));
     const query = encodeCommand(scriptOpcode.source, 0, latin1Bytes(sha));
-    const search = (group: string, answered: () => void) =>
+    const search = (group: string, next: () => void) =>
       access(group).query(query, (outcome) => {
-        const reply = outcome.type === 'done' ? outcome.value : undefined;
-        if (reply?.[0] === replyType.bulk) finish(reply.subarray(1));
-        answered();
+        if (outcome.type !== 'done') haveAllAnswered = false;
+        else if (outcome.value[0] === replyType.bulk) finish(outcome.value.subarray(1));
+        next();
       });
-    forEachThen(groups(), search, finish);
+    forEachThen(groups(), search, () => finish(haveAllAnswered ? 'absent' : 'unreachable'));
   }
 }
 
@@ -296,10 +344,7 @@ function shasIn(command: Uint8Array): readonly string[] {
   return callers.length === 0 ? none : [...new Set(callers.map(shaOf))].filter((sha) => sha !== '');
 }
 
-function withSources(
-  transaction: Uint8Array,
-  sources: ReadonlyMap<string, Uint8Array | undefined>,
-): Uint8Array {
+function inlineSources(transaction: Uint8Array, sources: ReadonlyMap<string, Found>): Uint8Array {
   const reader = nestedCommandReader(transaction);
   const watched = transaction.subarray(0, reader.offset);
   const commands: Uint8Array[] = [];
@@ -308,7 +353,8 @@ function withSources(
   while (reader.hasMore) {
     const command = reader.field();
     const sha = namesSha(command[0]!) ? shaOf(command) : '';
-    const source = sources.get(sha);
+    const found = sources.get(sha);
+    const source = found instanceof Uint8Array ? found : undefined;
     // The first use in a slot stores the script in that slot's group.
     const use = source && `${sha} ${slotsOf(command)[0]}`;
     if (source === undefined || uses.has(use) || source.length > bytesLeft) {

@@ -1,0 +1,173 @@
+/** Keeps the subscriptions of this process registered in one group, and fetches its messages. */
+import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { latin1 } from '../../protocol/latin1.js';
+import { type Reply, replyType } from '../../protocol/reply.js';
+import { encodeUpdate } from '../../store/commands/pubSubCommands.js';
+import type { TopicCount } from '../../store/groupState/subscriptions.js';
+import {
+  decodePollResult,
+  encodePoll,
+  endOfEntry,
+  type FeedPosition,
+  gapReply,
+} from '../../store/messagePoll.js';
+import type { GroupLogs, PortOutcome } from '../commandPort.js';
+
+export interface GroupLinkOptions {
+  readonly group: string;
+  /** The id of this process's registration. */
+  readonly id: string;
+  readonly groupLogs: GroupLogs;
+  readonly clock: Clock;
+  /** The number of subscribers of each topic that has any. */
+  readonly counts: ReadonlyMap<string, number>;
+  readonly onMessage: (topic: string, message: Uint8Array) => void;
+  /** Called when messages may have been lost. */
+  readonly onGap: (reason: string) => void;
+}
+
+/** Receives the group's error if it refuses the registration. */
+export type OnConfirmed = (error?: Reply) => void;
+
+const renewalMs = 1_000;
+const retryMs = 50;
+const updateBytesMax = 256 * 1024;
+
+export class GroupLink {
+  readonly #options: GroupLinkOptions;
+  /** The topics whose counts the group may not know. */
+  readonly #changed: Set<string>;
+  /** The callbacks of `confirm`, each with the update that it waits for, once that is sent. */
+  readonly #waiting = new Map<OnConfirmed, number | undefined>();
+  #sequence = 0;
+  /** The position in the feed. Undefined while the link is idle, or not yet registered. */
+  #position: FeedPosition | undefined;
+  #isUpdating = false;
+  #isStopped = false;
+  #cancelUpdate: Cancel | undefined;
+
+  constructor(options: GroupLinkOptions) {
+    this.#options = options;
+    this.#changed = new Set(options.counts.keys());
+  }
+
+  /** Notes that a topic's count has changed. `update` sends it. */
+  markChanged(topic: string): void {
+    this.#changed.add(topic);
+  }
+
+  /**
+   * Calls back at the point in the group's messages from which the current counts are in effect.
+   * Returns a function that cancels the callback.
+   */
+  confirm(onConfirmed: OnConfirmed): Cancel {
+    this.#waiting.set(onConfirmed, undefined);
+    this.update();
+    return () => void this.#waiting.delete(onConfirmed);
+  }
+
+  /** Sends the changed counts, which also renews the registration. One update is in flight. */
+  update(): void {
+    if (this.#isUpdating || this.#isStopped) return;
+    const { group, id, groupLogs, counts } = this.#options;
+    this.#cancelUpdate?.();
+    if (counts.size + this.#changed.size + this.#waiting.size === 0) {
+      this.#position = undefined;
+      return;
+    }
+    const changes: TopicCount[] = [];
+    let bytes = 0;
+    for (const topic of this.#changed) {
+      if ((bytes += topic.length + 32) > updateBytesMax) break;
+      changes.push([topic, counts.get(topic) ?? 0]);
+      this.#changed.delete(topic);
+    }
+    const sequence = ++this.#sequence;
+    for (const [callback, awaited] of this.#changed.size === 0 ? this.#waiting : [])
+      this.#waiting.set(callback, awaited ?? sequence);
+    const position = this.#position;
+    const isFirst = position === undefined;
+    const receivedIndex = position?.index ?? 0;
+    this.#isUpdating = true;
+    groupLogs.execute(
+      group,
+      encodeUpdate({ id, sequence, isFirst, receivedIndex, changes }),
+      (outcome) => this.#onUpdated(outcome, changes, position),
+    );
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#position = undefined;
+    this.#cancelUpdate?.();
+  }
+
+  /** `position` is the one at which the update was sent. */
+  #onUpdated(
+    outcome: PortOutcome,
+    changes: readonly TopicCount[],
+    position: FeedPosition | undefined,
+  ): void {
+    if (this.#isStopped) return;
+    let delayMs = retryMs;
+    if (outcome.type !== 'done' || outcome.value[0] !== replyType.integer) {
+      for (const [topic] of changes) this.#changed.add(topic);
+      for (const callback of this.#waiting.keys()) this.#waiting.set(callback, undefined);
+      if (outcome.type === 'done') {
+        delayMs = renewalMs;
+        this.#release(() => true, outcome.value);
+      }
+    } else if (latin1(outcome.value, 1) === '0') {
+      this.#restart('has not heard from this process for too long');
+    } else if (position !== undefined && outcome.index <= position.index) {
+      this.#restart('has lost log entries');
+    } else {
+      if (position === undefined) this.#poll(endOfEntry(outcome.index - 1));
+      const isDue = this.#changed.size > 0 || [...this.#waiting.values()].includes(undefined);
+      delayMs = isDue ? 0 : renewalMs;
+    }
+    this.#isUpdating = false;
+    if (delayMs === 0) this.update();
+    else this.#cancelUpdate = this.#options.clock.schedule(delayMs, () => this.update());
+  }
+
+  #poll(after: FeedPosition): void {
+    const { group, id, groupLogs, clock } = this.#options;
+    const unlessSuperseded = (run: () => void) => () => void (this.#position === after && run());
+    this.#position = after;
+    // A hosted group may answer at once, and a backlog must not keep the sockets from flushing.
+    groupLogs.watch(group, encodePoll({ id, after }), (outcome) =>
+      clock.defer(
+        unlessSuperseded(() => {
+          const type = outcome.type === 'done' ? outcome.value[0] : undefined;
+          if (outcome.type === 'done' && type === replyType.array) this.#receive(outcome.value);
+          else if (type === gapReply[0]) this.#restart('no longer has all messages');
+          else
+            clock.schedule(
+              retryMs,
+              unlessSuperseded(() => this.#poll(after)),
+            );
+        }),
+      ),
+    );
+  }
+
+  #receive(reply: Reply): void {
+    const { items, end } = decodePollResult(reply);
+    this.#poll(end);
+    for (const item of items) {
+      if ('topic' in item) this.#options.onMessage(item.topic, item.message);
+      else this.#release((awaited) => awaited !== undefined && awaited <= item.sequence);
+    }
+  }
+
+  #release(isReleased: (awaited: number | undefined) => boolean, error?: Reply): void {
+    const released = [...this.#waiting].filter(([, awaited]) => isReleased(awaited));
+    for (const [callback] of released) if (this.#waiting.delete(callback)) callback(error);
+  }
+
+  #restart(reason: string): void {
+    this.#position = undefined;
+    this.#options.onGap(`group ${this.#options.group} ${reason}`);
+  }
+}

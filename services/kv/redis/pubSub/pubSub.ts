@@ -1,0 +1,263 @@
+/**
+ * Pub/sub across all processes and groups.
+ *
+ * PUBLISH is a log entry, so it keeps its order among writes, also in a transaction or a script.
+ * Its reply counts the subscribers of all processes and must be the same on every server. The
+ * counts are therefore replicated state: each process that has subscribers holds a *registration*
+ * in every group (`../../store/groupState/subscriptions.ts`), and renews it once a second.
+ *
+ * Path of a message:
+ * 1. The store finds the registrations that match, and emits an event
+ *    (`../../store/commands/pubSubCommands.ts`).
+ * 2. Every server of the group appends the message to a queue for each of them
+ *    (`../../server/messageFeed.ts`).
+ * 3. The process long-polls one server of each group, its own if it has one (`groupLink.ts`).
+ * 4. This file passes the message to the connections.
+ *
+ * Invariants:
+ * - A change of subscriptions takes effect at the position of its log entry among the messages,
+ *   and is acknowledged then. So a subscriber gets exactly the messages that PUBLISH counted it
+ *   for, once, and in the order of the log, also across a change of leader.
+ * - No loss is silent. If a process may have missed a message, it closes all its subscribers.
+ *
+ * Limits: the logs of different groups have no common order. PUBLISH alone always goes to one
+ * group, but inside a transaction or script it runs in the group of the keys. SUBSCRIBE waits only
+ * briefly for those other groups, and a new group learns of the subscriptions within 100 ms.
+ */
+import type { Cancel, Clock } from '../../../../actors/time/clock.js';
+import { globMatch } from '../../protocol/globMatch.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
+import { bulk, bulkText, errorReply, pushReply, type Reply } from '../../protocol/reply.js';
+import { type TopicKind, topicKind } from '../../store/groupState/subscriptions.js';
+import type { GroupLogs } from '../commandPort.js';
+import { GroupLink, type OnConfirmed } from './groupLink.js';
+
+export interface PubSubOptions {
+  readonly groupLogs: GroupLogs;
+  readonly clock: Clock;
+  /** Returns a number in [0, 1). */
+  readonly random: () => number;
+  readonly report: (line: string) => void;
+}
+
+export interface SubscriberConnection {
+  pushMessage(message: Reply): void;
+  kill(): void;
+}
+
+/** How long a change waits for the groups other than the first, in ms. */
+const otherGroupsTimeoutMs = 1_000;
+/** A connection whose change the first group has not confirmed by then is closed, in ms. */
+const confirmTimeoutMs = 10_000;
+const groupCheckMs = 100;
+/** The limits for the distinct topics of one process. Each message is matched with each pattern. */
+const patternsMax = 10_000;
+const topicBytesMax = 64 * 1024 * 1024;
+const bytesOf = (topic: string): number => topic.length + 96;
+
+const tooManyTopics = errorReply(
+  `ERR a process may have ${patternsMax} patterns and ${topicBytesMax >> 20} MiB of subscriptions`,
+);
+const messageWords = [bulkText('message'), bulkText('pmessage'), bulkText('smessage')] as const;
+
+const kindOf = (topic: string) => Number(topic[0]) as TopicKind;
+export const nameReplyOf = (topic: string): Reply => bulk(latin1Bytes(topic.slice(1)));
+
+/** The subscriptions of one connection. */
+export class Subscriber {
+  /** The topics that the connection receives, for each kind. */
+  readonly active = [new Set<string>(), new Set<string>(), new Set<string>()] as const;
+  /** The topics for which the groups count it. They differ until a change is confirmed. */
+  readonly registered = new Set<string>();
+  cancelChange: Cancel | undefined;
+
+  constructor(
+    private readonly pubSub: PubSub,
+    readonly connection: SubscriberConnection,
+  ) {}
+
+  get isSubscribed(): boolean {
+    return this.active.some(({ size }) => size > 0);
+  }
+
+  /** Ends all subscriptions at once. */
+  leave(): void {
+    this.pubSub.remove(this);
+  }
+}
+
+export class PubSub {
+  readonly #options: PubSubOptions;
+  #id: string | undefined;
+  readonly #links = new Map<string, GroupLink>();
+  readonly #subscribers = new Set<Subscriber>();
+  /** The number of subscribers that have registered each topic. */
+  readonly #counts = new Map<string, number>();
+  #patternCount = 0;
+  #topicBytes = 0;
+  /** The subscribers that receive each topic, for each kind. */
+  readonly #receivers = [0, 1, 2].map(() => new Map<string, Set<Subscriber>>());
+  #cancelGroupCheck: Cancel | undefined;
+
+  constructor(options: PubSubOptions) {
+    this.#options = options;
+  }
+
+  /** The number of topics of a kind that this process receives. */
+  topicCount(kind: TopicKind): number {
+    return this.#receivers[kind]!.size;
+  }
+
+  /**
+   * Subscribes to topics, or unsubscribes from them. Once that is confirmed, calls `onChanged`
+   * after each topic, and then `done`. A subscriber may have one change in progress.
+   */
+  change(
+    subscriber: Subscriber,
+    topics: readonly string[],
+    isSubscribing: boolean,
+    callbacks: { onChanged(topic: string): void; readonly done: OnConfirmed },
+  ): void {
+    const changed = topics.filter((topic) => this.#register(subscriber, topic, isSubscribing));
+    const finish: OnConfirmed = (error) => {
+      subscriber.cancelChange = undefined;
+      if (error !== undefined && isSubscribing) {
+        for (const topic of changed) this.#register(subscriber, topic, false);
+        return callbacks.done(error);
+      }
+      for (const topic of topics) {
+        // A reply may have closed the connection.
+        this.#activate(subscriber, topic, subscriber.registered.has(topic));
+        callbacks.onChanged(topic);
+      }
+      callbacks.done();
+    };
+    if (changed.length === 0) return finish();
+    this.#subscribers.add(subscriber);
+    const isOverLimit = this.#patternCount > patternsMax || this.#topicBytes > topicBytesMax;
+    if (isSubscribing && isOverLimit) finish(tooManyTopics);
+    else subscriber.cancelChange = this.#confirm(finish, () => subscriber.connection.kill());
+  }
+
+  remove(subscriber: Subscriber): void {
+    if (!this.#subscribers.delete(subscriber)) return;
+    subscriber.cancelChange?.();
+    for (const topics of subscriber.active)
+      for (const topic of topics) this.#activate(subscriber, topic, false);
+    if (subscriber.registered.size === 0) return;
+    for (const topic of subscriber.registered) this.#register(subscriber, topic, false);
+    for (const link of this.#links.values()) link.update();
+  }
+
+  stop(): void {
+    this.#cancelGroupCheck?.();
+    for (const link of this.#links.values()) link.stop();
+  }
+
+  /** Returns whether anything changed. */
+  #register({ registered }: Subscriber, topic: string, isRegistered: boolean): boolean {
+    if (registered.has(topic) === isRegistered) return false;
+    const sign = isRegistered ? 1 : -1;
+    const count = (this.#counts.get(topic) ?? 0) + sign;
+    if (isRegistered) registered.add(topic);
+    else registered.delete(topic);
+    if (count > 0) this.#counts.set(topic, count);
+    else this.#counts.delete(topic);
+    if (count === Number(isRegistered)) {
+      this.#topicBytes += sign * bytesOf(topic);
+      if (kindOf(topic) === topicKind.pattern) this.#patternCount += sign;
+    }
+    for (const link of this.#links.values()) link.markChanged(topic);
+    return true;
+  }
+
+  #activate(subscriber: Subscriber, topic: string, isActive: boolean): void {
+    const [own, all] = [subscriber.active[kindOf(topic)], this.#receivers[kindOf(topic)]!];
+    const receivers = all.get(topic) ?? new Set();
+    if (isActive) {
+      own.add(topic);
+      all.set(topic, receivers.add(subscriber));
+    } else {
+      own.delete(topic);
+      if (receivers.delete(subscriber) && receivers.size === 0) all.delete(topic);
+    }
+  }
+
+  /** Calls `done` when the groups have confirmed the current counts. */
+  #confirm(done: OnConfirmed, onTimeout: () => void): Cancel {
+    const { clock } = this.#options;
+    const [first, ...others] = this.#refreshLinks();
+    const pending = new Set([first!, ...others]);
+    const cancels = [clock.schedule(confirmTimeoutMs, onTimeout)];
+    const cancel = () => cancels.forEach((cancelOne) => cancelOne());
+    let refusal: Reply | undefined;
+    const settle = (link: GroupLink, error?: Reply) => {
+      if (link === first) refusal = error;
+      if (!pending.delete(link) || pending.size > 0) return;
+      cancel();
+      done(refusal);
+    };
+    if (others.length > 0)
+      cancels.push(clock.schedule(otherGroupsTimeoutMs, () => others.forEach((l) => settle(l))));
+    for (const link of pending) cancels.push(link.confirm((error) => settle(link, error)));
+    return cancel;
+  }
+
+  /** Returns a link for each group. Checks for new groups while there are subscriptions. */
+  #refreshLinks(): GroupLink[] {
+    const { groupLogs, clock } = this.#options;
+    const names = groupLogs.names();
+    for (const [group, link] of this.#links) {
+      if (names.includes(group)) continue;
+      link.stop();
+      this.#links.delete(group);
+    }
+    this.#cancelGroupCheck ??= clock.schedule(groupCheckMs, () => {
+      this.#cancelGroupCheck = undefined;
+      if (this.#counts.size > 0) this.#refreshLinks();
+    });
+    return names.map((group) => this.#links.get(group) ?? this.#openLink(group));
+  }
+
+  #openLink(group: string): GroupLink {
+    const { groupLogs, clock, random } = this.#options;
+    const randomPart = () => Math.floor(random() * 2 ** 32).toString(36);
+    const link = new GroupLink({
+      group,
+      id: (this.#id ??= `${randomPart()}-${randomPart()}`),
+      groupLogs,
+      clock,
+      counts: this.#counts,
+      onMessage: (topic, message) => this.#deliver(topic, message),
+      onGap: (reason) => this.#closeAll(reason),
+    });
+    this.#links.set(group, link);
+    link.update();
+    return link;
+  }
+
+  #deliver(topic: string, message: Uint8Array): void {
+    const kind = kindOf(topic);
+    const content = [nameReplyOf(topic), bulk(message)];
+    const send = (receivers: Iterable<Subscriber>, header: readonly Reply[]) => {
+      const push = pushReply([...header, ...content]);
+      for (const { connection } of receivers) connection.pushMessage(push);
+    };
+    const receivers = this.#receivers[kind]!.get(topic);
+    if (receivers !== undefined) send(receivers, [messageWords[kind]]);
+    if (kind !== topicKind.channel) return;
+    for (const [pattern, patternReceivers] of this.#receivers[topicKind.pattern]!) {
+      if (globMatch(pattern.slice(1), topic.slice(1)))
+        send(patternReceivers, [messageWords[topicKind.pattern], nameReplyOf(pattern)]);
+    }
+  }
+
+  #closeAll(reason: string): void {
+    const affected = [...this.#subscribers].filter(
+      ({ isSubscribed, cancelChange }) => isSubscribed || cancelChange !== undefined,
+    );
+    if (affected.length > 0)
+      this.#options.report(`closed ${affected.length} subscribers, because ${reason}`);
+    for (const { connection } of affected) connection.kill();
+  }
+}
