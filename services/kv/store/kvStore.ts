@@ -1,6 +1,6 @@
 /**
- * The key-value store: a deterministic state machine for Redis's data types. Commands and results are
- * byte arrays, so they pass between socket, log and peers without being re-encoded.
+ * The key-value store: a deterministic state machine for Redis's data types. Commands and results
+ * are byte arrays, so they pass between socket, log and peers without being re-encoded.
  *
  * Commands:
  * - `kvCommand.ts` defines opcodes and their encoding, `transactionEncoder.ts` that of EXEC.
@@ -11,14 +11,15 @@
  * - `keyspace.ts` is the root: 1,024 regions (`region.ts`) of 16 Redis Cluster slots each.
  * - `leaf.ts` holds about 512 keys or 64 KiB at most, as an append-only buffer of records
  *   (`recordLog.ts`, `record.ts`) and a sorted index (`leafKeys.ts`). No object exists per key.
+ * - `collections/sequence.ts` holds hashes, lists, sets, sorted sets and streams.
  * - `expiryQueue.ts` orders the leaves by their earliest expiry.
  * - `kvSnapshot.ts` streams a frozen view, which is taken in constant time, while writes continue.
  *
  * Long work runs in slices (`storeSlicing.ts`): a read on a frozen view, and a log entry in advance
  * of its application (`preparedKeyspace.ts`).
  *
- * Sharding: a shard is a slot. `slots.ts` finds the slots of a command, and exports, imports and
- * drops slot ranges when they migrate between groups.
+ * Sharding: a shard is a slot. `slots.ts` finds the slots of a command. `slotTransfer.ts`
+ * exports, imports and drops slot ranges when they migrate between groups.
  *
  * Invariants:
  * - Servers that have applied the same entries produce identical snapshots.

@@ -13,15 +13,9 @@ import {
   varintEnd,
   varintSize,
 } from '../protocol/fields.js';
+import { blockBytesMax } from './collections/treeNodes.js';
 import { keyHash } from './keySlot.js';
-import {
-  type ByteSpan,
-  isRecordType,
-  outOfLineBytesMin,
-  RecordReader,
-  readValue,
-  valueType,
-} from './record.js';
+import { type ByteSpan, isRecordType, RecordReader, readValue, valueType } from './record.js';
 
 /** What a leaf can still accept: hashes below `end`, and at most `keys` keys and `bytes` bytes. */
 interface LeafCapacity {
@@ -127,9 +121,9 @@ export class MigratedRecords {
     return to;
   }
 
-  /** Whether the record at `index` is short enough to be stored as it is. No fragment is. */
+  /** Whether the record at `index` is short enough to be stored as it is, whatever its type. */
   isInline(index: number): boolean {
-    return this.offsetAt(index + 1) - this.offsetAt(index) < outOfLineBytesMin;
+    return this.offsetAt(index + 1) - this.offsetAt(index) <= blockBytesMax;
   }
 
   /** Decodes a single record. */

@@ -125,6 +125,8 @@ export class BorrowedValue implements Value {
   }
 }
 
+/** Approximate size of the objects that hold a tree's root, in bytes. */
+const treeOverheadBytes = 256;
 const noBytes = new Uint8Array(0);
 
 /**
@@ -144,7 +146,7 @@ export class TreeValue implements Value {
     this.type = type;
     this.sequence = sequence;
     this.contentBytes = sequence.contentBytes;
-    this.heldBytes = sequence.heldBytes;
+    this.heldBytes = sequence.heldBytes + treeOverheadBytes;
   }
 
   get tree(): TreeValue {

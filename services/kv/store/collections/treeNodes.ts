@@ -132,8 +132,12 @@ export class Block {
 
   /** An entry at either end starts a new block, so that a queue fills its blocks completely. */
   #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
-    if (rank === 0) return [emptyBlock.insert(editor, 0, entry) as Block, this];
-    if (rank === this.size) return [this, emptyBlock.insert(editor, 0, entry) as Block];
+    if (rank === 0 || rank === this.size) {
+      // A tree must not keep the buffer of a packed record alive.
+      const kept = this.editor === undefined ? Block.copyOf(editor, this, this.size) : this;
+      const added = emptyBlock.insert(editor, 0, entry) as Block;
+      return rank === 0 ? [added, kept] : [kept, added];
+    }
     const isLong = entry.end - entry.start > blockBytesMax / 2;
     const cut = isLong ? rank : this.size >>> 1;
     const { bytes, start, end } = this;

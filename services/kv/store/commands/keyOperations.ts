@@ -11,6 +11,7 @@ import {
   renameFlag,
 } from '../kvCommand.js';
 import { type ByteSpan, duplicateValue, noExpiry, typeName } from '../record.js';
+import { perElementOfTree } from './collections/access.js';
 import {
   allArgumentsKeys,
   constantWork,
@@ -150,7 +151,7 @@ export const keyOperations: readonly Operation[] = [
     level: 2,
     keys: twoKeys,
     reply: 'short',
-    work: constantWork,
+    work: perElementOfTree,
     run: rename,
   },
   {
@@ -158,7 +159,7 @@ export const keyOperations: readonly Operation[] = [
     level: 2,
     keys: twoKeys,
     reply: 'short',
-    work: valueCopyWork,
+    work: (args, keyspace) => valueCopyWork(args, keyspace) + perElementOfTree(args, keyspace),
     run: copy,
   },
   {

@@ -115,15 +115,18 @@ export class Pacer {
 /** The work for an element that is searched or inserted, relative to one that is only visited. */
 export const searchWork = 8;
 
+/** An estimate sees the state before a transaction, whose earlier commands may fill the key. */
+const unknownKeyWork = 32;
+
 /** The work of visiting at most `countMax` entries of a key. */
 export function workOnKey(keyspace: Keyspace, key: ByteSpan, countMax = Infinity): number {
   const item = keyspace.get(key);
-  if (item === undefined || item.isString) return 0;
+  if (item === undefined || item.isString) return unknownKeyWork;
   return workOnEntries(sequenceOf(item), countMax);
 }
 
 function workOnEntries({ size, contentBytes }: Sequence, countMax: number): number {
-  return Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWork);
+  return unknownKeyWork + Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWork);
 }
 
 /** The work of visiting a range of a key. `ranksIn` may parse arguments, and throw their error. */
@@ -134,10 +137,10 @@ export function workOnRange(
   ranksIn: (sequence: Sequence) => RankRange,
 ): number {
   const item = keyspace.get(key);
-  if (item?.type !== type) return 0;
+  if (item?.type !== type) return unknownKeyWork;
   const sequence = sequenceOf(item);
   // Searching the range is worth its cost only if the range can be long.
-  if (item.tree === undefined) return sequence.size;
+  if (item.tree === undefined) return workOnEntries(sequence, Infinity);
   try {
     const { from, to } = ranksIn(sequence);
     return workOnEntries(sequence, to - from);
@@ -159,6 +162,13 @@ export function multiPopWork(workPerElement: number): Work {
 
 export const perElement: Work = (args, keyspace) => workOnKey(keyspace, args.span(1));
 
+/**
+ * The work of RENAME and COPY. They take constant time, but a later command of their transaction
+ * may visit the collection under its new name, where its own estimate does not find it.
+ */
+export const perElementOfTree: Work = (args, keyspace) =>
+  searchWork * (keyspace.get(args.span(1))?.tree?.sequence.size ?? 0);
+
 export const searchPerArgument: Work = ({ count, starts, ends }) =>
   searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWork;
 
@@ -167,8 +177,9 @@ export function perCount(index: number, workPerElement: number): Work {
   return (args, keyspace) => {
     if (args.count <= index) return 0;
     const count = Number(args.integer(index) ?? 0);
-    const repeats = Math.max(0, -count) * Math.max(1, workOnKey(keyspace, args.span(1), 1));
-    return workPerElement * (repeats || workOnKey(keyspace, args.span(1), count));
+    const key = args.span(1);
+    if (count >= 0) return workPerElement * workOnKey(keyspace, key, count);
+    return -count * (workPerElement + workOnKey(keyspace, key, 1) - unknownKeyWork);
   };
 }
 

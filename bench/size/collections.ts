@@ -1,0 +1,162 @@
+/**
+ * Benchmarks each type of collection in one state machine, with 10 and with a million elements (or
+ * the size argument): the CPU time of an update, the memory that `maxmemory` counts, and the longest
+ * event-loop pause of a snapshot, a restore and a move.
+ */
+
+import { latin1 } from '../../services/kv/protocol/latin1.js';
+import { replyType } from '../../services/kv/protocol/reply.js';
+import { Arguments } from '../../services/kv/store/commands/arguments.js';
+import { storeCommandsByName } from '../../services/kv/store/commands/commandTable.js';
+import { slotCount } from '../../services/kv/store/keySlot.js';
+import { commandFromRequest } from '../../services/kv/store/kvCommand.js';
+import { shardableKvStateMachine } from '../../services/kv/store/kvStore.js';
+import { chunkBytesMax } from '../../services/shards/moves/moveWindow.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
+import { LoopPauses, liveBytes, readSnapshot } from './eventLoopPauses.js';
+
+const smallSize = 10;
+const defaultSize = 1_000_000;
+const updateCount = 100_000;
+/** An update of the large collection may take this many times as long as one of the small. */
+const slowdownMax = 5;
+/** The longest event-loop pause allowed: half of the minimum election timeout. */
+const pauseMsMax = 100;
+/** The least fraction of the live memory that the store must count. */
+const countedFractionMin = 0.9;
+
+interface Workload {
+  readonly name: string;
+  /** The command that adds element number `n`. */
+  readonly add: (n: number) => string;
+  /** The commands of update number `n` on the existing `element`. They keep the size. */
+  readonly update: (n: number, element: number, size: number) => readonly string[];
+}
+
+const workloads: readonly Workload[] = [
+  {
+    name: 'hash: HSET',
+    add: (n) => `hset k member:${n} value:${n}`,
+    update: (n, element) => [`hset k member:${element} value:${n}`],
+  },
+  {
+    name: 'list: LPUSH, RPOP, LSET',
+    add: (n) => `rpush k member:${n}`,
+    update: (n, element) => [`lpush k member:${n}`, 'rpop k', `lset k ${element} member:${n}`],
+  },
+  {
+    name: 'set: SREM, SADD',
+    add: (n) => `sadd k member:${n}`,
+    update: (_, element) => [`srem k member:${element}`, `sadd k member:${element}`],
+  },
+  {
+    name: 'sorted set: ZADD',
+    add: (n) => `zadd k ${n} member:${n}`,
+    update: (n, element, size) => [`zadd k ${(n * 7_919) % size}.${n} member:${element}`],
+  },
+  {
+    name: 'stream: XADD MAXLEN',
+    add: (n) => `xadd k * field value:${n}`,
+    update: (n, _, size) => [`xadd k maxlen ${size} * field value:${n}`],
+  },
+];
+
+type Machine = ReturnType<typeof shardableKvStateMachine>;
+
+/** Runs and prints the benchmark. Returns whether all targets were met. */
+export async function run(print: Print, size = defaultSize): Promise<boolean> {
+  print(`Collections: one key of ${smallSize} and of ${formatNumber(size)} elements, one core`);
+  const costs: string[][] = [];
+  const pauses: string[][] = [];
+  let isMet = true;
+  for (const workload of workloads) {
+    const result = await measure(workload, size);
+    const { smallMicros, largeMicros, countedBytes, usedBytes, longestPauses } = result;
+    const figures = [smallMicros, largeMicros, countedBytes / size, usedBytes / size];
+    costs.push([workload.name, ...figures.map(formatNumber)]);
+    pauses.push([workload.name.split(':')[0]!, ...longestPauses.map(formatNumber)]);
+    isMet &&= largeMicros < slowdownMax * smallMicros;
+    isMet &&= countedBytes > countedFractionMin * usedBytes;
+    isMet &&= longestPauses.every((ms) => ms < pauseMsMax);
+  }
+  const costHeader = ['command', 'µs, small', 'µs, large', 'bytes counted', 'bytes used'];
+  const pauseHeader = ['longest tick, ms', 'view', 'snapshot', 'restore', 'export', 'import'];
+  for (const line of [...tableLines(costHeader, costs), ...tableLines(pauseHeader, pauses)])
+    print(`  ${line}`);
+  print(
+    `  target: at most ${slowdownMax} times as slow, ${100 * countedFractionMin}% of the memory ` +
+      `counted, every tick below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`,
+  );
+  return isMet;
+}
+
+async function measure(workload: Workload, size: number) {
+  const small = load(workload, smallSize);
+  updateMicros(small, workload, smallSize); // Warms up the compiler.
+  const smallMicros = updateMicros(small, workload, smallSize);
+  const before = liveBytes();
+  const large = load(workload, size);
+  const [usedBytes, countedBytes] = [liveBytes() - before, large.heldBytes()];
+  const largeMicros = updateMicros(large, workload, size);
+  const slices: Uint8Array[] = [];
+  const snapshot = await readSnapshot(large, slices);
+  const restoring = shardableKvStateMachine().beginRestore();
+  const restoreMs = await longestStep(slices, (slice) => restoring.push(slice));
+  restoring.finish();
+  const chunks: Uint8Array[] = [];
+  const exportMs = await longestStep(chunksOf(large), (chunk) => chunks.push(chunk));
+  const importMs = await longestStep(
+    shardableKvStateMachine().shardSlicing!.prepareTake(chunks, 1, 1),
+  );
+  const longestPauses = [snapshot.freezeMs, snapshot.pauses.longest, restoreMs, exportMs, importMs];
+  return { smallMicros, largeMicros, usedBytes, countedBytes, longestPauses };
+}
+
+function encode(line: string): Uint8Array {
+  const words = line.split(' ');
+  const { opcode } = storeCommandsByName.get(words[0]!)!.operation!;
+  return commandFromRequest(opcode, 0, Arguments.fromWords(words));
+}
+
+let logIndex = 0;
+
+function apply(machine: Machine, command: Uint8Array): void {
+  const reply = machine.apply(command, { index: ++logIndex, term: 1, at: 1, random: () => 0 });
+  if (reply[0] === replyType.error) throw new Error(latin1(reply, 1));
+}
+
+function load({ add }: Workload, size: number): Machine {
+  const machine = shardableKvStateMachine();
+  for (let n = 0; n < size; n++) apply(machine, encode(add(n)));
+  return machine;
+}
+
+/** Returns the CPU time of one command, in µs. The updates are spread over the collection. */
+function updateMicros(machine: Machine, { update }: Workload, size: number): number {
+  const commands: Uint8Array[] = [];
+  for (let n = 0; commands.length < updateCount; n++)
+    for (const line of update(n, (n * 611_953) % size, size)) commands.push(encode(line));
+  const start = process.cpuUsage();
+  for (const command of commands) apply(machine, command);
+  const { user, system } = process.cpuUsage(start);
+  return (user + system) / commands.length;
+}
+
+function* chunksOf(machine: Machine): Generator<Uint8Array> {
+  let cursor: Uint8Array | undefined;
+  do {
+    const { piece, next } = machine.give({ first: 0, last: slotCount - 1 }, cursor, chunkBytesMax);
+    yield piece;
+    cursor = next;
+  } while (cursor !== undefined);
+}
+
+/** Takes one item in each event-loop tick, and returns the longest tick in ms. */
+async function longestStep<T>(items: Iterable<T>, use?: (item: T) => void): Promise<number> {
+  const pauses = new LoopPauses();
+  for (const item of items) {
+    use?.(item);
+    await pauses.endStep();
+  }
+  return pauses.longest;
+}
