@@ -190,9 +190,9 @@ function locate(root: TreeNode, rank: number): { block: Block; index: number } {
   let node = root;
   let index = rank;
   while (node instanceof Branch) {
-    const { children } = node;
+    const { children, sizes } = node;
     let child = 0;
-    while (index >= children[child]!.size) index -= children[child++]!.size;
+    while (index >= sizes[child]!) index -= sizes[child++]!;
     node = children[child]!;
   }
   return { block: node, index };

@@ -90,13 +90,17 @@ export class SortedSet {
 
   /** `oldScore` is the member's present score, if it has one. */
   set(member: ByteSpan, score: number, oldScore: number | undefined): void {
-    if (oldScore !== undefined) this.remove(member, oldScore);
     const { sequence } = this;
+    if (oldScore !== undefined) sequence.remove(sequence.countBefore(scoreEntry(member, oldScore)));
     const bytes = sequence.contentBytes + member.end - member.start;
     if (!this.#isIndexed && (sequence.size >= smallSizeMax || bytes > smallBytesMax))
       this.#buildIndex();
     this.#insert(scoreEntry(member, score));
-    if (this.#isIndexed) this.#insert(indexKey(member).score(score));
+    if (!this.#isIndexed) return;
+    const entry = indexKey(member);
+    const rank = findSorted(sequence, entry);
+    if (rank < 0) sequence.insert(~rank, entry.score(score));
+    else sequence.replace(rank, entry.score(score));
   }
 
   /** Removes a member that has this score. */

@@ -62,10 +62,7 @@ export class Block {
 
   /** Returns the offset of the field of the entry at `rank`. */
   offsetOf(rank: number): number {
-    if (rank === this.size) return this.end;
-    let offset = this.start;
-    for (let index = 0; index < rank; index++) offset = fieldEnd(this.bytes, offset);
-    return offset;
+    return rank === this.size ? this.end : skipFields(this.bytes, this.start, rank);
   }
 
   startsBefore(key: ByteSpan): boolean {
@@ -99,8 +96,10 @@ export class Block {
 
   /** Removes the entries `[from, to)`. */
   remove(editor: Editor, from: number, to: number): Block {
-    const begin = this.offsetOf(from) - this.start;
-    const end = this.offsetOf(to) - this.start;
+    const offset = this.offsetOf(from);
+    const begin = offset - this.start;
+    const end =
+      (to === this.size ? this.end : skipFields(this.bytes, offset, to - from)) - this.start;
     const block = this.#writable(editor, 0);
     block.bytes.copyWithin(begin, end, block.end);
     block.end -= end - begin;
@@ -159,11 +158,19 @@ export class Block {
   }
 }
 
+function skipFields(bytes: Uint8Array, start: number, count: number): number {
+  let offset = start;
+  for (let index = 0; index < count; index++) offset = fieldEnd(bytes, offset);
+  return offset;
+}
+
 export const emptyBlock = new Block(undefined, { bytes: new Uint8Array(0), start: 0, end: 0 }, 0);
 
 export class Branch {
   readonly editor: Editor;
   children: TreeNode[];
+  /** The size of each child, so that a descent does not have to load the children. */
+  sizes: number[] = [];
   /** Number of entries below this node. */
   size = 0;
   contentBytes = 0;
@@ -188,16 +195,16 @@ export class Branch {
       else high = middle - 1;
     }
     let rank = children[low]!.countBefore(key);
-    for (let index = 0; index < low; index++) rank += children[index]!.size;
+    for (let index = 0; index < low; index++) rank += this.sizes[index]!;
     return rank;
   }
 
   insert(editor: Editor, rank: number, entry: ByteSpan): TreeNode | TreeNode[] {
     const branch = this.#writable(editor);
-    const { children } = branch;
+    const { children, sizes } = branch;
     let index = 0;
     let childRank = rank;
-    while (childRank > children[index]!.size) childRank -= children[index++]!.size;
+    while (childRank > sizes[index]!) childRank -= sizes[index++]!;
     const child = children[index]!;
     branch.#count(child, -1);
     return branch.#replaceChild(index, child.insert(editor, childRank, entry));
@@ -215,10 +222,10 @@ export class Branch {
   /** Removes the entries `[from, to)`, which must not be all. Visits two children at most. */
   remove(editor: Editor, from: number, to: number): Branch {
     const branch = this.#writable(editor);
-    const { children } = branch;
+    const { children, sizes } = branch;
     let index = 0;
     let first = 0;
-    while (first + children[index]!.size <= from) first += children[index++]!.size;
+    while (first + sizes[index]! <= from) first += sizes[index++]!;
     const firstIndex = index;
     while (first < to) {
       const child = children[index]!;
@@ -227,9 +234,11 @@ export class Branch {
       if (from <= first && first + size <= to) {
         child.release(editor);
         children.splice(index, 1);
+        sizes.splice(index, 1);
       } else {
         const rest = child.remove(editor, Math.max(0, from - first), Math.min(size, to - first));
-        children[index++] = rest;
+        children[index] = rest;
+        sizes[index++] = rest.size;
         branch.#count(rest, 1);
       }
       first += size;
@@ -256,6 +265,7 @@ export class Branch {
   #replaceChild(index: number, replacement: TreeNode | TreeNode[]): TreeNode | TreeNode[] {
     if (!Array.isArray(replacement)) {
       this.children[index] = replacement;
+      this.sizes[index] = replacement.size;
       this.#count(replacement, 1);
       return this;
     }
@@ -294,6 +304,7 @@ export class Branch {
   }
 
   #recount(): void {
+    this.sizes = this.children.map(({ size }) => size);
     this.size = 0;
     this.contentBytes = 0;
     this.heldBytes = nodeOverheadBytes;
