@@ -11,6 +11,7 @@ import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
 import { writeOutputFile } from './outputFile.js';
+import { isLink } from './playgroundLink.js';
 import { runFutures } from './runForks.js';
 import { filmOf, isKvCase, readCase } from './simulatedSystem.js';
 
@@ -26,7 +27,11 @@ export interface ReplayOptions extends PageFilesOptions {
 export async function replay(file: string, options: ReplayOptions): Promise<void> {
   const testCase = readCase(file);
   const { until, guards = false } = options;
-  await writePageFiles(testCase, `npx raftchart replay ${file}`, options);
+  await writePageFiles(
+    testCase,
+    `npx raftchart replay ${isLink(file) ? `'${file}'` : file}`,
+    options,
+  );
   const { run, trace, servers } = (isKvCase(testCase) ? filmOf : playForTrace)(testCase, {
     until,
     guards,

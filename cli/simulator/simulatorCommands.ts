@@ -1,4 +1,4 @@
-/** Defines the commands `simulate`, `merge`, `replay`, `explore` and `check`, with their help. */
+/** Defines the simulator's commands, with their help. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { historySchemas } from '../../sim/format/historySchema.js';
 import { failureFutures } from '../../sim/page/defaultForkCount.js';
@@ -16,10 +16,12 @@ import {
 import type { CheckOptions } from './check.js';
 import type { ExploreOptions } from './explore.js';
 import type { MergeOptions } from './merge.js';
+import type { PlaygroundOptions } from './playground.js';
 import type { ReplayOptions } from './replay.js';
 import type { SimulateOptions } from './simulate.js';
 
 export function addSimulatorCommands(raftchart: Command, actions: Actions): void {
+  addPlayground(raftchart, actions);
   addSimulate(raftchart, actions);
   raftchart
     .command('merge <results...>')
@@ -41,10 +43,30 @@ export function addSimulatorCommands(raftchart: Command, actions: Actions): void
     .action((file: string, options: CheckOptions) => actions.check(file, options));
 }
 
+function portValue(text: string): number {
+  if (/^\d{1,5}$/u.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError('Give a whole number from 0 to 65535.');
+}
+
+function addPlayground(raftchart: Command, actions: Actions): void {
+  raftchart
+    .command('playground')
+    .description('serve a page on which you can watch a simulated cluster, and break it')
+    .option('--port <number>', 'port to listen on; default: 7400, or any if it is taken', portValue)
+    .option('--host <address>', 'address to listen on', '127.0.0.1')
+    .addOption(
+      new Option('--out <file>', 'write the page as one HTML file that works offline').conflicts([
+        'port',
+        'host',
+      ]),
+    )
+    .action((options: PlaygroundOptions) => actions.playground(options));
+}
+
 function addReplay(raftchart: Command, actions: Actions): void {
   raftchart
     .command('replay <schedule>')
-    .description('run one schedule and show its trace')
+    .description('run one schedule, from a file or a link of the playground, and show its trace')
     .option('--until <ms>', 'stop at this virtual time', amountValue)
     .option('--lines <number>', 'show only the last this many lines of the diagram', countValue, 60)
     .option('--html <file>', 'write an HTML page for stepping through the run')

@@ -28,7 +28,7 @@ function writes(fromMs: number, count: number, everyMs: number): LoadItem<number
 }
 
 /** Situations in which consensus protocols have lost data, each with random timing. */
-export const patterns: readonly Pattern[] = [
+const patterns: readonly Pattern[] = [
   // Two leaders in a row are cut off, each with entries of its own.
   (between) => ({
     windows: [
@@ -59,23 +59,13 @@ export const patterns: readonly Pattern[] = [
     ],
     load: writes(610, 2, 40),
   }),
-  // Messages overtake each other, and the leader dies right after a commit.
+  // Old messages arrive again, and the leader dies right after a commit.
   (between) => ({
     windows: [
-      fault(590, 100, { kind: 'replay', percent: between(30, 100), maxMs: between(20, 150) }),
-      fault(between(620, 700), 1_500, { kind: 'kill', server: 'leader' }),
+      fault(590, 100, { kind: 'duplication', percent: 100 }),
+      fault(between(620, 640), 1_500, { kind: 'kill', server: 'leader' }),
     ],
-    load: writes(600, between(2, 4), between(3, 12)),
-  }),
-  // A voter loses power just after voting, and a second candidate appears in the same term.
-  (between) => ({
-    windows: [
-      fault(0, between(300, 600), { kind: 'isolate', server: 2 }),
-      fault(0, 5, { kind: 'crash', server: 'voter' }),
-      fault(0, between(800, 1_200), { kind: 'isolate', server: 'elected' }),
-      fault(between(700, 1_200), 1_500, { kind: 'kill', server: between(0, 2) }),
-    ],
-    load: writes(250, 12, 60),
+    load: writes(600, between(2, 5), between(1, 3)),
   }),
   // Figure 8 of the Raft paper.
   (between) => ({

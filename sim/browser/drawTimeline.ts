@@ -221,7 +221,7 @@ class Painter {
 
   #axis(): void {
     const { range, formatTime } = this.#view;
-    const leastMs = ((range.toMs - range.fromMs) * 110) / Math.max(1, this.#right - this.#left);
+    const leastMs = ((range.toMs - range.fromMs) * 70) / Math.max(1, this.#right - this.#left);
     const unitMs = 10 ** Math.floor(Math.log10(Math.max(1, leastMs)));
     const stepMs = unitMs * [1, 2, 5, 10].find((factor) => factor * unitMs >= leastMs)!;
     const digits = stepMs < 10 ? 3 : stepMs < 100 ? 2 : stepMs < 1_000 ? 1 : 0;

@@ -19,7 +19,7 @@ export const knownBugs: readonly KnownBug[] = [
   {
     id: 'B24',
     name: 'Leader counts unsynced entries',
-    hint: 'Let the leader’s disk hang, commit with a bare majority, and cut the leader’s power.',
+    hint: 'Commit with a bare majority while the leader’s disk hangs. Cut that majority’s power.',
   },
   {
     id: 'B6',
@@ -29,12 +29,7 @@ export const knownBugs: readonly KnownBug[] = [
   {
     id: 'B19',
     name: 'Follower always truncates',
-    hint: 'Delay an append until a later one is acknowledged, then kill the leader.',
-  },
-  {
-    id: 'B1',
-    name: 'Vote sent before it is saved',
-    hint: 'Let a voter’s disk hang, and cut its power after it has voted.',
+    hint: 'Duplicate all messages, write several times, and kill the leader just as it commits.',
   },
   {
     id: 'B16',

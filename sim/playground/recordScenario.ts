@@ -125,6 +125,8 @@ class Recorder {
     }
     const { digest, virtualMs, history, violations, detected } = simulation.result();
     for (const refusal of detected) this.#insertRefusal(refusal);
+    const failure = violations.find(isOfInvariant);
+    if (failure !== undefined) this.#note(withServerNames(`The run ends: ${failure.detail}.`));
     const { verdict, moments } = linearizationOf(history, runningSum);
     const faults = [...this.#faults.values()];
     return {
@@ -144,7 +146,8 @@ class Recorder {
         .filter(({ name }) => !/^(?:Sightings|Linearizability)/u.test(name))
         .map(({ name, sentence }) => ({ name, sentence })),
       violations: [...this.#violations, ...violations]
-        .filter(({ law }) => !law.startsWith('Linearizability'))
+        .filter(isOfInvariant)
+        .filter(({ law }, index, all) => all.findIndex((it) => it.law === law) === index)
         .map((violation) => ({ ...violation, detail: withServerNames(violation.detail) })),
       verdict: verdict === 'linearizable' ? undefined : { type: verdict, at: failureMs(history) },
       isWithinModel: faults.every(({ fault }) => survivableKinds.includes(fault.kind)),
@@ -315,7 +318,11 @@ class Recorder {
     const text = faultText({ fault, server });
     if (type === 'healed') {
       this.#faults.get(count)!.healedAt = at;
-      return this.#note(`Over: ${text}.`, server);
+      const isStop = fault.kind === 'kill' || fault.kind === 'crash';
+      return this.#note(
+        isStop ? `${serverName(server!)} is restarted.` : `Ended: ${text}.`,
+        server,
+      );
     }
     this.#faults.set(count, { fault, server, at, healedAt: Number.POSITIVE_INFINITY });
     for (const member of fault.kind === 'change' ? fault.to : []) {
@@ -357,6 +364,11 @@ class Recorder {
     if (nowMs > message.sentAt) message.dueAt = nowMs;
     if (isLost) message.lostAfter = nowMs > message.sentAt ? 0.8 : 0.5;
   }
+}
+
+/** Linearizability has a verdict of its own. */
+function isOfInvariant({ law }: Violation): boolean {
+  return !law.startsWith('Linearizability');
 }
 
 function numberOf(id: ServerId): number {

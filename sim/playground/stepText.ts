@@ -67,20 +67,22 @@ export function eventFields(event: ServerEvent): string {
 
 /** Describes the effects of a step. Equal messages to several servers share a line. */
 export function effectTexts(effects: readonly Effect[]): string[] {
+  const write = effects.findLast((effect) => effect.type === 'persist');
   const receivers = new Map<string, string[]>();
   for (const effect of effects) {
-    const text = effectText(effect);
+    const text = effectText(effect, write?.number);
     receivers.set(text, [...(receivers.get(text) ?? []), ...('to' in effect ? [effect.to] : [])]);
   }
   return [...receivers].map(([text, ids]) => withServerNames(text.replace('@', ids.join(', '))));
 }
 
-/** Describes one effect. `@` stands for the receivers. */
-function effectText(effect: Effect): string {
+/** Describes one effect. `@` stands for the receivers; `write` numbers the step's own write. */
+function effectText(effect: Effect, write: number | undefined): string {
   switch (effect.type) {
     case 'send': {
       const { message, awaits } = effect;
-      return `send ${message.type} to @ [${messageLabel(message)}]${awaits ? ' once durable' : ''}`;
+      const condition = awaits === write ? ' once durable' : '';
+      return `send ${message.type} to @ [${messageLabel(message)}]${condition}`;
     }
     case 'persist': {
       const vote = effect.isVote ? ['term and vote'] : [];
@@ -107,6 +109,7 @@ const ruleTexts: Readonly<Record<string, string>> = {
   grantPreVote: 'says that it would vote yes',
   refusePreVote: 'says that it would vote no',
   countVote: 'counts the vote',
+  countRefusal: 'counts the denial',
   countOwnVote: 'counts its own vote',
   retrySoon: 'cannot win this election',
   startPreVote: 'asks whether it could win an election',

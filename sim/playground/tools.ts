@@ -58,7 +58,7 @@ function damaging(name: string, effect: string, kind: 'bitRot' | 'wipe'): Mode {
 
 const restartMs = 20;
 
-export function killed(moment: Moment, server: number, kind: 'kill' | 'crash' = 'kill'): Edit {
+export function killed(moment: Moment, server: number, kind: 'kill' | 'crash'): Edit {
   const { status } = moment.servers[server]!;
   if (status !== 'up' && status !== 'paused') return `${serverName(server)} is not running.`;
   return withFault(moment.scenario, moment.at, { kind, server });
@@ -133,7 +133,12 @@ export const tools: readonly Tool[] = [
     name: 'Kill',
     icon: 'M12 3v8M6.5 6.5a8 8 0 1 0 11 0',
     modes: [
-      { name: 'Process', effect: 'Masked while a majority runs.', target: 'server', apply: killed },
+      {
+        name: 'Process',
+        effect: 'Masked while a majority runs.',
+        target: 'server',
+        apply: (moment, server) => killed(moment, server, 'kill'),
+      },
       {
         name: 'Power',
         effect: 'Masked: only unsynced writes are lost.',

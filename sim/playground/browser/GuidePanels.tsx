@@ -14,7 +14,9 @@ interface Props {
 export function killLeader(session: Session): void {
   session.edit((moment) => {
     const leader = leaderAmong(moment.servers);
-    return leader === undefined ? 'There is no leader at the moment.' : killed(moment, leader);
+    return leader === undefined
+      ? 'There is no leader at the moment.'
+      : killed(moment, leader, 'kill');
   });
 }
 

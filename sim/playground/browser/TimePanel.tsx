@@ -1,6 +1,7 @@
 /** The playback controls and the timeline, and their short form at the bottom of a phone. */
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
+import type { Interval } from '../../browser/drawTimeline.js';
 import { Icon } from '../../browser/parts.js';
 import { Timeline } from '../../browser/Timeline.js';
 import { type Player, slowdowns } from './player.js';
@@ -43,6 +44,12 @@ function Transport({ session: { player }, text }: Props & { text?: string }): JS
   );
 }
 
+/** Returns the range of the compact timeline. Pages overlap, so a drag to the edge turns one. */
+function pageAround(ms: number, endMs: number): Interval {
+  const fromMs = Math.max(0, Math.floor((ms - 250) / 2_500) * 2_500);
+  return { fromMs, toMs: Math.min(endMs, fromMs + 3_000) };
+}
+
 function RunTimeline({ session, isCompact }: Props & { isCompact: boolean }): JSX.Element {
   const { player, recording, lesson, fork } = session;
   const { foldsHeartbeats } = player;
@@ -54,7 +61,7 @@ function RunTimeline({ session, isCompact }: Props & { isCompact: boolean }): JS
     <Timeline
       model={model}
       label="Roles, messages and client operations over time"
-      range={isCompact ? model.extent : player.range}
+      range={isCompact ? pageAround(player.ms, recording.endMs) : player.range}
       cursorMs={player.ms}
       horizonMs={lesson && fork.seenMs}
       isCompact={isCompact}

@@ -27,7 +27,7 @@ export class Player {
   /** While true, playback waits for a new recording. */
   isWaiting = false;
   /** The part of the run that the timeline shows. */
-  range: Interval = { fromMs: 0, toMs: 1_500 };
+  range = firstRange();
   /** Where playback stops, and how fast it gets there. */
   #goal: { readonly ms: number; readonly index: number; readonly slowdown: number } | undefined;
   #frame = 0;
@@ -83,7 +83,7 @@ export class Player {
 
   zoom(factor: number): void {
     const { fromMs, toMs } = this.range;
-    const widestMs = Math.max(1_500, this.recording.endMs);
+    const widestMs = Math.max(firstRange().toMs, this.recording.endMs);
     const spanMs = Math.min(widestMs, Math.max(20, (toMs - fromMs) * factor));
     this.#frameCursor(this.ms - ((this.ms - fromMs) * spanMs) / (toMs - fromMs), spanMs);
     this.#onChange();
@@ -141,4 +141,9 @@ export class Player {
 
 export function prefersStillness(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
+}
+
+/** Returns the range at the start of a run: about 1 ms for each pixel, so that arrows slant. */
+export function firstRange(): Interval {
+  return { fromMs: 0, toMs: Math.min(1_000, innerWidth * 1.2) };
 }

@@ -13,7 +13,7 @@ import { leaderAmong, type RecordedMessage, type Recording, type Scenario } from
 import { type Edit, type Mode, type Moment, type Tool, tools } from '../tools.js';
 import type { WorkerResponse } from '../workerProtocol.js';
 import { deflated, inflated } from './compression.js';
-import { Player, prefersStillness } from './player.js';
+import { firstRange, Player, prefersStillness } from './player.js';
 import { SimulatorWorker } from './simulatorWorker.js';
 
 /** One version of the run. An edit before `seenMs` creates another fork. */
@@ -259,7 +259,7 @@ export class Session {
     this.lesson = this.notice = this.linkStart = this.#selected = undefined;
     this.player ??= new Player(recording, () => this.#onCursor());
     this.player.recording = recording;
-    this.player.range = { fromMs: 0, toMs: 1_500 };
+    this.player.range = firstRange();
     this.player.seek(atMs);
     this.player.pause();
   }

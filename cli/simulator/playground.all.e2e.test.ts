@@ -1,0 +1,239 @@
+/** Tests `raftchart playground`, and its page in Chromium. */
+import { spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import process from 'node:process';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { deflateRawSync } from 'node:zlib';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
+import { axeFindings, hasChromium, launchChromium, openPage } from '../../sim/browser.fixture.js';
+import { firstScenario } from '../../sim/playground/edits.js';
+import { lessons } from '../../sim/playground/lessons.js';
+
+const main = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
+const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-playground-'));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const isSampling = !inject('triesAll');
+
+const raftchart = (...args: string[]) =>
+  spawnSync(process.execPath, [main, ...args], { encoding: 'utf8' });
+
+const fragmentOf = (text: string) => `#v=1&schedule=${deflateRawSync(text).toString('base64url')}`;
+
+/** Starts the server for the current test, and checks at its end that Ctrl-C stops it cleanly. */
+async function serve(): Promise<string> {
+  const server = spawn(process.execPath, [main, 'playground', '--port', '0']);
+  onTestFinished(async () => {
+    server.kill('SIGINT');
+    expect(await once(server, 'exit')).toEqual([0, null]);
+  });
+  return /http\S+/u.exec(String(await once(server.stdout, 'data')))![0];
+}
+
+const badLinks = [
+  ['#nonsense', 'it holds no schedule'],
+  ['#v=2&schedule=AA', 'its version is unknown'],
+  [fragmentOf(JSON.stringify(firstScenario)).slice(0, -20), 'damaged or cut short'],
+  [fragmentOf(' '.repeat(5_000_000)), 'larger than 512 KiB'],
+  [fragmentOf(randomBytes(9_000).toString('hex')), 'longer than 8000 characters'],
+  [fragmentOf('{"servers":3,"<img src=x>":1}'), '<img src=x>'],
+] as const;
+
+describe('raftchart playground', () => {
+  it('serves one page of at most 250 kB, and nothing else', async () => {
+    const url = await serve();
+    const response = await fetch(url);
+    expect(Number(response.headers.get('content-length'))).toBeLessThan(250_000);
+    expect(await response.text()).toContain('<title>raftchart playground</title>');
+    expect((await fetch(`${url}package.json`)).status).toBe(404);
+    expect((await fetch(url, { method: 'POST' })).status).toBe(405);
+  });
+
+  it.skipIf(isSampling)('says why it cannot listen or write', async () => {
+    const { port } = new URL(await serve());
+    expect(raftchart('playground', '--port', port).stderr).toContain('the port is in use');
+    expect(raftchart('playground', '--out', folder).stderr).toContain('it is a folder');
+  });
+
+  it.skipIf(isSampling)('has a replay that rejects a bad link with the reason', () => {
+    for (const [fragment, reason] of badLinks.slice(2, 4)) {
+      const { status, stderr } = raftchart('replay', `file:///playground.html${fragment}`);
+      expect([status, stderr]).toEqual([2, expect.stringContaining(reason)]);
+    }
+  });
+});
+
+describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
+  const file = path.join(folder, 'playground.html');
+  let browser: Browser;
+  beforeAll(async () => {
+    expect(raftchart('playground', '--out', file).status).toBe(0);
+    browser = await launchChromium();
+  });
+  afterAll(() => browser.close());
+
+  const settled = (page: Page) => page.waitForSelector('main[aria-busy=false]');
+  const button = (page: Page, name: string | RegExp) => page.getByRole('button', { name }).first();
+  const shows = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor();
+  const seek = (page: Page, ms: number) => page.getByRole('slider').last().fill(String(ms));
+  const region = (page: Page, name: string) => page.getByRole('region', { name }).innerText();
+
+  /** Opens the offline file. With reduced motion, the page starts paused. */
+  async function open(fragment = '', options: BrowserContextOptions = {}): Promise<Page> {
+    const url = pathToFileURL(file).href + fragment;
+    const page = await openPage(browser, url, {
+      reducedMotion: 'reduce',
+      offline: true,
+      ...options,
+    });
+    await settled(page);
+    return page;
+  }
+
+  async function click(page: Page, ...names: (string | RegExp)[]): Promise<void> {
+    for (const name of names) {
+      await button(page, name).click();
+      await settled(page);
+    }
+  }
+
+  it('runs on arrival, and elects another leader after one click', async () => {
+    const page = await openPage(browser, await serve());
+    await button(page, /^S1, leader/u).waitFor();
+    expect(await page.getByRole('button', { name: /^S\d, follower/u }).count()).toBe(4);
+    await click(page, 'Kill the leader');
+    await page.getByLabel('Speed').selectOption('1/5 speed');
+    await button(page, /^S[2-5], leader/u).waitFor();
+  });
+
+  it('shares a run whose digest is the same in a second page and in Node', async () => {
+    const page = await open();
+    await click(page, /^Drop$/u, / from S1 to S2/u, /^Cut$/u, 'One way', /^S3,/u, /^S1,/u);
+    await click(page, /^Clock$/u, /^S4,/u, /^Members$/u, 'Add a server', /^Write$/u, /^S1,/u);
+    await click(page, /^Disk$/u, 'Flip a bit', /^S5,/u, 'Kill the leader', 'Share');
+    const digest = await page.locator('dialog code').first().innerText();
+    const saving = page.waitForEvent('download');
+    await click(page, 'Download');
+    const saved = await (await saving).path();
+    const { windows, deviations } = JSON.parse(readFileSync(saved, 'utf8'));
+    expect([windows.length, deviations.length]).toEqual([5, 1]);
+    await page.waitForFunction('document.querySelector("dialog input").value !== ""');
+    const link = await page.getByLabel('Link').inputValue();
+    for (const source of [saved, link]) {
+      expect(raftchart('replay', source).stdout).toContain(`digest ${digest}`);
+    }
+    const second = await open(new URL(link).hash);
+    expect(await region(second, 'Logs')).toBe(await region(page, 'Logs'));
+    await click(second, 'Share');
+    await shows(second, digest);
+  });
+
+  it('forks at a change in the past, by keyboard alone', async () => {
+    const page = await open();
+    const press = async (...keys: string[]) => {
+      for (const key of keys) await page.keyboard.press(key).then(() => settled(page));
+    };
+    await press('ArrowRight', 'ArrowRight');
+    const before = await page.locator('.step dl').innerText();
+    expect(before).toContain('clientRequest');
+    await press('Shift+ArrowRight', 'Shift+ArrowRight', 'Shift+ArrowLeft');
+    await button(page, /^Pause$/u).press('Enter');
+    await button(page, /^S2,/u).press('Enter');
+    await button(page, /^S2, paused/u).waitFor();
+    await page.getByLabel('Fork', { exact: true }).selectOption('Fork A');
+    await button(page, /^S2, follower/u).waitFor();
+    await page.getByLabel('Fork', { exact: true }).selectOption({ index: 1 });
+    await button(page, /^S2, paused/u).waitFor();
+    await seek(page, 720);
+    await press('ArrowRight', 'ArrowRight');
+    expect(await page.locator('.step dl').innerText()).toBe(before);
+  });
+
+  it('cuts the links that the pointer is dragged across', async () => {
+    const page = await open();
+    const { x, y, width, height } = (await button(page, /^S1,/u).boundingBox())!;
+    await page.mouse.move(x - 70, y + height + 6);
+    await page.mouse.down();
+    await page.mouse.move(x + width + 70, y + height + 6);
+    await page.mouse.up();
+    for (const peer of [2, 3, 4, 5]) await shows(page, `S1 ↔ S${peer} cut`);
+  });
+
+  it('gives a message for a bad link, and stays usable', async () => {
+    const page = await open(badLinks[0][0]);
+    for (const [fragment, reason] of badLinks) {
+      if (fragment !== badLinks[0][0]) await page.evaluate(`location.hash = '${fragment}'`);
+      await page.getByRole('alert').getByText(reason).waitFor();
+    }
+    await click(page, 'Dismiss', 'Kill the leader');
+    await shows(page, 'S1 killed');
+  });
+
+  it('plays all lessons', async () => {
+    const page = await open();
+    await click(page, 'Take a lesson');
+    for (const { title, ask, say } of lessons.flatMap(({ steps }) => steps)) {
+      await shows(page, title);
+      if (ask !== undefined) await click(page, new RegExp(`^${ask.choices[ask.answer]}$`, 'u'));
+      await shows(page, ask ? `Right. ${say}` : say);
+      await page.locator('.lesson .primary').dispatchEvent('click');
+    }
+    await shows(page, 'Try to break it');
+  });
+
+  it('finds and shrinks a lost write once a bug is on', async () => {
+    const page = await open('', { colorScheme: 'dark' });
+    await page.getByLabel('Known bug').selectOption('B8');
+    await click(page, 'Search');
+    await shows(page, /Write lost/u);
+    await shows(page, /shrunk from 9 faults and requests to 6/u);
+    await button(page, /✗ .*violated/u).waitFor();
+    expect(await axeFindings(page)).toEqual([]);
+    await page.getByLabel('Known bug').selectOption('');
+    await button(page, /invariants hold/u).waitFor();
+  });
+
+  it('passes axe-core with faults, messages and dialogs', async () => {
+    const page = await open();
+    await click(page, /^Cut$/u, /^S2,/u, /^S3,/u, /^Kill$/u, /^S4,/u, /^Delay$/u);
+    expect(await axeFindings(page)).toEqual([]);
+    for (const name of ['Share', 'Help', /invariants/u]) {
+      await click(page, name);
+      expect(await axeFindings(page)).toEqual([]);
+      await page.keyboard.press('Escape');
+    }
+  });
+
+  it('fits a phone', async () => {
+    const page = await open('#lesson=figure-8', { viewport: { width: 360, height: 740 } });
+    await click(page, 'Break…');
+    expect(await axeFindings(page)).toEqual([]);
+    await click(page, /^Kill$/u, /^S3,/u);
+    await shows(page, 'S3 killed');
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+  });
+
+  it('draws 10,000 events with a bounded number of canvas calls', async () => {
+    const load = Array.from({ length: 400 }, (_, n) => ({ at: n * 50, client: n % 3, command: 1 }));
+    const page = await open(fragmentOf(JSON.stringify({ servers: 5, load })));
+    await shows(page, /event 1 of [1-4]\d,\d{3}/u);
+    await click(page, /heartbeats/u);
+    for (let n = 0; n < 5; n++) await page.keyboard.press('-');
+    await page.evaluate(`for (const name of ['stroke', 'fill', 'fillText']) {
+      const original = CanvasRenderingContext2D.prototype[name];
+      window.calls = 0;
+      CanvasRenderingContext2D.prototype[name] = function (...args) {
+        window.calls++;
+        original.apply(this, args);
+      };
+    }`);
+    await seek(page, 20_000);
+    const calls = await page.evaluate<number>('calls');
+    expect(calls).toBeGreaterThan(100);
+    expect(calls).toBeLessThan(2_500);
+  });
+});

@@ -1,0 +1,32 @@
+/** Reads the schedule in a link of the playground. The link is never fetched. */
+import { inflateRawSync } from 'node:zlib';
+import { linkErrors, parseFragment, scheduleBytesMax } from '../../sim/playground/link.js';
+import { CliError } from '../cliError.js';
+import { verdictCodes } from './campaignReport.js';
+
+export function isLink(argument: string): boolean {
+  return /^(?:https?|file):\/\//u.test(argument);
+}
+
+/** Returns the schedule file. Throws a `CliError` if the link is malformed or too large. */
+export function scheduleOfLink(link: string): string {
+  try {
+    const { schedule, bug } = parseFragment(link.slice(link.indexOf('#') + 1));
+    const text = inflated(schedule);
+    if (bug !== undefined) console.error('raftchart: running the real servers, without the bug');
+    return text;
+  } catch (cause) {
+    const message = `the link cannot be read: ${(cause as Error).message}`;
+    throw new CliError(message, { exitCode: verdictCodes.badInput, cause });
+  }
+}
+
+function inflated(encoded: string): string {
+  try {
+    const options = { maxOutputLength: scheduleBytesMax };
+    return inflateRawSync(Buffer.from(encoded, 'base64url'), options).toString();
+  } catch (cause) {
+    const isTooLarge = (cause as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE';
+    throw new RangeError(isTooLarge ? linkErrors.tooLarge : linkErrors.damaged, { cause });
+  }
+}
