@@ -1,0 +1,141 @@
+/** Tests `import` and `export` against redis-server and redis-cli. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import type { Redis } from 'ioredis';
+import { describe, expect, it } from 'vitest';
+import { createAuthority } from '../../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
+import { eventually } from '../../../properties/support/eventually.js';
+import { triesAll } from '../../../properties/support/sampling.js';
+import { areToolsMissing, runTool } from '../../../services/kv/redis/redisTools.fixture.js';
+import { mainPath, type TempWorkspace } from '../../commandRun.fixture.js';
+import { freePorts } from '../../freePorts.js';
+import { outputOf, Processes, redisClient, testWorkspace } from './processes.fixture.js';
+
+const hasRedis = !areToolsMissing && (await runTool('redis-server', ['--version'])).error === null;
+
+async function startRedis(workspace: TempWorkspace, options = '', password?: string) {
+  const [port] = await freePorts(1);
+  const fixed = `--port ${port} --bind 127.0.0.1 --save '' --enable-debug-command yes`;
+  workspace.runLine(`exec redis-server ${fixed} ${options}`, {});
+  const client = redisClient(port!, password);
+  await eventually(() => client.ping());
+  return { port: port!, client };
+}
+
+const binary = Buffer.from([0, 255, 13, 10, 0xc3, 0x28]);
+const range = (count: number) => Array.from({ length: count }, (_, number) => number);
+
+/** Writes keys of every type: small and large, binary, and with expiries. */
+async function fill(redis: Redis): Promise<void> {
+  const pipeline = redis.pipeline().set(binary, binary).set('', '').set('big', 'x'.repeat(3e6));
+  for (const number of range(2_500)) pipeline.set(`string:${number}`, number);
+  for (const size of [1, 64, 3_000]) {
+    const numbers = range(size);
+    pipeline.hset(`hash:${size}`, [binary, binary, ...numbers.flatMap((n) => [`f${n}`, n])]);
+    pipeline.sadd(`set:${size}`, [binary, ...numbers]);
+    pipeline.rpush(`list:${size}`, ...numbers.map((number) => (number % 7 ? number % 5 : binary)));
+    pipeline.zadd(`zset:${size}`, '-inf', binary, ...numbers.flatMap((n) => [n / 3, `m${n}`]));
+    for (const number of numbers) pipeline.xadd(`stream:${size}`, `5-${number}`, binary, number);
+  }
+  pipeline.xdel('stream:1', '5-0').xdel('stream:64', '5-63');
+  for (const key of ['string:7', 'list:3000', 'hash:1']) pipeline.pexpire(key, 1e9);
+  expect((await pipeline.exec())!.filter(([error]) => error !== null)).toEqual([]);
+}
+
+/** Returns a digest of all keys and values, the expiries, and the last ids of the streams. */
+async function contentOf(redis: Redis): Promise<unknown> {
+  const expiries = ['string:7', 'list:3000', 'hash:1'].map((key) => redis.pexpiretime(key));
+  const lastIds = ['stream:1', 'stream:64'].map(async (key) => {
+    const info = (await redis.xinfo('STREAM', key)) as string[];
+    return info[info.indexOf('last-generated-id') + 1];
+  });
+  return Promise.all([redis.call('DEBUG', 'DIGEST'), ...expiries, ...lastIds]);
+}
+
+describe.runIf(triesAll && hasRedis)('import and export', () => {
+  it('bring every type from Redis to two groups and back, over TLS and with a password', async () => {
+    const workspace = testWorkspace();
+    const authority = createAuthority('test');
+    const files = { ca: authority.cert, ...authority.issue({ dnsNames: ['localhost'] }) };
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(join(workspace.folder, name), text);
+    const [tlsPort] = await freePorts(1);
+    const tls = `--tls-port ${tlsPort} --tls-cert-file cert --tls-key-file key --tls-auth-clients no`;
+    const source = await startRedis(workspace, `${tls} --requirepass p@ss`, 'p@ss');
+    await fill(source.client);
+    const cluster = await Processes.reserve(workspace, 1);
+    const client = await cluster.bootstrap(2);
+    await client.set('list:64', 'a key that the import replaces');
+    const importFrom = (login: string, ...args: string[]) =>
+      workspace.run('import', `rediss://${login}localhost:${tlsPort}`, cluster.connect, ...args);
+
+    expect(await outputOf(importFrom(':p%40ss@'), 1)).toMatch(/cannot reach .* certificate/u);
+    expect(await outputOf(importFrom('', '--source-ca=ca'), 1)).toContain('NOAUTH');
+    expect(await outputOf(importFrom(':p%40ss@', '--source-ca=ca'))).toContain('2,518 keys');
+
+    const target = await startRedis(workspace);
+    const exporting = `"${process.execPath}" "${mainPath}" export ${cluster.connect}`;
+    const line = `${exporting} | redis-cli -p ${target.port} --pipe`;
+    expect(await outputOf(workspace.runLine(line, {}))).toContain('errors: 0');
+    expect(await contentOf(target.client)).toEqual(await contentOf(source.client));
+  });
+
+  it('report what they cannot copy, and copy the rest', async () => {
+    const workspace = testWorkspace();
+    const { port, client: redis } = await startRedis(workspace);
+    const tooLarge = 'x'.repeat(9 * 1024 * 1024);
+    await redis.mset({ good: 'yes', large: tooLarge });
+    await redis.rpush('list', ...range(100), tooLarge);
+    await redis.xadd('stream', '1-1', 'field', 'value');
+    await redis.xgroup('CREATE', 'stream', 'readers', '0');
+    const library = "#!lua name=lib\nredis.register_function('f', function() end)";
+    await redis.function('LOAD', library);
+    await redis.pipeline().select(3).set('elsewhere', 1).exec();
+    const cluster = await Processes.reserve(workspace, 1);
+    const client = await cluster.bootstrap(1);
+
+    const output = await outputOf(workspace.run('import', `127.0.0.1:${port}`, cluster.connect), 1);
+    expect(output.match(/(?<=not copied: ).*/gu)?.sort()).toEqual([
+      'consumer groups of a stream: 1 key ("stream")',
+      'database 3, which has 1 key',
+      'keys or elements of more than 8388608 bytes: 1 key ("list")',
+      'libraries of functions',
+      'strings of more than 8388608 bytes: 1 key ("large")',
+    ]);
+    expect((await client.keys('*')).sort()).toEqual(['good', 'stream']);
+  });
+
+  it('copy every node of a Redis Cluster to processes that redirect', async () => {
+    const workspace = testWorkspace();
+    const busPorts = await freePorts(2);
+    const nodes = await Promise.all(
+      busPorts.map((bus) =>
+        startRedis(
+          workspace,
+          `--cluster-enabled yes --cluster-port ${bus} --cluster-config-file ${bus}`,
+        ),
+      ),
+    );
+    for (const [half, { client }] of nodes.entries())
+      await client.cluster('ADDSLOTSRANGE', half * 8_192, half * 8_192 + 8_191);
+    await nodes[0]!.client.call('CLUSTER', 'MEET', '127.0.0.1', nodes[1]!.port, busPorts[1]!);
+    for (const { client } of nodes) {
+      await eventually(async () => expect(await client.cluster('INFO')).toContain('state:ok'));
+      // Each node accepts the keys of its own slots.
+      await Promise.allSettled(range(200).map((number) => client.set(`key:${number}`, number)));
+    }
+    const cluster = await Processes.reserve(workspace, 3);
+    await cluster.bootstrap(2, '--redis-cluster');
+
+    const importing = workspace.run(
+      'import',
+      `redis://127.0.0.1:${nodes[1]!.port}`,
+      cluster.connect,
+    );
+    expect(await outputOf(importing)).toContain('imported 200 keys');
+    // The export fails if leadership moves meanwhile, as it does just after the start.
+    const output = await eventually(() => outputOf(workspace.run('export', cluster.connect)));
+    expect(new Set(output.match(/key:\d+/gu)).size).toBe(200);
+  });
+});
