@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { parseSchedule, scheduleText } from '../../sim/format/scheduleFormat.js';
+import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { requiredOfGroups } from '../laws/shards/requiredSituations.js';
 import { drawn } from '../search/campaign.js';
 import { triesAll } from '../support/sampling.js';
-import { kvSchedules } from './kvSchedules.js';
+import { type KvSchedule, kvSchedules } from './kvSchedules.js';
 import { filmKv, type KvCase, playKv } from './playKv.js';
 
 const caseOf = (run: number) => drawn(kvSchedules(), 1, run) as KvCase;
@@ -18,6 +19,18 @@ describe('the search of the key-value process', () => {
     expect(run.violations).toEqual([]);
     expect(replayed.digest).toBe(run.digest);
     expect(servers).toContain('g3s1');
+  });
+
+  it.runIf(triesAll)('routes a delayed read again once its group has been given up', () => {
+    const schedule: KvSchedule = {
+      ...benignGroups(['main', 'main/2'], 1, 3_000),
+      quietMs: 15_000,
+      sites: [['main'], ['main/2']],
+      bufferBytes: 64,
+      losses: [{ at: 2_500, group: 'main/2' }],
+      load: [{ at: 2_600, client: 0, command: Array.from({ length: 8 }, () => 'GET a') }],
+    };
+    expect(playKv({ schedule, seed: 1 }).violations).toEqual([]);
   });
 
   it.runIf(triesAll)('reaches every required situation, and finds no violation', () => {

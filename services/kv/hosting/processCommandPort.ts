@@ -1,8 +1,12 @@
 /** Combines the servers of a process into the one `CommandPort` behind its Redis front end. */
 import type { Clock } from '../../../actors/time/clock.js';
+import { isGroupLost } from '../../shards/shardConfiguration.js';
 import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
+import type { GroupAccess } from '../groups/hostedGroup.js';
+import { outcomeWithReply } from '../groups/slotRouter.js';
 import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
 import type { KvReport } from '../server/kvReport.js';
+import { encodeRedirect, slotsOf } from '../store/slots.js';
 import type { KvGroupServer } from './groupServer.js';
 import type { RemoteMemory } from './groupsMemoryLimit.js';
 import { GroupsMemory } from './groupsMemoryLimit.js';
@@ -38,7 +42,25 @@ export function processPort(options: ProcessPortOptions): CommandPort {
     sendOverdueHeartbeats: () => groups.forEach(({ actor }) => actor.breathe()),
     admin: createProcessAdmin(groups, shardsAdmin, access, options.backups),
   };
-  return new GroupsPort({ hosted: routed, remote: connectionTo, processInfo, clock });
+  const remote = (name: string) =>
+    redirectingIfLost(connectionTo(name), () => isGroupLost(access.plan(), name));
+  return new GroupsPort({ hosted: routed, remote, processInfo, clock });
+}
+
+/**
+ * Backpressure can delay a query long after it was routed. If its group has been given up
+ * meanwhile, the query is routed again instead of waiting for a timeout.
+ */
+function redirectingIfLost(group: GroupAccess, isLost: () => boolean): GroupAccess {
+  return {
+    execute: (command, done) => group.execute(command, done),
+    query: (query, done, whenRoom = (run) => run()) =>
+      whenRoom(() => {
+        const slots = isLost() ? slotsOf(query) : 'all';
+        if (slots === 'all' || slots.length === 0) group.query(query, done);
+        else done(outcomeWithReply(encodeRedirect('moved', slots[0]!, '')));
+      }),
+  };
 }
 
 /** Returns INFO's fields: the first group's status, a line per other group, and key totals. */
