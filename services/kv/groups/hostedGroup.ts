@@ -1,5 +1,6 @@
 /** The interfaces through which routing reaches local and remote groups. */
 import type { LocalGroup } from '../../shards/routing/routingTable.js';
+import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { CommandPort, PortResult } from '../redis/commandPort.js';
 
 /** Access to one group's log and state. Commands take effect in submission order. */
@@ -13,4 +14,10 @@ export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
 /** A group that has a server in this process. */
 export interface HostedGroup extends LocalGroup {
   readonly port: GroupAccess;
+}
+
+/** Returns the names of all groups. The first is the planner, and so the same in every process. */
+export function groupNamesOf(plan: ShardConfiguration, hosted: readonly HostedGroup[]): string[] {
+  const { planner = hosted[0]!.name, groups, leaving } = plan;
+  return [...new Set([planner, ...Object.keys({ ...groups, ...leaving })])];
 }

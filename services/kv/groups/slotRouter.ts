@@ -6,7 +6,8 @@ import type { Batching } from '../../shards/routing/shardSequencer.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
-import type { PortOutcome, PortResult } from '../redis/commandPort.js';
+import type { OnOutcome, PortOutcome, PortResult } from '../redis/commandPort.js';
+import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { mayHaveLongReply } from '../store/commands/commandTraits.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { decodeRedirect } from '../store/slots.js';
@@ -20,14 +21,17 @@ export interface SlotRouterOptions
     'routingTable' | 'clock' | 'timeoutMs' | 'runAcrossGroups' | 'flush'
   > {
   readonly access: (group: string) => GroupAccess;
+  /** Sends a command to a group. Default: through `access`. */
+  readonly execute?: (group: string, command: Uint8Array, done: OnOutcome) => void;
 }
 
-export function slotRouter({ access, ...options }: SlotRouterOptions): SlotRouter {
+export function slotRouter({ access, execute, ...options }: SlotRouterOptions): SlotRouter {
   return new ShardRouter({
     ...options,
     send(group, { kind, message, whenRoom }, done) {
-      if (kind === 'execute') access(group).execute(message, done);
-      else access(group).query(message, done, whenRoom);
+      if (kind === 'query') access(group).query(message, done, whenRoom);
+      else if (execute === undefined) access(group).execute(message, done);
+      else execute(group, message, done);
     },
     redirectOf,
     annotate: (outcome, logName, wasRedirected) =>
@@ -82,7 +86,11 @@ const isOlderReleaseError = (reply: Reply): boolean =>
 export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   sizeOf: (command) => command.length,
   // Reads are safe to include, because a batch stops before its replies get too long.
-  mayBatch: (command) => command[0]! >= firstQueryOpcode || !mayHaveLongReply(command),
+  // So are the writes of feature level 4, such as scripts, which check the size of their replies.
+  mayBatch: (command) =>
+    command[0]! >= firstQueryOpcode ||
+    !mayHaveLongReply(command) ||
+    operationsByOpcode[command[0]!]?.level === 4,
   // The reply to a read can be megabytes long, and a batch would copy it on every server.
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
   join: (commands) => commandFromFields(operation.batch, 0, commands),

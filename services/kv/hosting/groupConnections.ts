@@ -5,6 +5,7 @@
  */
 import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
+import type { OnOutcome } from '../redis/commandPort.js';
 import type { KvPlatform } from './platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import type { GroupClient } from './shardsAdmin.js';
@@ -13,7 +14,7 @@ import { VerifiedRoute } from './verifiedRoute.js';
 export interface GroupConnectionsOptions {
   readonly platform: KvPlatform;
   /** Returns the hosted group of this name, if it is the one that the plan means. */
-  readonly hosted: (group: string) => GroupClient | undefined;
+  readonly hosted: (group: string) => (GroupClient & Pick<RemoteGroup, 'watch'>) | undefined;
   /** Returns the newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
   /** Returns why this process must not contact the groups of its plan, if there is a reason. */
@@ -24,10 +25,13 @@ export interface GroupConnectionsOptions {
 
 /** The limit on concurrent requests to a remote group, for all Redis clients together. */
 const requestsMax = 100_000;
+/** A watch that takes this long is sent again, possibly to another server, in ms. */
+const watchTimeoutMs = 3_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
   readonly #options: GroupConnectionsOptions;
   readonly #remoteGroups = new Map<string, RemoteGroup>();
+  readonly #watchedGroups = new Map<string, RemoteGroup>();
   #isClosed = false;
 
   constructor(options: GroupConnectionsOptions) {
@@ -36,8 +40,18 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   /** Returns the shared connection to a hosted or remote group. */
   connectionTo(group: string): GroupClient {
-    const { hosted, plan, obstacle, platform, log } = this.#options;
-    const existing = hosted(group) ?? this.#remoteGroups.get(group);
+    return this.#options.hosted(group) ?? this.#remote(group, this.#remoteGroups);
+  }
+
+  watch(group: string, query: Uint8Array, done: OnOutcome): void {
+    const server =
+      this.#options.hosted(group) ?? this.#remote(group, this.#watchedGroups, watchTimeoutMs);
+    server.watch(query, done);
+  }
+
+  #remote(group: string, connections: Map<string, RemoteGroup>, timeoutMs?: number): RemoteGroup {
+    const { plan, obstacle, platform, log } = this.#options;
+    const existing = connections.get(group);
     if (existing !== undefined) return existing;
     const { clock } = platform;
     const route = new VerifiedRoute({
@@ -52,9 +66,10 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       obstacle: () => obstacle() ?? route.obstacle,
       isOutdated: () => route.isOutdated,
       clock,
+      timeoutMs,
     });
     if (this.#isClosed) remote.close();
-    this.#remoteGroups.set(group, remote);
+    connections.set(group, remote);
     return remote;
   }
 
@@ -75,10 +90,10 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   close(done: () => void): void {
     this.#isClosed = true;
-    let openCount = this.#remoteGroups.size;
+    const remotes = [...this.#remoteGroups.values(), ...this.#watchedGroups.values()];
+    let openCount = remotes.length;
     if (openCount === 0) return done();
-    for (const remote of this.#remoteGroups.values())
-      remote.close(() => --openCount === 0 && done());
+    for (const remote of remotes) remote.close(() => --openCount === 0 && done());
   }
 
   /** Like `openAt`, for requests of any kind, which are sent once and without a stamp. */

@@ -36,6 +36,7 @@ import { statusLines } from '../server/infoFields.js';
 import { type KvReport, kvReport } from '../server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
 import { MemoryLimit } from '../server/memoryLimit.js';
+import { withMessageFeed } from '../server/messageFeed.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
 import { decodeHealth, encodeHealthQuery } from '../store/groupHealth.js';
 import { bytesCodec, shardableKvStateMachine } from '../store/kvStore.js';
@@ -209,6 +210,11 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.#submit('query', bytes, done, whenRoom);
   }
 
+  /** Runs a long-polling query on this server's state. */
+  watch(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+    this.#submit('watch', bytes, done);
+  }
+
   flush(): void {
     this.actor.flush();
   }
@@ -259,7 +265,12 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
   #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
-    const store = withHealthQuery(this.memory.wrap(this.#shardedStore), {
+    const withFeed = withMessageFeed(this.memory.wrap(this.#shardedStore), {
+      store: this.#store,
+      clock: platform.clock,
+      server: () => this.actor,
+    });
+    const store = withHealthQuery(withFeed, {
       server: () => this.actor,
       memory: this.memory,
     });

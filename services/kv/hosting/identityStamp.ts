@@ -104,6 +104,14 @@ export function withStampCheck<M extends GroupStateMachine>(
       stateMachine.tick?.(entry.at, entry.index);
       return Uint8Array.of(mismatchType);
     },
+    watch:
+      stateMachine.watch &&
+      (((stamped, answer, fail) => {
+        const query = unstamped(stamped);
+        if (query !== undefined) return stateMachine.watch!(query, answer, fail);
+        answer(Uint8Array.of(mismatchType));
+        return () => {};
+      }) satisfies GroupStateMachine['watch']),
     query(query: Uint8Array): Reply {
       if (query[0] !== stampOpcode) return stateMachine.query!(query);
       return isAddressedHere(query)

@@ -76,6 +76,11 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     whenRoom(() => this.#enqueue('query', bytes, done));
   }
 
+  /** Rejected requests wait for a pending watch, so watches need an instance of their own. */
+  watch(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
+    this.#enqueue('watch', bytes, done);
+  }
+
   /** Fetches the group's members. `done` receives undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void {
     this.#enqueue('members', new Uint8Array(0), (outcome) => {
