@@ -14,18 +14,20 @@ import type { Film } from '../../sim/page/film.js';
 import type { ForkableRun } from '../../sim/page/forkAnalysis.js';
 import { Simulation } from '../../sim/simulation.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
+import { isLink, scheduleOfLink } from './playgroundLink.js';
 
 export function isKvCase(testCase: Case<any>): testCase is KvCase {
   return isGroupsSchedule(testCase.schedule);
 }
 
-/** Reads a schedule file of either kind. Throws a `CliError` if it is invalid. */
+/** Reads a schedule file of either kind, or a link. Throws a `CliError` if it is invalid. */
 export function readCase(file: string): Case<any> {
-  const text = inputText(file);
+  const name = isLink(file) ? 'the link' : inputName(file);
+  const text = isLink(file) ? scheduleOfLink(file) : inputText(file);
   return parseInput(() => {
-    const testCase: Case<any> = parseSchedule(text, inputName(file));
+    const testCase: Case<any> = parseSchedule(text, name);
     const error = isKvCase(testCase) ? validateKvCase(testCase) : undefined;
-    if (error !== undefined) throw new BadInput(`${inputName(file)}: ${error}`);
+    if (error !== undefined) throw new BadInput(`${name}: ${error}`);
     return testCase;
   });
 }
