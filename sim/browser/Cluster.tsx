@@ -54,7 +54,7 @@ export function Cluster(props: ClusterProps): JSX.Element {
   const [ref, size] = useSize();
   const [swipe, setSwipe] = useState<readonly [Point, Point]>();
   const hatch = useId();
-  const radius = size.height < 300 || size.width < 340 ? 23 : servers.length > 5 ? 28 : 32;
+  const radius = serverRadius(size, servers.length);
   const points = new Map(
     servers.map(({ id }, position) => [id, ringPoint(position, servers.length, size, radius)]),
   );
@@ -118,10 +118,15 @@ export function Cluster(props: ClusterProps): JSX.Element {
         {messages.map((message) => {
           const [from, to] = [byId.get(message.from), byId.get(message.to)];
           if (from === undefined || to === undefined) return null;
+          // The copies of a broadcast share one label.
+          const first = messages.find(
+            (it) => it.label === message.label && (it.from === from.id || it.to === to.id),
+          );
           return (
             <Message
               key={message.key}
               message={message}
+              hasLabel={!message.isMinor && first === message}
               ends={[points.get(from.id)!, points.get(to.id)!]}
               radius={radius}
               name={`${message.label} from ${from.name} to ${to.name}`}
@@ -133,6 +138,11 @@ export function Cluster(props: ClusterProps): JSX.Element {
       </svg>
     </div>
   );
+}
+
+function serverRadius({ width, height }: Size, count: number): number {
+  const room = Math.min(width, height) - (count > 5 ? 50 : 0);
+  return room < 270 ? 23 : room < 340 ? 27 : 32;
 }
 
 function ringPoint(position: number, count: number, size: Size, radius: number): Point {
@@ -260,6 +270,7 @@ function Server(props: {
 
 function Message(props: {
   message: ClusterMessage;
+  hasLabel: boolean;
   ends: readonly [Point, Point];
   radius: number;
   name: string;
@@ -286,7 +297,7 @@ function Message(props: {
         stroke-linejoin="round"
         stroke-dasharray={message.isLost ? '3 2' : undefined}
       />
-      {!message.isMinor && radius > 25 && (
+      {props.hasLabel && (
         <text y={Math.abs(dx) > 0.7 ? -14 : 4} {...labelPlacement(dx)} class="halo">
           {message.label}
         </text>

@@ -151,9 +151,10 @@ class Painter {
 
   /** Returns the pixels of an interval, cut to just beyond the view; undefined if it is outside. */
   #visible({ fromMs, toMs }: Interval): readonly [x: number, width: number] | undefined {
-    if (toMs < this.#view.range.fromMs || fromMs > this.#view.range.toMs) return undefined;
+    const { range, horizonMs = Number.POSITIVE_INFINITY } = this.#view;
+    if (toMs < range.fromMs || fromMs > Math.min(range.toMs, horizonMs)) return undefined;
     const x = Math.max(this.#left - 6, this.#x(fromMs));
-    return [x, Math.max(1, Math.min(this.#right + 6, this.#x(toMs)) - x)];
+    return [x, Math.max(1, Math.min(this.#right + 6, this.#x(toMs), this.#x(horizonMs) + 6) - x)];
   }
 
   #colour(name: string): string {
@@ -220,7 +221,7 @@ class Painter {
   }
 
   #axis(): void {
-    const { range, formatTime } = this.#view;
+    const { range, formatTime, cursorMs } = this.#view;
     const leastMs = ((range.toMs - range.fromMs) * 70) / Math.max(1, this.#right - this.#left);
     const unitMs = 10 ** Math.floor(Math.log10(Math.max(1, leastMs)));
     const stepMs = unitMs * [1, 2, 5, 10].find((factor) => factor * unitMs >= leastMs)!;
@@ -229,6 +230,7 @@ class Painter {
       const x = Math.round(this.#x(ms)) + 0.5;
       this.#line([x, axisHeight - 2, x, this.#bottom]);
       this.#stroke('line', 1);
+      if (cursorMs !== undefined && Math.abs(x + 20 - this.#x(cursorMs)) < 38) continue;
       const label = formatTime?.(ms) ?? `${(ms / 1_000).toFixed(digits)} s`;
       this.#text(label, x + 3, 11, 'muted', '11px', this.#size.width - x - 3);
     }
@@ -275,6 +277,7 @@ class Painter {
       if (fault.label === '') continue;
       this.#line([x, y - 10.5, x + width, y - 10.5]);
       this.#stroke('fault', 1, [2, 3]);
+      if (this.#laneHeight < 26) continue;
       const textX = Math.max(x + 9, this.#left + 4, freeX);
       freeX = textX + 8 + this.#text(fault.label, textX, y - 14, 'fault', '600 10px');
     }

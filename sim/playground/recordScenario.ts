@@ -22,6 +22,8 @@ import { clientName, faultText, operationText, requestText } from './faultText.j
 import {
   countBefore,
   type LogTail,
+  lostAtReceiver,
+  lostAtSender,
   type RecordedEvent,
   type RecordedFault,
   type RecordedMessage,
@@ -35,6 +37,7 @@ import {
   entryLabel,
   eventFields,
   messageLabel,
+  shortChanges,
   stepSentence,
   withServerNames,
 } from './stepText.js';
@@ -248,9 +251,7 @@ class Recorder {
         from: stateName(before ?? after),
         guards,
         rules,
-        changes: changes.map(
-          ([name, from, to]) => [name, from, to].map(withServerNames) as [string, string, string],
-        ),
+        changes: shortChanges(changes),
         effects: effectTexts(effects),
       },
     });
@@ -362,7 +363,7 @@ class Recorder {
     this.#inFlight.delete(key);
     const { nowMs } = this.#simulation;
     if (nowMs > message.sentAt) message.dueAt = nowMs;
-    if (isLost) message.lostAfter = nowMs > message.sentAt ? 0.8 : 0.5;
+    if (isLost) message.lostAfter = nowMs > message.sentAt ? lostAtReceiver : lostAtSender;
   }
 }
 

@@ -77,6 +77,9 @@ export interface RecordedMessage {
   readonly lostAfter?: number;
 }
 
+/** The values of `lostAfter`: a message is lost when it is sent, or else when it should arrive. */
+export const [lostAtSender, lostAtReceiver] = [0.5, 0.8];
+
 export interface RecordedFault {
   readonly fault: Fault;
   readonly server: number | undefined;

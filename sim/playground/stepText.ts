@@ -6,6 +6,7 @@ import type { Effect } from '../../machines/effects.js';
 import type { Entry } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { roleOf } from '../../machines/server.js';
+import type { StateChange } from '../page/stateChanges.js';
 
 /** Turns the ids in a text into the names that the page shows: `s1` becomes `S1`. */
 export function withServerNames(text: string): string {
@@ -63,6 +64,23 @@ export function eventFields(event: ServerEvent): string {
     return typeof value === 'object' || value === undefined ? [] : `${name} ${value as string}`;
   });
   return withServerNames(fields.join(', '));
+}
+
+/** Shortens changes to the parts that differ, and merges equal changes of several followers. */
+export function shortChanges(changes: readonly StateChange[]): StateChange[] {
+  const merged = new Map<string, StateChange>();
+  for (const [name, before, after] of changes) {
+    const isFollower = name.startsWith('follower ');
+    const [oldParts, newParts] = [before.split(', '), after.split(', ')];
+    const short = (parts: string[], others: string[]) =>
+      parts.filter((part) => !(isFollower || name === 'log') || !others.includes(part)).join(', ');
+    const [from, to] = [short(oldParts, newParts), short(newParts, oldParts)];
+    const key = isFollower ? `${from}>${to}` : name;
+    const known = merged.get(key)?.[0];
+    const names = known === undefined ? name : `${known}, ${name.slice('follower '.length)}`;
+    merged.set(key, [withServerNames(names), withServerNames(from), withServerNames(to)]);
+  }
+  return [...merged.values()];
 }
 
 /** Describes the effects of a step. Equal messages to several servers share a line. */

@@ -4,6 +4,7 @@ import { Cluster, type ClusterServer } from '../../browser/Cluster.js';
 import { faultText } from '../faultText.js';
 import {
   leaderAmong,
+  lostAtSender,
   type RecordedFault,
   type RecordedMessage,
   roleIn,
@@ -35,7 +36,7 @@ export function ClusterPanel({ session }: { readonly session: Session }): JSX.El
           key: keyOf(message),
           progress: (ms - message.sentAt) / (message.dueAt - message.sentAt),
           isMinor: message.kind === 'heartbeat' && !picksMessage,
-          isLost: message.lostAfter !== undefined,
+          isLost: message.lostAfter === lostAtSender,
         }))}
         isCut={(from, to) => activeFaults.some((fault) => cuts(fault, from, to))}
         selected={session.linkStart ?? session.selected}

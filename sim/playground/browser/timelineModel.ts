@@ -3,8 +3,8 @@ import type { Arrow, Lane, Span, TimelineModel } from '../../browser/drawTimelin
 import { clientName, faultText, operationText } from '../faultText.js';
 import { type Recording, roleIn, serverName } from '../recording.js';
 
-/** The faults that show as a hatched span, and need no label. */
-const stoppingKinds = new Set(['kill', 'crash', 'pause']);
+/** The faults that need no label, because a hatched span or a new lane shows them. */
+const evidentKinds = new Set(['kill', 'crash', 'pause', 'change']);
 
 export function timelineModel(recording: Recording, foldsHeartbeats: boolean): TimelineModel {
   const { events, messages, operations, violations, verdict, endMs } = recording;
@@ -66,7 +66,7 @@ function laneOf(recording: Recording, server: number, foldsHeartbeats: boolean):
       .map((fault) => ({
         fromMs: fault.at,
         toMs: Math.min(endMs, fault.healedAt),
-        label: stoppingKinds.has(fault.fault.kind) ? '' : faultText(fault),
+        label: evidentKinds.has(fault.fault.kind) ? '' : faultText(fault),
       })),
   };
 }
