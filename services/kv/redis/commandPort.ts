@@ -50,6 +50,17 @@ export interface CommandPort {
   readonly runs?: CommandRuns | undefined;
   /** Tells which processes serve which slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
+  /** If absent, clients cannot subscribe. */
+  readonly groupLogs?: GroupLogs | undefined;
+}
+
+/** Direct access to each group, for state that belongs to no slot. */
+export interface GroupLogs {
+  /** The names of all groups. The first one runs the commands that have no keys. */
+  names(): readonly string[];
+  execute(group: string, command: Uint8Array, done: OnOutcome): void;
+  /** Sends a long-polling query, which any server of the group answers from its own state. */
+  watch(group: string, query: Uint8Array, done: OnOutcome): void;
 }
 
 /** Whether a command can be part of a run, and as what. */

@@ -24,6 +24,8 @@ export interface RedisLimits {
   readonly unansweredBytesMax: number;
   /** A socket is paused when its write buffer holds this many bytes. Default 16 MiB. */
   readonly unsentBytesMax: number;
+  /** A subscriber is closed when it has this many bytes of unread messages. Default 32 MiB. */
+  readonly subscriberBytesMax: number;
 }
 
 export const defaultRedisLimits: RedisLimits = {
@@ -36,6 +38,7 @@ export const defaultRedisLimits: RedisLimits = {
   unansweredMax: 1024,
   unansweredBytesMax: 16 * mebibyte,
   unsentBytesMax: 16 * mebibyte,
+  subscriberBytesMax: 32 * mebibyte,
 };
 
 /** Limits for unauthenticated clients, enough for AUTH and HELLO. */
