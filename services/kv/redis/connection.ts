@@ -25,6 +25,7 @@ import { describeUnexpected } from './unexpectedError.js';
  * chunk no more data is waiting, so the event loop will run the timers anyway.
  */
 const longChunkBytes = 16 * 1024;
+const queuedMessageOverheadBytes = 160;
 
 /** The socket operations that a connection needs. */
 export interface ConnectionOutput {
@@ -141,6 +142,7 @@ export class RedisConnection implements RedisSession {
     this.#isEnding = true;
     this.#isClosed = true;
     this.#pipeline.clear();
+    this.client.subscriber?.leave();
   }
 
   /**
@@ -159,6 +161,19 @@ export class RedisConnection implements RedisSession {
 
   reply(reply: Reply): void {
     this.#pipeline.enqueueReply(reply, this.client);
+  }
+
+  pushMessage(message: Reply): void {
+    if (this.#isEnding) return;
+    const [pipeline, { protocol, address }] = [this.#pipeline, this.client];
+    const { subscriberBytesMax } = this.frontEnd.limits;
+    const queuedBytes = pipeline.bytes + pipeline.count * queuedMessageOverheadBytes;
+    if (queuedBytes + this.#output.unsentBytes() <= subscriberBytesMax)
+      return pipeline.enqueueReply(message, { protocol, isSilent: false });
+    this.frontEnd.report(
+      `closed the subscriber ${address}, which was over ${subscriberBytesMax} bytes behind`,
+    );
+    this.#kill();
   }
 
   execute(command: Uint8Array, hooks?: CommandHooks): void {
@@ -308,6 +323,7 @@ function newClient(
     isClusterAware: frontEnd.isForClusters,
     transaction: undefined,
     watchedKeys: undefined,
+    subscriber: undefined,
     ...socketAccess,
   };
 }

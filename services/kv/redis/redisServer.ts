@@ -34,6 +34,7 @@ import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import type { ClientListener, ClientSocket, RedisPlatform, RedisTlsSource } from './platform.js';
+import { PubSub } from './pubSub/pubSub.js';
 import { ReplyWriter } from './respReply.js';
 import { type ClientState, type FrontEnd, zeroTotals } from './session.js';
 import { ConfigSettings } from './settings.js';
@@ -137,7 +138,10 @@ export class RedisServer {
   close(done: () => void): void {
     this.#listener.close();
     this.#sockets.drain();
-    this.#sockets.whenAllClosed(done);
+    this.#sockets.whenAllClosed(() => {
+      this.#frontEnd.pubSub?.stop();
+      done();
+    });
   }
 }
 
@@ -154,7 +158,8 @@ function createFrontEnd(
   tcpPort: () => number,
 ): FrontEnd {
   const limits = { ...defaultRedisLimits, ...options.limits };
-  const { memory } = options.port;
+  const { memory, groupLogs } = options.port;
+  const report = (line: string) => options.report?.(line);
   const settings = new ConfigSettings({
     ...(memory === undefined ? {} : { maxmemory: String(memory.maxBytes) }),
     maxclients: String(limits.clientsMax),
@@ -178,7 +183,10 @@ function createFrontEnd(
       return tcpPort();
     },
     announce: options.announce,
-    report: (line) => options.report?.(line),
+    report,
+    pubSub:
+      groupLogs &&
+      new PubSub({ groupLogs, clock: platform.clock, random: () => platform.random(), report }),
     startedMs: options.port.wallMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),

@@ -4,6 +4,7 @@ import type { AccessControl } from './access/accessControl.js';
 import type { AclUser } from './access/aclFile.js';
 import type { CommandPort } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
+import type { PubSub, Subscriber } from './pubSub/pubSub.js';
 import type { RespVersion } from './respReply.js';
 import type { ConfigSettings } from './settings.js';
 import type { ClientLocation } from './slotMap.js';
@@ -34,6 +35,8 @@ export interface RedisSession {
   readonly isInTransaction?: boolean;
   /** Queues a reply behind those of earlier requests. */
   reply(reply: Reply): void;
+  /** Queues a message that answers no request. Closes a connection that is too far behind. */
+  pushMessage(message: Reply): void;
   /** Submits a store command to the log, and replies with its result. */
   execute(command: Uint8Array, hooks?: CommandHooks): void;
   /** Submits a query, and replies with its result. */
@@ -84,6 +87,8 @@ export interface ClientState {
   /** The transaction opened by MULTI, if any. */
   transaction: QueuedTransaction | undefined;
   watchedKeys: WatchedKeys | undefined;
+  /** Set from the first SUBSCRIBE on. */
+  subscriber: Subscriber | undefined;
   /** Returns how many bytes of unparsed requests and of unsent replies the connection holds. */
   readonly buffered: () => { readonly requestBytes: number; readonly replyBytes: number };
   /** Closes the connection immediately. */
@@ -94,6 +99,8 @@ export interface ClientState {
 export interface FrontEnd {
   readonly port: CommandPort;
   readonly limits: RedisLimits;
+  /** Undefined if the port does not support subscriptions. */
+  readonly pubSub?: PubSub | undefined;
   /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
   readonly isForClusters: boolean;
   readonly access: AccessControl;

@@ -185,6 +185,7 @@ const reset: CommandHandler = (_request, session) => {
   client.user = session.frontEnd.access.anonymousUser;
   client.wantsOtherDatabase = false;
   endTransaction(client);
+  client.subscriber?.leave();
   session.reply(statusReply('RESET'));
 };
 

@@ -28,7 +28,9 @@ import {
   withHandler,
 } from './command.js';
 import { introspectionCommands } from './introspectionCommands.js';
+import { scriptCommands } from './scriptCommands.js';
 import { serverCommands } from './serverCommands.js';
+import { subscribeCommands, subscriberModeReply } from './subscribeCommands.js';
 import { endTransaction, transactionCommands, tryQueue } from './transactionCommands.js';
 
 /** All top-level commands. A command of the front end replaces the store's of the same name. */
@@ -36,6 +38,8 @@ export const redisCommands: readonly RedisCommand[] = mergeCommands([
   ...storeCommands.map((record) =>
     withHandler(record, (request, session) => submit(record, request, session)),
   ),
+  ...inGroup('scripting', scriptCommands),
+  ...inGroup('pubsub', subscribeCommands),
   ...inGroup('transactions', transactionCommands),
   ...inGroup('connection', clientCommands),
   ...inGroup('cluster', clusterCommands),
@@ -69,6 +73,8 @@ export function runCommand(request: Request, session: RedisSession): void {
       session,
     );
   }
+  const subscriberReply = client.subscriber && subscriberModeReply(command, request, client);
+  if (subscriberReply !== undefined) return session.reply(subscriberReply);
   if (usesOtherDatabase(command, client)) return reject(databaseNotSelected, session);
   if (session.frontEnd.port.memory?.isFull === true && mayGrow(command, client)) {
     return rejectCommand(command, outOfMemoryError, session);

@@ -112,6 +112,7 @@ function interceptedSession(
     execute: onCommand,
     query: onCommand,
     reply: onReply,
+    pushMessage: (message) => session.pushMessage(message),
   };
 }
 

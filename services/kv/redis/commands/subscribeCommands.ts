@@ -1,0 +1,122 @@
+/** SUBSCRIBE, UNSUBSCRIBE and their variants; see `../pubSub/pubSub.ts`. */
+import { wrongArity } from '../../protocol/errors.js';
+import { latin1 } from '../../protocol/latin1.js';
+import {
+  array,
+  bulk,
+  bulkText,
+  errorReply,
+  integer,
+  nil,
+  pushReply,
+  type Reply,
+} from '../../protocol/reply.js';
+import { argument, type Request } from '../../protocol/request.js';
+import { topicTooLong } from '../../store/commands/pubSubCommands.js';
+import {
+  type TopicKind,
+  topicBytesMax,
+  topicKind,
+  topicOf,
+} from '../../store/groupState/subscriptions.js';
+import { nameReplyOf, Subscriber } from '../pubSub/pubSub.js';
+import type { ClientState } from '../session.js';
+import {
+  allArgumentsKeys,
+  type CommandHandler,
+  command,
+  container,
+  noKeys,
+  type RedisCommand,
+} from './command.js';
+
+const unsupported = errorReply('ERR this server does not support subscriptions');
+
+/** Returns the count in a confirmation. Shard channels are counted apart from the others. */
+function countOf({ active: [channels, patterns, shardChannels] }: Subscriber, kind: TopicKind) {
+  return kind === topicKind.shardChannel ? shardChannels.size : channels.size + patterns.size;
+}
+
+function changing(name: string, kind: TopicKind, isSubscribing: boolean): CommandHandler {
+  const word = bulkText(name);
+  return (request, session) => {
+    const { client, frontEnd } = session;
+    const { pubSub } = frontEnd;
+    if (pubSub === undefined) return session.reply(unsupported);
+    const subscriber = (client.subscriber ??= new Subscriber(pubSub, {
+      pushMessage: (message) => session.pushMessage(message),
+      kill: () => client.kill(),
+    }));
+    const topics = request.count === 1 ? [...subscriber.active[kind]] : [];
+    for (let index = 1; index < request.count; index++) {
+      const topicName = argument(request, index);
+      if (topicName.length > topicBytesMax) return session.reply(topicTooLong);
+      topics.push(topicOf(kind, latin1(topicName)));
+    }
+    const confirm = (topic: Reply) =>
+      session.pushMessage(pushReply([word, topic, integer(countOf(subscriber, kind))]));
+    if (topics.length === 0) return confirm(nil);
+    // Later commands depend on whether the connection is a subscriber.
+    const resume = session.suspend();
+    pubSub.change(subscriber, topics, isSubscribing, {
+      onChanged: (topic) => confirm(nameReplyOf(topic)),
+      done(error) {
+        resume();
+        if (error !== undefined) session.reply(error);
+      },
+    });
+  };
+}
+
+function commandPair(prefix: string, kind: TopicKind, noun: string): RedisCommand[] {
+  const [subscribe, unsubscribe] = [`${prefix}subscribe`, `${prefix}unsubscribe`];
+  const placeholder = kind === topicKind.pattern ? 'pattern' : 'channel';
+  const flags = 'pubsub noscript loading stale no_multi';
+  return [
+    {
+      ...command(
+        `${subscribe} ${placeholder}...`,
+        -2,
+        flags,
+        noKeys,
+        `Receives the messages of ${noun}.`,
+        changing(subscribe, kind, true),
+      ),
+      channels: allArgumentsKeys,
+    },
+    command(
+      `${unsubscribe} [${placeholder}]...`,
+      -1,
+      flags,
+      noKeys,
+      `Ends the subscriptions to some or all ${noun}.`,
+      changing(unsubscribe, kind, false),
+    ),
+  ];
+}
+
+export const subscribeCommands: readonly RedisCommand[] = [
+  ...commandPair('', topicKind.channel, 'channels'),
+  ...commandPair('p', topicKind.pattern, 'channel patterns'),
+  ...commandPair('s', topicKind.shardChannel, 'shard channels'),
+  container('pubsub', -2, 'Describes the subscriptions of all processes.', []),
+];
+
+/**
+ * In RESP2 a message looks like a reply, so a subscriber may send only a few commands. Returns the
+ * reply that this rule gives a request, or undefined if the command runs as usual.
+ */
+export function subscriberModeReply(
+  { name }: RedisCommand,
+  request: Request,
+  { subscriber, protocol }: ClientState,
+): Reply | undefined {
+  if (protocol === 3 || subscriber?.isSubscribed !== true) return undefined;
+  if (name.endsWith('subscribe') || name === 'quit' || name === 'reset') return undefined;
+  if (name !== 'ping') {
+    const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
+    return errorReply(`ERR Can't execute '${name}': only ${allowed} are allowed in this context`);
+  }
+  if (request.count > 2) return wrongArity(name);
+  return array([bulkText('pong'), request.count === 2 ? bulk(argument(request, 1)) : bulkText('')]);
+}
