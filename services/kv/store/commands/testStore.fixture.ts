@@ -14,7 +14,7 @@ import { storeCommandsByName } from './commandTable.js';
 export type PlainReply = string | number | boolean | null | PlainReply[];
 
 export class TestStore {
-  readonly machine = shardableKvStateMachine();
+  readonly machine: ReturnType<typeof shardableKvStateMachine>;
   /** The log time of the next entry, in ms. */
   nowMs = 1_000_000;
   index = 0;
@@ -26,6 +26,11 @@ export class TestStore {
     aclRules: () => undefined,
     isMemoryFull: () => false,
   };
+
+  /** For `longWorkMin`, see `shardableKvStateMachine`. */
+  constructor(longWorkMin?: number) {
+    this.machine = shardableKvStateMachine(1, longWorkMin);
+  }
 
   /** Runs a command, given as words or as one line that is split at spaces. */
   run(command: string | readonly string[]): PlainReply {
