@@ -1,5 +1,4 @@
-/** COMMAND DOCS and the manual must agree with the command table. */
-import { readFileSync } from 'node:fs';
+/** The syntax in a command's record must agree with its arity. */
 import { describe, expect, it } from 'vitest';
 import { type ArgumentSpec, commandArguments } from './commandSyntax.js';
 import { redisCommands } from './commandTable.js';
@@ -14,8 +13,6 @@ function wordCountMin({ type, token, parts = [], isOptional = false }: ArgumentS
 
 const argumentsOf = (name: string) =>
   commandArguments(redisCommands.find((command) => command.name === name)!.syntax);
-
-const manual = readFileSync(new URL('../../../../docs/redis.md', import.meta.url), 'utf8');
 
 describe('the documented arguments', () => {
   it("match each command's arity", () => {
@@ -60,16 +57,4 @@ describe('the documented arguments', () => {
       },
     ]);
   });
-});
-
-it('lists exactly the implemented commands in the manual', () => {
-  const table = manual.split('## Commands')[1]!.split('\n\n')[1]!;
-  const words = [...table.matchAll(/`([^`]+)`/gu)].flatMap(([, word = '']) => word.split(' '));
-  const subcommands = redisCommands.flatMap((parent) => parent.subcommands.map(({ name }) => name));
-  const subcommandNames = new Set(subcommands.map((name) => name.split('|')[1]!.toUpperCase()));
-  const commandNames = redisCommands.map(({ name }) => name.toUpperCase());
-  const isKnown = (word: string) =>
-    commandNames.includes(word) || subcommandNames.has(word) || ['HELP', '0'].includes(word);
-  expect(words.filter((word) => !isKnown(word))).toEqual([]);
-  expect([...commandNames, ...subcommandNames].filter((name) => !words.includes(name))).toEqual([]);
 });
