@@ -34,7 +34,7 @@ afterEach(() => workspace.remove());
 
 async function raftchart(...args: readonly string[]) {
   const run = workspace.run(...args);
-  const { code } = await run.ended;
+  const code = await run.ended;
   return { code, output: run.stdout + run.stderr };
 }
 
