@@ -8,13 +8,18 @@ import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import { addRedisLogin, addRedisProtection } from './cluster/redisOptions.js';
-import { addServerProtection, assertServerTls } from './cluster/securityOptions.js';
+import {
+  addClientProtection,
+  addServerProtection,
+  assertClientTls,
+  assertServerTls,
+  type ProtectionOptions,
+} from './cluster/securityOptions.js';
 import type { ServeOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
   addServerCommand,
   assertListedInServers,
-  requireServersOption,
 } from './cluster/serverCommand.js';
 import type { ServersOptions } from './cluster/serverReports.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
@@ -131,14 +136,35 @@ const redisClusterOption = () =>
   new Option('--redis-cluster', 'behave like Redis Cluster: clients must be cluster-aware');
 
 function addInit(raftchart: Command, actions: Actions): void {
-  const description = 'bootstrap one server of a new cluster, without starting it';
-  requireServersOption(addServerCommand(raftchart, 'init', description))
+  const description = 'create one server of a new or running cluster, without starting it';
+  const init = addServerCommand(raftchart, 'init', description)
+    .option(
+      '--servers <list>',
+      'all servers and their addresses: s1=host:port,s2=...',
+      serversValue,
+    )
     .addOption(groupsOption())
-    .action((options: InitOptions, command: Command) => {
-      assertListedInServers(options, command);
-      return actions.init(options);
-    });
+    .addOption(joinOption().conflicts(['servers', 'groups']))
+    .option('--address <address>', 'with --join: where other servers reach it', addressValue)
+    .addOption(passwordOption('with --join: password of the servers'))
+    .addHelpText('after', `\n${environmentHelp}`);
+  addClientProtection(init).action((options: InitOptions, command: Command) => {
+    if ('join' in options) {
+      if (!('address' in options)) command.error('error: --join needs --address');
+      assertClientTls(options as ProtectionOptions, command);
+    } else if (options.servers === undefined) {
+      command.error("error: required option '--servers <list>' not specified");
+    }
+    assertListedInServers(options, command);
+    return actions.init(options);
+  });
 }
+
+const joinOption = () =>
+  new Option(
+    '--join <addresses>',
+    'join the running cluster of these servers as a new server',
+  ).argParser(addressesValue);
 
 function addServe(raftchart: Command, actions: Actions): void {
   const serve = addServerCommand(raftchart, 'serve', 'run one server of a cluster in this process')
@@ -206,11 +232,7 @@ function addServe(raftchart: Command, actions: Actions): void {
 function addFirstStartOptions(serve: Command): Command {
   return addBootstrapOption(serve)
     .addOption(groupsOption('with --bootstrap: '))
-    .addOption(
-      new Option('--join <addresses>', 'join the running cluster of these servers as a new server')
-        .argParser(addressesValue)
-        .conflicts(['bootstrap', 'servers']),
-    )
+    .addOption(joinOption().conflicts(['bootstrap', 'servers']))
     .option(
       '--address <address>',
       'with --join: the address advertised to other servers; default: --listen',

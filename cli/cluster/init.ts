@@ -1,11 +1,15 @@
-/** `raftchart init`: bootstraps one server of a new cluster without starting it. */
+/** `raftchart init`: creates one server of a new or running cluster without starting it. */
 import { promisify } from 'node:util';
+import type { Address } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
-import { foundKvServer, groupFolder } from '../../services/kv/nodeKvFolder.js';
+import { foundKvServer, groupFolder, type KvFounding } from '../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../cliError.js';
+import { addressText } from '../optionValues.js';
 import { readFolderContent } from './bootstrapCluster.js';
 import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
+import type { JoinClusterOptions } from './members/join.js';
+import { joinInstructions } from './members/joinAdvice.js';
 
 export interface InitOptions {
   readonly id: ServerId;
@@ -17,13 +21,30 @@ export interface InitOptions {
   readonly groups?: number;
 }
 
+/** The options for a server that joins a running cluster. */
+export type InitJoinOptions = Omit<JoinClusterOptions, 'address'> & { readonly address: Address };
+
 /**
  * Bootstraps the server and prints what was created. Rejects with a {@link CliError} on failure.
  */
-export async function init(options: InitOptions): Promise<void> {
+export async function init(options: InitOptions | InitJoinOptions): Promise<void> {
+  if ('join' in options) return initJoining(options);
   const newGroups = await bootstrapFolder(options);
   const { id, data } = options;
   console.log(`bootstrapped server ${id} of cluster ${newGroups.join(', ')} in ${data}`);
+}
+
+async function initJoining(options: InitJoinOptions): Promise<void> {
+  const { id, cluster, data } = options;
+  const content = await readFolderContent(data);
+  if (content.type === 'founded')
+    throw new CliError(`${alreadyHoldsText(data, content)}; choose another with --data`);
+  const joinOptions = { ...options, address: addressText(options.address) };
+  // Loaded here, because it brings the whole server with it.
+  const { prepareJoin } = await import('./members/join.js');
+  const report = await prepareJoin(joinOptions);
+  console.log(`created server ${id} of cluster ${cluster} in ${data}; it must run to be added`);
+  for (const line of joinInstructions(report, joinOptions)) console.log(line);
 }
 
 /**
@@ -37,7 +58,7 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
     throw new CliError(`--groups is for the first group of a cluster, and not for ${cluster}`);
   }
   assertNoPortCollisions(servers, groups);
-  const newGroups: string[] = [];
+  const newGroups: KvFounding[] = [];
   for (let groupOrdinal = 1; groupOrdinal <= groups; groupOrdinal++) {
     const folder = groupFolder(data, groupOrdinal);
     const content = await readFolderContent(folder);
@@ -46,16 +67,17 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
       throw new CliError(`${alreadyHoldsText(folder, content)}; choose another with --data`);
     }
     if (content.type === 'founded') continue;
-    const serverOptions = {
+    newGroups.push({
       id,
       cluster: name,
       servers: groupAddresses(servers, groupOrdinal),
       folder,
-    };
-    await promisify(foundKvServer)(serverOptions).catch(throwAsCliError);
-    newGroups.push(name);
+    });
   }
-  if (newGroups.length > 0) return newGroups;
+  // The first group comes last, because a waiting server starts as soon as that group exists.
+  for (const group of newGroups.toReversed())
+    await promisify(foundKvServer)(group).catch(throwAsCliError);
+  if (newGroups.length > 0) return newGroups.map((group) => group.cluster);
   const ownerText = alreadyHoldsText(data, { cluster, id });
   throw new CliError(`${ownerText}; start it with "serve", without --bootstrap`);
 }

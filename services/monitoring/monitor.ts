@@ -20,7 +20,7 @@
  * - No metric carries a key, a value or a client's address, so the number of series is bounded.
  *
  * Limits: a monitor sees one process, and counts from its own creation. Questions about the whole
- * cluster are answered by combining the metrics of all processes (`deploy/prometheus/alerts.yaml`).
+ * cluster are answered by combining the metrics of all processes (`deploy/alerts.yaml`).
  */
 import type { RequestTiming } from '../../actors/observing/requestTimer.js';
 import type { ServerActor } from '../../actors/serverActor.js';

@@ -1,0 +1,50 @@
+# Three servers on one machine. docs/deployment.md explains the first start.
+name: raftchart
+
+x-server: &server
+  build:
+    context: ..
+    dockerfile: deploy/Dockerfile
+  restart: unless-stopped
+  # Longer than --drain-ms and a transfer of leadership.
+  stop_grace_period: 30s
+  # A server sizes --maxmemory by this limit.
+  mem_limit: 2g
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  ulimits:
+    nofile: 65536
+
+x-environment: &environment
+  RAFTCHART_PASSWORD: ${RAFTCHART_PASSWORD:?set it to the password for Redis clients}
+  # The Raft port is not published. Every container on this network has full control through it.
+  RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK: "true"
+
+services:
+  s1:
+    <<: *server
+    environment:
+      <<: *environment
+      RAFTCHART_ANNOUNCE: s1
+    ports: ["127.0.0.1:7001:7001", "127.0.0.1:7201:7201"]
+    volumes: ["s1:/data"]
+  s2:
+    <<: *server
+    environment:
+      <<: *environment
+      RAFTCHART_ANNOUNCE: s2
+    ports: ["127.0.0.1:7002:7001", "127.0.0.1:7202:7201"]
+    volumes: ["s2:/data"]
+  s3:
+    <<: *server
+    environment:
+      <<: *environment
+      RAFTCHART_ANNOUNCE: s3
+    ports: ["127.0.0.1:7003:7001", "127.0.0.1:7203:7201"]
+    volumes: ["s3:/data"]
+
+volumes:
+  s1:
+  s2:
+  s3:
