@@ -1,6 +1,6 @@
 /** Lets the options of a command come from environment variables. */
 import process from 'node:process';
-import type { Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, type Option } from 'commander';
 
 export const environmentHelp =
   'Each option can come from an environment variable: --drain-ms from RAFTCHART_DRAIN_MS.\n' +
@@ -23,11 +23,26 @@ export function bindEnvironment(command: Command): void {
   for (const option of command.options) {
     const variable = variableOf(option);
     const text = process.env[variable] ?? '';
-    if (option.hidden || text === '') continue;
+    if (option.hidden || option.envVar !== undefined || text === '') continue;
     const isSwitch = !option.required && !option.optional;
     const isBound = !isSwitch || switchValues.get(text.toLowerCase());
     if (isBound === undefined)
       command.error(`error: ${variable} is "${text}", but must be true or false`);
-    if (isBound) option.env(variable);
+    if (!isBound) continue;
+    // Commander emits this event unless the command line has the option. It listens itself only if
+    // the variable was bound before the option was added.
+    command.on(`optionEnv:${option.env(variable).name()}`, () => {
+      const value = isSwitch ? !option.negate : parseValue(command, option, text);
+      command.setOptionValueWithSource(option.attributeName(), value, 'env');
+    });
+  }
+}
+
+function parseValue(command: Command, option: Option, text: string): unknown {
+  try {
+    return option.parseArg === undefined ? text : option.parseArg(text, undefined);
+  } catch (error) {
+    if (!(error instanceof InvalidArgumentError)) throw error;
+    return command.error(`error: ${option.envVar} is invalid. ${error.message}`);
   }
 }

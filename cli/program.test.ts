@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander';
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { variableOf } from './environment.js';
 import { type Actions, program } from './program.js';
 
 /** Parses `args` with stub actions, and returns the action called, its arguments and the output. */
@@ -255,5 +256,56 @@ describe('the program', () => {
     } finally {
       delete process.env['RAFTCHART_PASSWORD'];
     }
+  });
+});
+
+describe('the environment', () => {
+  afterEach(() => vi.unstubAllEnvs());
+  const serve = ['serve', '--id', 's1', '--data', 'd'];
+  const { options } = program('', {} as Actions).commands.find(
+    (command) => command.name() === 'serve',
+  )!;
+
+  it.each(options.filter(({ hidden }) => !hidden).map((option) => [option.long!, option] as const))(
+    'can set %s of serve',
+    async (flag, option) => {
+      const others =
+        flag === '--id' ? serve.toSpliced(1, 2) : flag === '--data' ? serve.slice(0, 3) : serve;
+      const unset = await run(...others);
+      const text = option.argChoices?.[0] ?? (option.required ? '100' : 'true');
+      const given = await run(...others, flag, ...(option.required ? [text] : []));
+      vi.stubEnv(variableOf(option), text);
+      const fromVariable = await run(...others);
+      expect(fromVariable).not.toEqual(unset);
+      expect({ ...fromVariable, printed: '' }).toEqual({ ...given, printed: '' });
+    },
+  );
+
+  it('yields to the command line, and an empty variable is unset', async () => {
+    vi.stubEnv('RAFTCHART_ID', 's9').stubEnv('RAFTCHART_HTTP', '');
+    const { actionArgs } = await run(...serve);
+    expect(actionArgs).toMatchObject([{ id: 's1' }]);
+    expect(actionArgs![0]).not.toHaveProperty('http');
+  });
+
+  it.each(['false', '0', 'No', 'off'])('leaves a switch off for %s', async (text) => {
+    vi.stubEnv('RAFTCHART_PLAIN_TEXT_BEYOND_LOOPBACK', text);
+    expect((await run(...serve)).actionArgs![0]).not.toHaveProperty('plainTextBeyondLoopback');
+  });
+
+  it.each(['RAFTCHART_BOOTSTRAP', 'RAFTCHART_DRAIN_MS'])(
+    'names %s if it is invalid',
+    async (name) => {
+      vi.stubEnv(name, 'maybe');
+      expect(await run(...serve)).toMatchObject({
+        action: undefined,
+        printed: expect.stringContaining(name),
+      });
+    },
+  );
+
+  it('does not reach the servers of start', async () => {
+    vi.stubEnv('RAFTCHART_HTTP', 'h:1');
+    expect((await run(...serve, '--supervised')).actionArgs![0]).not.toHaveProperty('http');
   });
 });

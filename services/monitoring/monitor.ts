@@ -34,16 +34,22 @@ import { type Monitorable, type MonitoredSource, serversOf, sourceOf } from './s
 export const diskTimeoutMs = 500;
 
 export class Monitor {
-  readonly #targets: Monitorable | readonly Monitorable[];
+  readonly #targets: Monitorable;
   readonly #clock: Clock;
   readonly #monitors = new Map<object, SourceMonitor>();
   #isDraining = false;
   #isStopped = false;
 
-  /** Throws a TypeError if a target is not a server or a cluster. */
-  constructor(targets: Monitorable | readonly Monitorable[], clock: Clock) {
+  /** Throws a TypeError if a target is not a server or a cluster, or if two have the same name. */
+  constructor(targets: Monitorable, clock: Clock) {
     this.#targets = targets;
     this.#clock = clock;
+    const names = [...serversOf(targets)]
+      .flatMap(([server, group]) => sourceOf(server, group).servers())
+      .map(({ actor, name }) => `${actor.id} of ${name}`);
+    const duplicate = names.find((name, i) => names.indexOf(name) < i);
+    if (duplicate !== undefined)
+      throw new TypeError(`two servers are ${duplicate}: pass a Map from names to clusters`);
     this.#currentMonitors();
   }
 
@@ -87,8 +93,9 @@ export class Monitor {
   }
 
   #currentMonitors(): readonly SourceMonitor[] {
-    const servers = this.#isStopped ? [] : serversOf(this.#targets);
-    return reconcile(this.#monitors, servers, (server) => new SourceMonitor(sourceOf(server)));
+    const servers = serversOf(this.#isStopped ? [] : this.#targets);
+    const create = (server: object) => new SourceMonitor(sourceOf(server, servers.get(server)));
+    return reconcile(this.#monitors, [...servers.keys()], create);
   }
 }
 
@@ -102,8 +109,8 @@ class SourceMonitor {
 
   constructor(source: MonitoredSource) {
     this.source = source;
-    const { id, dependencies } = source.servers()[0]!.actor;
-    this.#labels = { server: id, group: dependencies.clusterId };
+    const { actor, name } = source.servers()[0]!;
+    this.#labels = { server: actor.id, group: name };
     this.#subscription = source.commandTimer().timings$.subscribe((timing) => this.#record(timing));
     this.serverMonitors();
   }

@@ -1,6 +1,5 @@
 /** Logs the events of servers that are embedded in an app. */
 import process from 'node:process';
-import { systemClock } from '../../actors/time/clock.js';
 import { EventNotices, StateRecords } from './eventLogging.js';
 import { Logger, type LoggerOptions, type LogLevel, type LogRecord } from './logger.js';
 import { type Monitorable, type MonitoredServer, serversOf, sourceOf } from './source.js';
@@ -32,14 +31,12 @@ export function nodeLogger(options: LogOptions & Pick<LoggerOptions, 'sourceOf'>
  * @example
  * logEvents(server, { format: 'json' });
  */
-export function logEvents(
-  servers: Monitorable | readonly Monitorable[],
-  options: LogOptions = {},
-): () => void {
+export function logEvents(servers: Monitorable, options: LogOptions = {}): () => void {
   const logger = nodeLogger(options);
   let isStopped = false;
   const log = (record: LogRecord) => isStopped || logger.log(record);
-  for (const source of serversOf(servers).map(sourceOf)) {
+  for (const [target, name] of serversOf(servers)) {
+    const source = sourceOf(target, name);
     for (const server of source.servers()) logStates(server, log);
     if (source.onLog === undefined) for (const server of source.servers()) logNotices(server, log);
     else source.onLog(log);
@@ -52,8 +49,8 @@ export function logEvents(
 
 type Log = (record: LogRecord) => unknown;
 
-function logStates({ actor }: MonitoredServer, log: Log): void {
-  const source = { server: actor.id, group: actor.dependencies.clusterId };
+function logStates({ actor, name }: MonitoredServer, log: Log): void {
+  const source = { server: actor.id, group: name };
   const states = new StateRecords();
   actor.events$.subscribe((event) => {
     if (event.type === 'failed')
@@ -63,10 +60,9 @@ function logStates({ actor }: MonitoredServer, log: Log): void {
   });
 }
 
-function logNotices({ actor }: MonitoredServer, log: Log): void {
-  const { clusterId, transport } = actor.dependencies;
-  const source = { server: actor.id, group: clusterId };
-  const clock = systemClock();
+function logNotices({ actor, name }: MonitoredServer, log: Log): void {
+  const { transport, clock } = actor.dependencies;
+  const source = { server: actor.id, group: name };
   const notices = new EventNotices(
     () => clock.monotonicMs(),
     (message: string, level: LogLevel) => log({ ...source, level, message }),

@@ -46,7 +46,7 @@ export interface MonitoringHandler {
  * http.createServer(monitoring.node).listen(9100);
  */
 export function createMonitoringHandler(
-  servers: Monitorable | readonly Monitorable[],
+  servers: Monitorable,
   { prefix = '' }: MonitoringOptions = {},
 ): MonitoringHandler {
   if (!/^(?:\/[^/?#]+)*$/u.test(prefix))

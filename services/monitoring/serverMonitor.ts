@@ -69,7 +69,7 @@ export class ServerMonitor {
     const status = actor.status();
     const activity = this.#server.shardActivity?.();
     return {
-      group: actor.dependencies.clusterId,
+      group: this.#server.name,
       status,
       notLive: actor.isStopped ? this.#stopReason : undefined,
       notReady: this.#whyNotReady(status),

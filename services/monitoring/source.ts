@@ -20,6 +20,8 @@ export interface MonitoredSource {
 }
 
 export interface MonitoredServer extends Shards {
+  /** The name of the server's group. */
+  readonly name: string;
   readonly actor: ServerActor;
   /** The state machine of an embedded server, as the app created it. */
   readonly stateMachine?: object;
@@ -33,20 +35,29 @@ export interface HasMonitoredSource {
 }
 
 /** The result of `createServer`, `createCluster` or `kvServer`. */
-export type Monitorable =
-  | { status(): unknown }
-  | { readonly servers: ReadonlyMap<string, { status(): unknown }> };
+type Target = { status(): unknown } | { readonly servers: ReadonlyMap<string, unknown> };
 
-/** Returns the servers behind the targets. The servers of a cluster change with its members. */
-export function serversOf(targets: Monitorable | readonly Monitorable[]): readonly object[] {
-  return [targets].flat().flatMap((target) => {
-    const servers = (target as { readonly servers?: unknown } | undefined)?.servers;
-    return servers instanceof Map ? [...servers.values()] : [target];
-  });
+/**
+ * The result of `createServer`, `createCluster` or `kvServer`, or a list of them. The keys of a
+ * `Map` replace the cluster names of embedded servers.
+ */
+export type Monitorable = Target | readonly Target[] | ReadonlyMap<string, Target>;
+
+/** Returns the servers, each with its name from a map. Those of a cluster change over time. */
+export function serversOf(targets: Monitorable): ReadonlyMap<object, string | undefined> {
+  const entries: (readonly [string | undefined, any])[] =
+    targets instanceof Map ? [...targets] : [targets].flat().map((target) => [undefined, target]);
+  return new Map(
+    entries.flatMap(([name, target]) => {
+      const servers: object[] =
+        target?.servers instanceof Map ? [...target.servers.values()] : [target];
+      return servers.map((server) => [server, name] as const);
+    }),
+  );
 }
 
 /** Throws a TypeError unless `server` is the result of `createServer` or `kvServer`. */
-export function sourceOf(server: object): MonitoredSource {
+export function sourceOf(server: object, name?: string): MonitoredSource {
   const service = server as Partial<HasMonitoredSource> | undefined;
   if (typeof service?.monitoredSource === 'function') return service.monitoredSource();
   const internals = internalsOf(server) as ReturnType<typeof internalsOf> | undefined;
@@ -55,6 +66,7 @@ export function sourceOf(server: object): MonitoredSource {
   const { actor, timer, stateMachine } = internals;
   const shards: Shards = stateMachine;
   const monitored: MonitoredServer = {
+    name: name ?? actor.dependencies.clusterId,
     actor,
     stateMachine,
     ...(shards.shardActivity && {
