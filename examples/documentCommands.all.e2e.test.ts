@@ -27,7 +27,7 @@ const expectedOutputs: Readonly<Record<string, RegExp>> = {
 
 /** Commands that query a cluster. They are retried, because an election may interrupt them. */
 const queriesCluster =
-  /^redis-cli |^raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
+  /^(?:redis-cli|curl) |^raftchart (?:get|member|set|shards|snapshot|status|transfer)\b/u;
 
 /** Commands that are expected to fail, with their error messages. */
 const expectedErrors: Readonly<Record<string, RegExp>> = {

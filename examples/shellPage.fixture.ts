@@ -22,7 +22,10 @@ const joiningId = 's4';
 
 /** Long-running commands, each with the output that shows that it is ready. */
 const longRunning: readonly (readonly [RegExp, RegExp])[] = [
-  [/^(?:npm ci && npm|npx raftchart|raftchart) start(?: --groups \d)?$/u, /leads .*in term/u],
+  [
+    /^(?:npm ci && npm|npx raftchart|raftchart) start(?: --groups \d| --http \S+)?$/u,
+    /leads .*in term/u,
+  ],
   [/^node server\.js /u, / is up/u],
   [/^raftchart (?:mapreduce )?serve /u, /: up; /u],
   [/^raftchart mapreduce worker /u, /Ctrl-C stops/u],
@@ -153,7 +156,7 @@ function adaptCommand(line: string): string {
 function commandForServer(line: string, id: string): string {
   const rewritten = line
     .replaceAll(/\bs1\b(?!=)/gu, id)
-    .replace('--redis 10.0.0.1', `--redis 10.0.0.${id.slice(1)}`)
+    .replaceAll(/(?<=--(?:redis|http) 10\.0\.0\.)1/gu, id.slice(1))
     .replace('/var/lib/raftchart', `./${id}-of-north`);
   return adaptCommand(rewritten);
 }

@@ -103,6 +103,7 @@ describe('imports', () => {
     testing: [...parts, 'rxjs', 'xstate', 'fast-check'],
     properties: ['machines', 'actors', 'services', 'sim', 'diagram', 'xstate', 'fast-check'],
     examples: ['raftchart', 'xstate', '@xstate/test', 'rxjs', 'fast-check', 'fastify', 'vite'],
+    deploy: ['examples', 'yaml'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate'],
