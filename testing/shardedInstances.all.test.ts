@@ -1,8 +1,8 @@
 import { describe, expect, inject, it } from 'vitest';
-import { assign, createActor, emit, setup } from 'xstate';
+import { assign, createActor, createMachine, emit, setup } from 'xstate';
 import { type ActivityCall, activity } from '../services/replicated/activities/activity.js';
 import { sendToInstance } from '../services/replicated/messages/sendToInstance.js';
-import { replicate } from '../services/replicated/replicate.js';
+import { type Replicated, replicate } from '../services/replicated/replicate.js';
 import { sharded } from '../services/shards/sharded.js';
 import { ShardedClient } from '../services/shards/shardedClient.js';
 import { createTestCluster, type TestCluster } from './createTestCluster.js';
@@ -73,7 +73,7 @@ function createPeer(pay: (call: ActivityCall<string>) => Promise<void>) {
 }
 
 /** Three groups of three servers, whose virtual clocks advance in turn. */
-function createGroups(seed: number) {
+function createGroups(seed: number, deployed?: Replicated<any>) {
   let state = seed;
   const below = (bound: number) => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
@@ -85,6 +85,7 @@ function createGroups(seed: number) {
   const calls: ActivityCall<string>[] = [];
   const peer = createPeer((call) => (calls.push(call), sleep(below(120))));
   const machines = replicate({ peer }, { compareEveryMs: 100 });
+  const hosted: Replicated<any> = deployed ?? machines;
   const neighbours = {
     async execute(group: string, command: unknown) {
       // Some commands arrive again much later, and some responses are lost.
@@ -98,7 +99,7 @@ function createGroups(seed: number) {
     },
   };
   for (const [position, group] of names.entries()) {
-    const stateMachine = sharded(machines, { group, isFirst: position === 0, neighbours });
+    const stateMachine = sharded(hosted, { group, isFirst: position === 0, neighbours });
     groups[group] = createTestCluster({ seed: seed + position, stateMachine });
   }
   const advance = async (ms: number) => {
@@ -174,5 +175,70 @@ describe('sharded instances', () => {
       expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
     }
     for (const cluster of Object.values(groups)) cluster.check();
+  });
+});
+
+describe.runIf(inject('triesAll'))('an upgrade of sharded instances', () => {
+  const trialOf = (state: string, delayMs: number) =>
+    createMachine({
+      context: ({ input }: { readonly input: unknown }) => ({ input }),
+      initial: state,
+      states: {
+        [state]: { after: { [delayMs]: 'over' }, on: { pause: 'paused' } },
+        over: {},
+        paused: {},
+      },
+    });
+  const first = replicate({ trial: trialOf('running', 3_600_000) });
+  const second = replicate(
+    { trial: trialOf('active', 5_000) },
+    {
+      version: 2,
+      before: first,
+      migrate(old) {
+        if (old.value === 'paused') throw new Error('a paused trial cannot be migrated');
+        return old.value === 'running' ? { ...old, value: 'active' } : old;
+      },
+    },
+  );
+  const trials = Array.from({ length: 24 }, (_, number) => `t${number}`);
+
+  /** Returns groups with the code of version 2 and a log of version 1. `east` has half the shards. */
+  async function deploy() {
+    const withOldLog = Object.assign((...args: Parameters<typeof second>) => {
+      const machine = second(...args);
+      machine.apply({ duty: 'upgrade', release: 1 } as never, {
+        index: 0,
+        term: 0,
+        at: 0,
+        random: () => 0,
+      });
+      return machine;
+    }, second);
+    const deployment = createGroups(1, withOldLog);
+    const { client, settled } = deployment;
+    // With this much data, a move of half the shards takes several chunks.
+    const input = 'x'.repeat(60_000);
+    for (const key of trials) await settled(first.actor(client, 'trial', key).start({ input }));
+    await settled(client.move({ first: 128, last: 255, to: 'east' }));
+    return deployment;
+  }
+
+  it('reaches every group, also while shards move', async () => {
+    const { client, settled, advance, groups } = await deploy();
+    const moved = client.move({ first: 0, last: 127, to: 'mid' });
+    await settled(Promise.all([second.upgrade(client), moved]));
+    await advance(5_100);
+    expect((await settled(second.count(client))).byState).toEqual({ over: trials.length });
+    for (const cluster of Object.values(groups)) cluster.check();
+  });
+
+  it('changes no group if an instance of one group cannot follow', async () => {
+    const { client, settled } = await deploy();
+    const key = trials.find((one) => first.shardOf('trial', one) >= 128)!;
+    await settled(first.actor(client, 'trial', key).execute({ type: 'pause' }));
+    await expect(settled(second.upgrade(client))).rejects.toThrow(`"${key}"`);
+    const { byState } = await settled(first.count(client));
+    expect(byState).toEqual({ running: trials.length - 1, paused: 1 });
   });
 });
