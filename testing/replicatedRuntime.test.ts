@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import {
   assign,
   createActor,
+  createMachine,
   fromCallback,
   fromObservable,
   fromPromise,
@@ -83,6 +84,39 @@ describe('the logic of an instance', () => {
     const waiting = logic.start();
     log.adoptNewestRules();
     expect((await waiting).created).toBe(false);
+  });
+
+  it('understands the refusals of a leader of release 0.2.0', async () => {
+    const machines = replicate({ order });
+    const log = new InstancesLog(machines() as unknown as Instances);
+    const execute = async (command: object) => {
+      if ('duty' in command) throw new Error(`there is no such duty: ${JSON.stringify(command)}`);
+      return log.apply(command);
+    };
+    const query = () => Promise.reject(new Error('a key is a text of 1 to 1024 characters'));
+    const connection = { execute, query, watch: hang };
+    const logic = machines.actor(connection, 'order', '7');
+    const refusal = { code: 'RAFT_VERSION' };
+    await expect(logic.start({ timeoutMs: 0 })).rejects.toMatchObject(refusal);
+    await expect(machines.list(connection, { machine: 'order' })).rejects.toMatchObject(refusal);
+    const actor = createActor(machines.actor({ ...connection, query: hang }, 'order', '7')).start();
+    for (const line of [1, 2, 3]) actor.send({ type: 'add', line });
+    const context = () => log.instances.query({ machine: 'order', key: '7' })?.snapshot.context;
+    await eventually(() => expect(context()).toMatchObject({ lines: [1, 2, 3] }));
+    actor.stop();
+  });
+
+  it('holds an event for a machine with a child until the cluster has feature level 4', async () => {
+    const parent = createMachine({ invoke: { id: 'child', src: createMachine({}) } });
+    const machines = replicate({ parent });
+    const log = new InstancesLog(machines() as unknown as Instances);
+    const execute = async (command: object) => log.apply(command);
+    const logic = machines.actor({ execute, query: hang, watch: hang }, 'parent', '7');
+    const refused = logic.execute({ type: 'go' }, { timeoutMs: 0 });
+    await expect(refused).rejects.toThrow('or has not connected yet');
+    const waiting = logic.execute({ type: 'go' });
+    log.adoptNewestRules();
+    expect(Object.keys((await waiting).snapshot.children)).toEqual(['child']);
   });
 
   it('applies an id once, also after a leader change and after the instance is gone', async () => {

@@ -5,11 +5,11 @@ import {
   withLogTime,
   withTraps,
 } from './sandbox/nondeterminismGuards.js';
+import { earlierReleaseReason } from './state/instanceCommand.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
 
-/** Why a feature of rules 4 is refused under earlier rules. */
-export const olderServerReason =
-  'a server of the cluster has not connected yet, or runs an earlier release of raftchart';
+/** Why a feature of rules 4 is refused under earlier rules. Clients retry after this text. */
+export const olderServerReason = `${earlierReleaseReason}, or has not connected yet`;
 
 export interface SandboxOptions {
   readonly context: StepContext;

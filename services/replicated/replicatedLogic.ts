@@ -357,7 +357,7 @@ class InstanceProxy {
     }
     // The refusal of a step names its cause. That of a `send` command does not.
     const { message } = Object(cause) as Error;
-    if (!isUnsupported(cause) || !/^send: |^invalid system command/u.test(message)) throw cause;
+    if (!isUnsupported(cause) || !/^send: |^there is no such duty/u.test(message)) throw cause;
     const reason = `input and ids need feature level 4: ${level4Missing}`;
     throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
   }

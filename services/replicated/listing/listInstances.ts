@@ -137,7 +137,7 @@ async function scanAllShards(
 /** Release 0.2.0 takes a scan for the read of one instance, and complains about its address. */
 function explained(cause: unknown): unknown {
   const { message = '' } = Object(cause) as Partial<Error>;
-  if (!/^(?:a key must be|there is no machine undefined)/u.test(message)) return cause;
+  if (!/^(?:a key is a text|there is no machine undefined)/u.test(message)) return cause;
   return new RaftError('RAFT_VERSION', 'notDone', `cannot list: ${earlierReleaseReason}`, {
     cause,
   });

@@ -86,7 +86,7 @@ export function isUnsupported(error: unknown): boolean {
   const { message } = Object(error) as Partial<Error>;
   if (typeof message !== 'string') return false;
   // The second text comes from a leader of release 0.2.0.
-  return message.includes(earlierReleaseReason) || message.includes('invalid system command: ');
+  return message.includes(earlierReleaseReason) || message.includes('there is no such duty: ');
 }
 
 export function finalMessage(address: string): string {
