@@ -60,6 +60,7 @@ import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
+import { hasProvisionalPlan } from './identity/provisionalPlan.js';
 import { Destinations, type ProbeDestination } from './moves/destinations.js';
 import { Rebalancer } from './moves/rebalancer.js';
 import { ShardMover } from './moves/shardMover.js';
@@ -110,7 +111,11 @@ export class ShardLeader<C> {
   constructor(options: ShardLeaderOptions<C>) {
     const { shards } = options;
     const status = () => shards().status;
-    const exchange = new PlanExchange({ ...options, plan: () => status().plan });
+    const exchange = new PlanExchange({
+      ...options,
+      plan: () => status().plan,
+      isProvisional: () => hasProvisionalPlan(options.group, status()),
+    });
     const destinations = new Destinations(options.office.clock, options.probe);
     this.destinations = destinations;
     this.#mover = new ShardMover({

@@ -17,6 +17,8 @@ export interface PlanExchangeOptions<C> {
   readonly neighbours: ShardNeighbours<C>;
   /** Returns the newest plan that this group knows. */
   readonly plan: () => ShardConfiguration;
+  /** Whether that plan must not be sent yet (`../identity/provisionalPlan.ts`). */
+  readonly isProvisional: () => boolean;
 }
 
 export class PlanExchange<C> {
@@ -32,7 +34,8 @@ export class PlanExchange<C> {
    * different plan is also proposed to the sender's own log.
    */
   sendPlan(group: string, onStatus: (status?: ShardStatus) => void): void {
-    const { neighbours, codec, plan } = this.#options;
+    const { neighbours, codec, plan, isProvisional, office } = this.#options;
+    if (isProvisional()) return void office.clock.schedule(0, () => onStatus());
     const configuration = plan();
     const onResult = (result: unknown) => {
       const response = codec.readAnswer(result) as ShardVerdict | undefined;
