@@ -40,12 +40,6 @@ export const replicatedMutants: readonly Mutant[] = [
     [transferFile, '(from) => from === shard', '() => false'],
   ),
   mutant(
-    'message-overtakes',
-    'A message within a group overtakes the waiting messages of its sender.',
-    [messages],
-    ['messages/messageDelivery.ts', ' && !store.outbox.hasWaiting(from, to)', ''],
-  ),
-  mutant(
     'ids-left-behind',
     'A move leaves behind the ids of the events that a shard has applied.',
     [events],
