@@ -18,6 +18,7 @@ import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
 import type { Mutant } from './mutant.js';
 import { readMutants } from './reads.js';
+import { replicatedMutants } from './replicated.js';
 import { replicationMutants } from './replication.js';
 import { shardMutants } from './shards.js';
 import { snapshotMutants } from './snapshots.js';
@@ -38,6 +39,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Shard moves': shardMutants,
   'Cross-group transactions': transactionMutants,
   'Router, hosting and Redis front end': keyValueMutants,
+  'Replicated actors': replicatedMutants,
   'Log store': storageMutants,
   'Wire format': codecMutants,
 };
