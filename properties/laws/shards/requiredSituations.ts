@@ -27,4 +27,8 @@ export const requiredOfGroups: readonly string[] = [
   'a large value was read',
   'a cluster-aware client was redirected',
   'a write had an unknown outcome',
+
+  // backups
+  'a backup held an open move',
+  'a backup held an open transaction',
 ];
