@@ -36,7 +36,7 @@ export async function backUp(file: string, options: BackupCommandOptions): Promi
   else console.log(summary);
 }
 
-/** Tries one address after another, until a backup succeeds or none of them responds. */
+/** Tries one address after another, until a backup succeeds or none of them can start one. */
 async function tryProcesses(
   file: string,
   isPiped: boolean,
@@ -45,7 +45,7 @@ async function tryProcesses(
 ): Promise<Download> {
   const { connect: addresses } = options;
   let restartCount = 0;
-  let silentErrors: ConnectionError[] = [];
+  let startErrors: CliError[] = [];
   for (let attempt = 0; ; attempt++) {
     const address = addresses[attempt % addresses.length]!;
     const connection = new RedisConnection(address, options, signal);
@@ -55,18 +55,20 @@ async function tryProcesses(
       await writeOutput(file, download.chunks());
       return download;
     } catch (error) {
+      if (signal.aborted || !(error instanceof CliError)) throw error;
       const isLost = error instanceof ConnectionError;
-      if (signal.aborted || !(isLost || error instanceof BackupInterrupted)) throw error;
-      if (isLost && download.bytes === 0) {
-        if (silentErrors.push(error) === addresses.length) throw silentErrors[0]!;
-        continue;
+      // A process may be cut off from a group that the next one can reach.
+      if (download.bytes === 0) {
+        if (startErrors.push(error) < addresses.length) continue;
+        throw startErrors.find((other) => !(other instanceof ConnectionError)) ?? startErrors[0]!;
       }
+      if (!isLost && !(error instanceof BackupInterrupted)) throw error;
       const cause = isLost ? `${addressText(address)} failed (${error.reason})` : error.message;
       if (isPiped || ++restartCount > restartsMax)
         throw new CliError(`the backup was interrupted: ${cause}; run the command again`);
       download.progress.clear();
       console.error(`${cause}; starting over`);
-      silentErrors = [];
+      startErrors = [];
     } finally {
       download.progress.clear();
       connection.close();
