@@ -22,9 +22,9 @@ interface SubchartStep {
 
 interface Subchart {
   readonly chart: AnyStateMachine;
-  stepsOf(step: ServerStep): readonly SubchartStep[];
+  readonly stepsOf: (step: ServerStep) => readonly SubchartStep[];
   /** Returns the part of the context that the chart models. */
-  project(context: any): unknown;
+  readonly project: (context: any) => unknown;
 }
 
 function progressEvents({ event, effects }: ServerStep, id: string, from: Progress, to: Progress) {
@@ -136,7 +136,7 @@ function followsChart({ chart, stepsOf, project }: Subchart): Law {
   return { name: chart.id, sentence: 'Servers follow it.', watch: () => ({ sometimes, step }) };
 }
 
-const options = { runs: 20, failuresMax: 1, shrinkRunsMax: 0 };
+const options = { runs: 40, failuresMax: 1, shrinkRunsMax: 0 };
 
 describe('running servers', () => {
   it('follow the charts of progress, installation and membership changes', () => {

@@ -232,7 +232,9 @@ function progressLaw(observer: PeerObserver): GroupsLaw {
     firstProblem(observer.peers.values(), ({ key, state, timers, activities, group }) => {
       const dueMs = timers[0]?.dueMs ?? activities[0]?.notBeforeMs ?? 0;
       const isSkewed = dueMs > observer.logTimesMs.get(group)! + skewedTimerMs;
-      return state.value === 'idle' || isSkewed ? undefined : `${key} is still ${state.value}`;
+      return state.value === 'idle' || isSkewed
+        ? undefined
+        : `${key} is still ${state.value as string}`;
     });
   return {
     name: actorLawNames.progress,

@@ -6,7 +6,7 @@ import { actorLaws } from './actorLaws.js';
 import { actorSchedules, playActors } from './actorSearch.js';
 import { PeerObserver } from './peerObserver.js';
 
-const { ACTOR_RUNS: runs = 12, ACTOR_SEED: seed = 1 } = process.env;
+const { ACTOR_RUNS: runs = 20, ACTOR_SEED: seed = 1 } = process.env;
 
 describe('replicated actors', () => {
   it.runIf(triesAll)(
