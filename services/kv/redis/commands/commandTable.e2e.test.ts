@@ -13,7 +13,21 @@ const isRedisMissing = spawnSync('redis-server', ['--version']).error !== undefi
 const decisiveFlags = ['write', 'readonly', 'denyoom', 'admin', 'no_auth'];
 
 /** The commands whose records differ on purpose, or between releases of Redis. */
-const exceptions = new Set<string>([]);
+const exceptions = new Set([
+  // They are in `@keyspace` too.
+  'sort',
+  'sort_ro',
+  // Here the flags say how they reach the store.
+  'eval_ro',
+  'evalsha_ro',
+  'script|exists',
+  'cluster|countkeysinslot',
+  'cluster|getkeysinslot',
+  // They show no more than CLUSTER NODES does.
+  'cluster|replicas',
+  'cluster|count-failure-reports',
+  'command|getkeys',
+]);
 
 it.skipIf(isRedisMissing)("has Redis's arity, flags, keys and ACL categories", async () => {
   const [port] = await freePorts(1);

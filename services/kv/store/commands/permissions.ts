@@ -46,7 +46,8 @@ export class Permissions {
     const { name, flags, group, keys, channels } = command;
     if (this.isUnrestricted || flags.includes('no_auth')) return undefined;
     if (!this.#mayRun(command)) return 'command';
-    const mayWrite = flags.includes('write') || flags.includes('may_replicate');
+    const mayWrite =
+      flags.includes('write') || (flags.includes('may_replicate') && !name.endsWith('_ro'));
     // The key of a pub/sub command is a channel, which only selects a slot.
     if (group !== 'pubsub' && !every(keys, request, mayWrite ? this.#isWritable : this.#isReadable))
       return 'key';
