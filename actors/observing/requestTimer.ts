@@ -1,38 +1,37 @@
 /** Measures how long requests take, for metrics. */
 import type { Clock } from '../time/clock.js';
-import { type Observable, Subject } from './rxjsImports.js';
 
-export interface RequestTiming {
-  readonly kind: 'write' | 'read';
-  /** The `type` of the request's outcome, such as `done`, `notDone` or `unknown`. */
-  readonly outcome: string;
-  readonly ms: number;
-}
+export type RequestKind = 'write' | 'read';
+
+/** `outcome` is the `type` of the request's outcome, such as `done`, `notDone` or `unknown`. */
+export type TimingListener = (kind: RequestKind, outcome: string, ms: number) => void;
 
 type OnOutcome<O> = (outcome: O) => void;
 
+/** It has listeners instead of an observable, which would allocate for each request. */
 export class RequestTimer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #timings = new Subject<RequestTiming>();
+  #listeners: readonly TimingListener[] = [];
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
   }
 
-  get timings$(): Observable<RequestTiming> {
-    return this.#timings;
+  /** Returns a function that removes the listener. */
+  listen(listener: TimingListener): () => void {
+    this.#listeners = [...this.#listeners, listener];
+    return () => {
+      this.#listeners = this.#listeners.filter((other) => other !== listener);
+    };
   }
 
-  /** Starts timing a request, and returns its callback. Returns `done` without a subscriber. */
-  time<O extends { readonly type: string }>(
-    kind: RequestTiming['kind'],
-    done: OnOutcome<O>,
-  ): OnOutcome<O> {
-    if (!this.#timings.observed) return done;
+  /** Starts timing a request, and returns its callback. Returns `done` without a listener. */
+  time<O extends { readonly type: string }>(kind: RequestKind, done: OnOutcome<O>): OnOutcome<O> {
+    if (this.#listeners.length === 0) return done;
     const startedMs = this.#clock.monotonicMs();
     return (outcome) => {
       const ms = this.#clock.monotonicMs() - startedMs;
-      this.#timings.next({ kind, outcome: outcome.type, ms });
+      for (const listener of this.#listeners) listener(kind, outcome.type, ms);
       done(outcome);
     };
   }

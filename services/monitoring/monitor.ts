@@ -22,7 +22,7 @@
  * Limits: a monitor sees one process, and counts from its own creation. Questions about the whole
  * cluster are answered by combining the metrics of all processes (`deploy/alerts.yaml`).
  */
-import type { RequestTiming } from '../../actors/observing/requestTimer.js';
+import type { RequestKind } from '../../actors/observing/requestTimer.js';
 import type { ServerActor } from '../../actors/serverActor.js';
 import type { Clock } from '../../actors/time/clock.js';
 import { Histogram } from './histogram.js';
@@ -104,14 +104,14 @@ class SourceMonitor {
   readonly #servers = new Map<ServerActor, ServerMonitor>();
   readonly #latencies = { write: new Histogram(), read: new Histogram() };
   readonly #failures = { notDone: 0, unknown: 0 };
-  readonly #subscription: { unsubscribe(): void };
+  readonly #stopTiming: () => void;
   readonly #labels: Pick<CommandObservation, 'server' | 'group'>;
 
   constructor(source: MonitoredSource) {
     this.source = source;
     const { actor, name } = source.servers()[0]!;
     this.#labels = { server: actor.id, group: name };
-    this.#subscription = source.commandTimer().timings$.subscribe((timing) => this.#record(timing));
+    this.#stopTiming = source.commandTimer().listen(this.#record.bind(this));
     this.serverMonitors();
   }
 
@@ -138,12 +138,12 @@ class SourceMonitor {
   }
 
   stop(): void {
-    this.#subscription.unsubscribe();
+    this.#stopTiming();
     for (const monitor of this.#servers.values()) monitor.stop();
   }
 
-  #record({ kind, outcome, ms }: RequestTiming): void {
-    this.#latencies[kind].record(ms);
+  #record(kind: RequestKind, outcome: string, ms: number): void {
+    (kind === 'read' ? this.#latencies.read : this.#latencies.write).record(ms);
     if (outcome === 'done' || outcome === 'threw') return;
     // A read has no effect, whatever became of it.
     this.#failures[outcome === 'notDone' || kind === 'read' ? 'notDone' : 'unknown']++;

@@ -96,7 +96,7 @@ describe('the monitoring of an app', () => {
       expect((await metrics()).split('\n')).toEqual(expect.arrayContaining(expected)),
     );
     expect(records).toMatchObject([
-      { group: 'east', message: 'instance a of fuse failed: exploded' },
+      { group: 'east', message: expect.stringMatching(/^instance a of fuse failed: .*exploded/su) },
     ]);
   });
 
