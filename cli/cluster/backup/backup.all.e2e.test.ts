@@ -1,14 +1,16 @@
 /** Tests `backup` and `restore` on real processes. */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { Redis } from 'ioredis';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventually, shortSleep } from '../../../properties/support/eventually.js';
 import { triesAll } from '../../../properties/support/sampling.js';
 import { mainPath } from '../../commandRun.fixture.js';
+import { freePorts } from '../../freePorts.js';
 import { outputOf, Processes, redisClient, testWorkspace } from './processes.fixture.js';
 
 const raftchart = `"${process.execPath}" "${mainPath}"`;
@@ -24,6 +26,20 @@ function keepBusy(steps: readonly ((round: number) => Promise<unknown>)[]): () =
     isRunning = false;
     return Promise.all(loops);
   };
+}
+
+/** Starts a proxy that fails in the middle of a backup, as a dying process would. */
+async function dyingProxy(targetPort: number): Promise<string> {
+  const [port] = await freePorts(1);
+  const proxy = createServer((client) => {
+    const target = connect(targetPort, '127.0.0.1').on('error', () => {});
+    target.pipe(client.on('error', () => {}));
+    client.on('data', (request) =>
+      request.toString().endsWith('\n0\r\n') ? target.write(request) : target.end(),
+    );
+  }).listen(port, '127.0.0.1');
+  onTestFinished(() => void proxy.close());
+  return `127.0.0.1:${port}`;
 }
 
 const numbersAt = async (client: Redis, keys: readonly string[]): Promise<number[]> =>
@@ -178,5 +194,15 @@ describe.runIf(triesAll)('a backup', () => {
     expect(await numbersAt(restored, keys)).toEqual(keys.map((_, number) => number));
     expect(await restored.pexpiretime('expiring')).toBe(4_102_444_800_000);
     expect(await restore(fixture)).toContain('is not empty');
+  });
+
+  it('starts over if its process dies, or fails if it has written to a pipe', async () => {
+    const workspace = testWorkspace();
+    const cluster = await Processes.reserve(workspace, 1);
+    await cluster.bootstrap(1);
+    const addresses = `--connect=${await dyingProxy(cluster.port)},127.0.0.1:${cluster.port}`;
+    expect(await outputOf(workspace.run('backup', 'file', addresses))).toContain('starting over');
+    expect(await outputOf(workspace.run('backup', 'file', '--verify'))).toContain('is intact');
+    expect(await outputOf(workspace.run('backup', '-', addresses), 1)).toContain('interrupted');
   });
 });
