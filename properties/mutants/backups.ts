@@ -14,6 +14,7 @@ export const backupMutants: readonly Mutant[] = [
   {
     id: 'backup-not-validated',
     bug: 'A backup trusts the pauses, although a pause can expire or end with its leader.',
+    unitTest: 'services/backup/backup.test.ts',
     text: [
       { file: cutFile, find: 'if (changed === undefined) return', replace: 'if (links) return' },
     ],

@@ -3,6 +3,7 @@ import { createMachine } from 'xstate';
 import { fromReducer } from '../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import { createClient } from '../../actors/client/createClient.js';
+import type { RequestPort } from '../../actors/client/sessionClient.js';
 import { encodeBackupRequest } from '../../actors/routing/backupRequests.js';
 import { bootstrapServer, createServer, internalsOf, type Server } from '../../actors/server.js';
 import type { LogStore } from '../../actors/store/logStore.js';
@@ -191,6 +192,26 @@ describe('the backup of several groups', () => {
     await flipAll(client);
     const copy = await startGroups(machines, await bytesOf({ groups }));
     expect(new Set(await flipAll(copy.client))).toEqual(new Set(['worn']));
+  });
+
+  it('starts over if a pause ends before every group is captured', async () => {
+    const { groups, client } = await startGroups(accounts);
+    await client.move({ first: 3, last: 3, to: 'west' });
+    const west = internalsOf(groups.west!);
+    const writeToBoth = async () => {
+      await new Promise<void>(defer);
+      // The first write waits until the pause of the other group has expired.
+      for (const shard of [0, 3]) await client.execute({ shard, by: 1 });
+    };
+    let writing: Promise<void> | undefined;
+    const request: RequestPort['request'] = (message, done) => {
+      if (!Buffer.from(message.bytes).includes('"pause"')) return west.port.request(message, done);
+      void (writing ??= writeToBoth()).then(() => west.port.request(message, done));
+    };
+    const slowWest = createClient({ port: { request, close: defer } });
+    const bytes = await bytesOf({ groups: { ...groups, west: slowWest } });
+    const copy = await startGroups(accounts, bytes);
+    expect(await copy.client.read([0, 3])).toEqual([1, 1]);
   });
 
   it('is refused if a group is left out', async () => {

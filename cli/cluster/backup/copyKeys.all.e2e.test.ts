@@ -64,9 +64,9 @@ describe.runIf(triesAll && hasRedis)('import and export', () => {
     const tls = `--tls-port ${tlsPort} --tls-cert-file cert --tls-key-file key --tls-auth-clients no`;
     const source = await startRedis(workspace, `${tls} --requirepass p@ss`, 'p@ss');
     await fill(source.client);
-    const cluster = await Processes.reserve(workspace, 1);
+    const cluster = await Processes.reserve(workspace, 2);
     const client = await cluster.bootstrap(2);
-    await client.set('list:64', 'a key that the import replaces');
+    await eventually(() => client.set('list:64', 'a key that the import replaces'));
     const importFrom = (login: string, ...args: string[]) =>
       workspace.run('import', `rediss://${login}localhost:${tlsPort}`, cluster.connect, ...args);
 
@@ -77,7 +77,9 @@ describe.runIf(triesAll && hasRedis)('import and export', () => {
     const target = await startRedis(workspace);
     const exporting = `"${process.execPath}" "${mainPath}" export ${cluster.connect}`;
     const line = `${exporting} | redis-cli -p ${target.port} --pipe`;
-    expect(await outputOf(workspace.runLine(line, {}))).toContain('errors: 0');
+    const output = await outputOf(workspace.runLine(line, {}));
+    expect(output).toContain('exported 2,518 keys');
+    expect(output).toContain('errors: 0');
     expect(await contentOf(target.client)).toEqual(await contentOf(source.client));
   });
 
@@ -136,6 +138,10 @@ describe.runIf(triesAll && hasRedis)('import and export', () => {
     expect(await outputOf(importing)).toContain('imported 200 keys');
     // The export fails if leadership moves meanwhile, as it does just after the start.
     const output = await eventually(() => outputOf(workspace.run('export', cluster.connect)));
-    expect(new Set(output.match(/key:\d+/gu)).size).toBe(200);
+    expect(output.match(/key:\d+/gu)?.sort()).toEqual(
+      range(200)
+        .map((n) => `key:${n}`)
+        .sort(),
+    );
   });
 });

@@ -76,6 +76,8 @@ export class KeyCopier {
       if (nodes === undefined) return await this.#copyNode(connection);
       for (const address of nodes.primaries) {
         const node = new RedisConnection(address, access, signal);
+        // After this command, a raftchart process lists only its own keys, as a node of Redis does.
+        await node.send([['READWRITE']]);
         await this.#copyNode(node).finally(() => node.close());
       }
       if ((await clusterNodes(connection))?.layout !== nodes.layout)
@@ -266,11 +268,12 @@ async function requestOrFail(node: RedisConnection, command: RedisCommand): Prom
   return reply!;
 }
 
-/** For a Redis Cluster, returns its primaries, and a text that changes when a slot moves. */
+/** If keys must be read node by node, returns the primaries and a text that names their slots. */
 async function clusterNodes(
   node: RedisConnection,
 ): Promise<{ readonly primaries: readonly Address[]; readonly layout: string } | undefined> {
-  if (!textOf(await requestOrFail(node, ['INFO', 'cluster'])).includes('cluster_enabled:1'))
+  const info = textOf(await requestOrFail(node, ['INFO', 'cluster']));
+  if (!info.includes('cluster_enabled:1') || info.includes('cluster_serves_all_keys:1'))
     return undefined;
   const ranges = itemsOf(await requestOrFail(node, ['CLUSTER', 'SLOTS'])).map((range) => {
     const [first, last, primary] = itemsOf(range);
