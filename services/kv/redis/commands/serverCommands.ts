@@ -75,7 +75,13 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
         ['connected_slaves', 0],
       ],
     ],
-    ['Cluster', [['cluster_enabled', redisModeOf(frontEnd.port.slots) === 'cluster' ? 1 : 0]]],
+    [
+      'Cluster',
+      [
+        ['cluster_enabled', redisModeOf(frontEnd.port.slots) === 'cluster' ? 1 : 0],
+        ['cluster_serves_all_keys', frontEnd.isForClusters ? 0 : 1],
+      ],
+    ],
     ['Keyspace', keyspaceLines(status)],
     [
       'Raftchart',
