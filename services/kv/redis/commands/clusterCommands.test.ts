@@ -94,7 +94,7 @@ describe('CLUSTER', () => {
       ].join('\n'),
     );
     expect(values('CLUSTER MYID')).toBe(first);
-    expect(values('INFO cluster')).toBe('# Cluster cluster_enabled:1');
+    expect(values('INFO cluster')).toBe('# Cluster cluster_enabled:1 cluster_serves_all_keys:1');
   });
 
   it('shows a process that leads no group as a replica', () => {
