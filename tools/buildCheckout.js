@@ -49,6 +49,7 @@ function build() {
   if (!runScript(compiler, '-p', 'tsconfig.build.json', '--noEmitOnError')) {
     return reportFailure('the sources do not compile: nothing was built');
   }
+  dropDefaultTypeArguments();
   if (!runScript('dist/tools/pageParts.js')) {
     return reportFailure('bundling the run page failed: nothing was built');
   }
@@ -57,6 +58,19 @@ function build() {
   }
   writeFileSync(stampFile, String(startedMs));
   return true;
+}
+
+/**
+ * Makes the declarations compile with the lowest declared XState, whose `StateMachine` has 14 type
+ * parameters. For an inferred machine the compiler writes a 15th argument, which is the default.
+ */
+function dropDefaultTypeArguments() {
+  for (const name of readdirSync(dist, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith('.d.ts')) continue;
+    const text = readFileSync(path.join(dist, name), 'utf8');
+    const portable = text.replaceAll('}, import("xstate").MetaObject>', '}>');
+    if (portable !== text) writeFileSync(path.join(dist, name), portable);
+  }
 }
 
 /** Runs a script of this checkout, and returns true on success. Prints its output on failure. */
