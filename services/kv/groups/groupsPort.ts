@@ -27,15 +27,22 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { OwnerLoader } from '../../shards/routing/ownerLoader.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import type { CommandPort, CommandRuns, OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import type {
+  CommandPort,
+  CommandRuns,
+  GroupLogs,
+  OnOutcome,
+  PortOutcome,
+} from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
 import { operation } from '../store/kvCommand.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
-import type { GroupAccess, HostedGroup } from './hostedGroup.js';
+import { type GroupAccess, groupNamesOf, type HostedGroup } from './hostedGroup.js';
 import { runRoleOf } from './keyspaceRuns.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
+import { SentScripts } from './scriptRouting.js';
 import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotRouting } from './slotRouting.js';
 
@@ -47,6 +54,8 @@ export interface GroupsPortOptions {
   readonly hosted: readonly HostedGroup[];
   /** Returns the one connection to a group that is not hosted here. */
   readonly remote: (name: string) => GroupAccess;
+  /** Sends a watch to a group. Without it, there are no subscriptions. */
+  readonly watch?: GroupLogs['watch'];
   /** The members of `CommandPort` that describe this process and need no routing. */
   readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'runs' | 'slots'>;
   readonly clock: Clock;
@@ -56,6 +65,7 @@ export interface GroupsPortOptions {
 
 export class GroupsPort implements CommandPort {
   readonly slots: SlotMap;
+  readonly groupLogs: GroupLogs | undefined;
   readonly #options: GroupsPortOptions;
   readonly #singleGroupPath: SingleGroupPath;
   readonly #routing: RoutingSupervisor<SlotRouting>;
@@ -64,6 +74,7 @@ export class GroupsPort implements CommandPort {
     execute: (commands, done) => this.#executeRun(commands, done),
   };
   readonly #routingTable: RoutingTable;
+  readonly #sentScripts = new SentScripts();
   /** Routes GET, which holds no place in a shared queue and so needs no supervisor. */
   readonly #getRouter: SlotRouter;
 
@@ -83,9 +94,11 @@ export class GroupsPort implements CommandPort {
         access(name).query(slotCodec.statusQuery, (outcome) => done(statusOf(outcome))),
       clock,
     });
+    const sentScripts = this.#sentScripts;
     this.#routing = new RoutingSupervisor(
       { clock, access },
-      (environment) => new SlotRouting({ ...environment, routingTable, hosted, timeoutMs }),
+      (environment) =>
+        new SlotRouting({ ...environment, routingTable, hosted, sentScripts, timeoutMs }),
     );
     this.#options = options;
     this.#routingTable = routingTable;
@@ -93,11 +106,16 @@ export class GroupsPort implements CommandPort {
     this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
       this.routeCommand(command, done),
     );
+    this.groupLogs = options.watch && {
+      names: () => groupNamesOf(routingTable.plan, hosted),
+      execute: (name, command, done) => access(name).execute(command, done),
+      watch: options.watch,
+    };
     this.slots = new GroupsSlotMap({ hosted, routingTable, access, clock });
   }
 
   execute(command: Uint8Array, done: OnOutcome): void {
-    this.#singleGroupPath.execute(command, done);
+    this.#singleGroupPath.execute(command, this.#sentScripts.track(command, done));
   }
 
   query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {

@@ -4,23 +4,25 @@ import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardRequest } from '../../shards/routing/shardRequest.js';
 import { crossSlot } from '../protocol/errors.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
-import { onlyReads } from '../store/commands/commandTraits.js';
+import { needsLevel4, onlyReads } from '../store/commands/commandTraits.js';
 import { commandFromFields, operation } from '../store/kvCommand.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { coversAllKeys, slotsOf } from '../store/slots.js';
 import { crossGroupLimitError } from './crossGroupLimits.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
-import type { HostedGroup } from './hostedGroup.js';
+import { groupNamesOf, type HostedGroup } from './hostedGroup.js';
 import { KeyspaceRuns } from './keyspaceRuns.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 import { ScatterGather } from './scatterGather.js';
+import { ScriptRouting, type SentScripts } from './scriptRouting.js';
 import { outcomeWithReply, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotScan } from './slotScan.js';
 
 export interface SlotRoutingOptions extends RoutingEnvironment {
   readonly routingTable: RoutingTable;
   readonly hosted: readonly HostedGroup[];
+  readonly sentScripts: SentScripts;
   readonly timeoutMs: number;
 }
 
@@ -32,12 +34,17 @@ export class SlotRouting {
   readonly #writes: CrossGroupWrites;
   readonly #scatterGather: ScatterGather;
   readonly #scan: SlotScan;
+  readonly #scripts: ScriptRouting;
 
   constructor(options: SlotRoutingOptions) {
     const { routingTable, hosted, access, clock, timeoutMs } = options;
+    const groups = () => groupNamesOf(routingTable.plan, hosted);
+    const scripts = new ScriptRouting({ groups, access, sent: options.sentScripts, clock });
+    this.#scripts = scripts;
     const router = slotRouter({
       routingTable,
       access,
+      execute: (group, command, done) => scripts.execute(group, command, done),
       clock,
       timeoutMs,
       flush: () => hosted.forEach(({ port }) => port.flush?.()),
@@ -93,17 +100,28 @@ export class SlotRouting {
     return (done) => done(outcomeWithReply(crossSlot));
   }
 
-  /** Runs a command that has no keys, such as a malformed one. Any group can run it. */
+  /**
+   * Runs a command that has no keys. Any group can run a malformed one. PUBLISH and scripts go to
+   * the same group from every process, so that all subscribers see one order of messages.
+   */
   #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
-    const { access, hosted } = this.#options;
-    access(hosted[0]!.name)[kind](command, done);
+    const { access, hosted, routingTable } = this.#options;
+    if (kind === 'execute' && needsLevel4(command)) {
+      const [mainGroup] = groupNamesOf(routingTable.plan, hosted);
+      this.#scripts.executeWithoutKeys(mainGroup!, command, done);
+    } else if (!this.#scripts.runInAllGroups(kind, command, done)) {
+      access(hosted[0]!.name)[kind](command, done);
+    }
   }
 
   #runAcrossGroups(request: ShardRequest<Uint8Array, PortOutcome>, tableVersion: number): void {
     const { message, shards, done, whenRoom = runImmediately } = request;
     const limitError = crossGroupLimitError(message);
     if (limitError !== undefined) return done(outcomeWithReply(limitError));
-    if (!onlyReads(message)) return whenRoom(() => this.#writes.run(message, done));
+    if (!onlyReads(message)) {
+      const run = (command: Uint8Array) => this.#writes.run(command, done);
+      return whenRoom(() => this.#scripts.withSources(message, run, done));
+    }
     const onRead: OnOutcome = (outcome) => {
       const hasMoved = this.#options.routingTable.hasChangedSince(tableVersion, shards);
       done(hasMoved && outcome.type === 'done' ? { ...outcome, wasRedirected: true } : outcome);
