@@ -182,7 +182,7 @@ describe('the backup of several groups', () => {
     const machines = replicate({ lamp: createMachine({ initial: 'off', states }) });
     const flipAll = (client: ShardedClient<any, any, any, any>) =>
       Promise.all(
-        [...'abcdefgh'].map(async (key) => {
+        'abcdefgh'.split('').map(async (key) => {
           const { snapshot } = await machines.actor(client, 'lamp', key).execute({ type: 'flip' });
           return snapshot.value;
         }),

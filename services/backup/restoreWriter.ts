@@ -141,7 +141,8 @@ export class RestoreWriter {
     const { id, cluster, servers, store, group } = output.target;
     const { index, term, stampMs } = this.#options.backup.header.groups[output.position]!;
     const base = { index, term, stampMs };
-    const tag = this.#tagOf([group, cluster, Object.entries(servers).sort()]);
+    const members = Object.keys(servers).map((member) => `${member}=${servers[member]}`);
+    const tag = this.#tagOf([group, cluster, members.sort()]);
     const founding = restoredFingerprint(Object.keys(servers), tag);
     const createSnapshot = (error: Error | undefined): void => {
       if (error !== undefined) return done(error);

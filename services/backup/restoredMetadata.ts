@@ -6,9 +6,9 @@ import type { PackedTransactions } from '../transactions/participant.js';
 
 /** Describes the new cluster. Each function takes a group's name in the backup. */
 export interface NewCluster {
-  nameOf(group: string): string;
-  addressesOf(group: string): readonly string[];
-  idOf(group: string): string;
+  readonly nameOf: (group: string) => string;
+  readonly addressesOf: (group: string) => readonly string[];
+  readonly idOf: (group: string) => string;
 }
 
 /**

@@ -52,7 +52,7 @@ export class Processes {
   }
 
   get connect(): string {
-    return `--connect=${this.#numbers.map((number) => `127.0.0.1:${this.port + number}`)}`;
+    return `--connect=${this.#numbers.map((number) => `127.0.0.1:${this.port + number}`).join()}`;
   }
 
   /** Returns a server's entry for `--servers`. */
@@ -61,7 +61,7 @@ export class Processes {
   }
 
   get servers(): string {
-    return `--servers=${this.#numbers.map((number) => this.member(number))}`;
+    return `--servers=${this.#numbers.map((number) => this.member(number)).join()}`;
   }
 
   /** Returns `--id` and `--data` of a server. */
