@@ -44,12 +44,13 @@ export interface ServeLogOptions {
  */
 export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
+  const clients = `Redis clients on ${addressText(redis)}`;
   const states = new StateRecords();
   const logger = nodeLogger({
     format,
     level,
     sourceOf({ server, group, isProcessWide }) {
-      const name = `server ${server} of cluster ${cluster} (Redis clients on ${addressText(redis)})`;
+      const name = `server ${server} of cluster ${cluster} (${clients})`;
       return (states.hasSeveralGroups || group !== cluster) && !isProcessWide
         ? `${name}: ${group}`
         : name;

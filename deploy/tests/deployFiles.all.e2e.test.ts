@@ -95,11 +95,10 @@ describe('the files', () => {
     expect(Object.keys(parse(output).services)).toEqual(['s1', 's2', 's3']);
   });
 
-  it.runIf(triesAll)('match the schemas of Kubernetes', async (test) => {
+  it.runIf(triesAll)('match the schemas of Kubernetes', (test) => {
     // The package is large, so it is not a development dependency.
     const folder = process.env['KUBERNETES_MODELS'];
-    if (folder === undefined)
-      return test.skip('KUBERNETES_MODELS names no folder with that package');
+    if (folder === undefined) test.skip('KUBERNETES_MODELS names no folder with that package');
     const require = createRequire(`${folder}/`);
     for (const object of kubernetesObjects()) {
       const models = require(`kubernetes-models/${object.apiVersion}/${object.kind}`);
