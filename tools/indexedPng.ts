@@ -1,7 +1,7 @@
 /** Encodes a screenshot as a PNG with a small palette, which takes a third of the bytes. */
 import { crc32, deflateSync } from 'node:zlib';
 
-const coloursMax = 64;
+const coloursMax = 32;
 
 /** The squared distance between two colours, each 0xRRGGBB. */
 function distance(a: number, b: number): number {

@@ -7,7 +7,7 @@ import { indexedPng } from './indexedPng.js';
 import { playgroundPage } from './playgroundPage.js';
 
 const project = new URL('../..', import.meta.url);
-const viewport = { width: 1_360, height: 860 };
+const viewport = { width: 1_440, height: 900 };
 
 const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const browser = await chromium.launch({ executablePath, args: ['--disable-lcd-text'] });
@@ -29,7 +29,7 @@ try {
     return Array.from(data, (byte) => String.fromCharCode(byte)).join('');
   })()`);
   const png = indexedPng(Buffer.from(pixels, 'latin1'), viewport.width);
-  writeFileSync(new URL('docs/playground.png', project), png);
+  writeFileSync(new URL('docs/pictures/playground.png', project), png);
 } finally {
   await browser.close();
 }

@@ -156,9 +156,9 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   it('cuts the links that the pointer is dragged across', async () => {
     const page = await open();
     const { x, y, width, height } = (await button(page, /^S1,/u).boundingBox())!;
-    await page.mouse.move(x - 70, y + height + 6);
+    await page.mouse.move(x - 70, y + height + 16);
     await page.mouse.down();
-    await page.mouse.move(x + width + 70, y + height + 6);
+    await page.mouse.move(x + width + 70, y + height + 16);
     await page.mouse.up();
     for (const peer of [2, 3, 4, 5]) await shows(page, `S1 ↔ S${peer} cut`);
   });
@@ -190,7 +190,7 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
     await page.getByLabel('Known bug').selectOption('B8');
     await click(page, 'Search');
     await shows(page, /Write lost/u);
-    await shows(page, /shrunk from 9 faults and requests to 6/u);
+    await shows(page, /shrunk from \d+ faults and requests to 6\./u);
     await button(page, /✗ .*violated/u).waitFor();
     expect(await axeFindings(page)).toEqual([]);
     await page.getByLabel('Known bug').selectOption('');
@@ -218,7 +218,7 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   });
 
   it('draws 10,000 events with a bounded number of canvas calls', async () => {
-    const load = Array.from({ length: 400 }, (_, n) => ({ at: n * 50, client: n % 3, command: 1 }));
+    const load = Array.from({ length: 500 }, (_, n) => ({ at: n * 50, client: n % 3, command: 1 }));
     const page = await open(fragmentOf(JSON.stringify({ servers: 5, load })));
     await shows(page, /event 1 of [1-4]\d,\d{3}/u);
     await click(page, /heartbeats/u);

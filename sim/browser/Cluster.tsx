@@ -216,54 +216,61 @@ function Server(props: {
   const captionY = isTop ? -radius - (isLeader ? 28 : 13) : radius + 20;
   const label = [name, caption, `term ${term}`, ...(warning ? [warning] : [])].join(', ');
   return (
-    <g
-      transform={`translate(${at.join(' ')})`}
-      text-anchor="middle"
-      {...actionProps(label, props.act)}
-    >
-      {props.isSelected && <circle r={radius + 10} fill="var(--selected)" />}
-      <circle class="focus-ring" r={radius + 10} />
-      {isLeader && <circle r={radius + 5} fill="var(--panel)" stroke={colour} stroke-width="3" />}
-      {isLeader && <Crown x={0} y={-radius - 9} scale={1} fill={colour} />}
-      {timeLeft !== undefined && (
+    <g transform={`translate(${at.join(' ')})`} text-anchor="middle">
+      <g {...actionProps(label, props.act)}>
+        {props.isSelected && (
+          <circle
+            r={radius + 10}
+            fill="var(--selected)"
+            stroke="var(--muted)"
+            stroke-dasharray="1 3"
+          />
+        )}
+        <circle class="focus-ring" r={radius + 10} />
+        {isLeader && <circle r={radius + 5} fill="var(--panel)" stroke={colour} stroke-width="3" />}
+        {isLeader && <Crown x={0} y={-radius - 9} scale={1} fill={colour} />}
+        {timeLeft !== undefined && (
+          <circle
+            r={radius + 5}
+            fill="none"
+            stroke={colour}
+            stroke-width="3"
+            opacity="0.45"
+            pathLength={1}
+            stroke-dasharray={`${timeLeft} 1`}
+            transform="rotate(-90)"
+          />
+        )}
+        <circle r={radius} fill="var(--panel)" />
         <circle
-          r={radius + 5}
-          fill="none"
-          stroke={colour}
-          stroke-width="3"
-          opacity="0.45"
-          pathLength={1}
-          stroke-dasharray={`${timeLeft} 1`}
-          transform="rotate(-90)"
+          r={radius}
+          fill={fill}
+          stroke={absence ? 'var(--muted)' : colour}
+          stroke-width={absence ? 1 : 2.5}
+          stroke-dasharray={dashes}
         />
-      )}
-      <circle r={radius} fill="var(--panel)" />
-      <circle
-        r={radius}
-        fill={fill}
-        stroke={absence ? 'var(--muted)' : colour}
-        stroke-width={absence ? 1 : 2.5}
-        stroke-dasharray={dashes}
-      />
-      <text y={radius > 25 ? 2 : 0} class={`strong ${isLeader ? 'inverse' : ''}`}>
-        {name}
-      </text>
-      <text y={radius > 25 ? 16 : 12} class={`small ${isLeader ? 'inverse' : ''}`}>
-        {absence ?? `term ${term}`}
-      </text>
-      <text y={captionY} class="muted halo">
-        {caption}
-      </text>
-      {warning && (
-        <text
-          x={isTop ? radius + 14 : 0}
-          y={isTop ? -radius / 2 : captionY + 13}
-          text-anchor={isTop ? 'start' : 'middle'}
-          class="fault halo small"
-        >
-          {warning}
+      </g>
+      <g class="lettering" aria-hidden="true">
+        <text y={radius > 25 ? 2 : 0} class={`strong ${isLeader ? 'inverse' : ''}`}>
+          {name}
         </text>
-      )}
+        <text y={radius > 25 ? 16 : 12} class={`small ${isLeader ? 'inverse' : ''}`}>
+          {absence ?? `term ${term}`}
+        </text>
+        <text y={captionY} class="muted halo">
+          {caption}
+        </text>
+        {warning && (
+          <text
+            x={isTop ? radius + 14 : 0}
+            y={isTop ? -radius / 2 : captionY + 13}
+            text-anchor={isTop ? 'start' : 'middle'}
+            class="fault halo small"
+          >
+            {warning}
+          </text>
+        )}
+      </g>
     </g>
   );
 }
@@ -286,19 +293,26 @@ function Message(props: {
   const [x, y] = [x1 + dx * distance - dy * 5, y1 + dy * distance + dx * 5];
   const colour = message.isLost ? 'var(--fault)' : termColour(message.term);
   return (
-    <g transform={`translate(${x} ${y})`} {...actionProps(props.name, props.act)}>
-      {props.act && <circle class="focus-ring" r="15" />}
-      <path
-        d="M-10-6H4L12 0 4 6H-10Z"
-        transform={`rotate(${degreesOf(ends)}) scale(${message.isMinor ? 0.6 : 1})`}
-        fill={message.isResponse || message.isLost ? 'var(--panel)' : colour}
-        stroke={colour}
-        stroke-width="2"
-        stroke-linejoin="round"
-        stroke-dasharray={message.isLost ? '3 2' : undefined}
-      />
+    <g transform={`translate(${x} ${y})`}>
+      <g {...actionProps(props.name, props.act)}>
+        {props.act && <circle class="focus-ring" r="15" />}
+        <path
+          d="M-10-6H4L12 0 4 6H-10Z"
+          transform={`rotate(${degreesOf(ends)}) scale(${message.isMinor ? 0.6 : 1})`}
+          fill={message.isResponse || message.isLost ? 'var(--panel)' : colour}
+          stroke={colour}
+          stroke-width="2"
+          stroke-linejoin="round"
+          stroke-dasharray={message.isLost ? '3 2' : undefined}
+        />
+      </g>
       {props.hasLabel && (
-        <text y={Math.abs(dx) > 0.7 ? -14 : 4} {...labelPlacement(dx)} class="halo">
+        <text
+          y={Math.abs(dx) > 0.7 ? -14 : 4}
+          {...labelPlacement(dx)}
+          class="halo"
+          aria-hidden="true"
+        >
           {message.label}
         </text>
       )}
