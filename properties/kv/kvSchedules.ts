@@ -10,6 +10,7 @@ import type { FaultKind } from '../../sim/faults/fault.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { serverAddresses } from '../../sim/groups/sites.js';
 import { type ClusterFaults, clusterFaults, draftTime } from '../shards/clusterFaults.js';
+import { backupRequest } from './kvBackups.js';
 import { kvCommands } from './kvCommands.js';
 import { slotOfKey } from './kvHistory.js';
 
@@ -128,7 +129,17 @@ class LoadWriter {
   }
 
   write(): GroupLoadItem<Pipeline>[] {
-    return this.#workload.requests.flatMap((request) => this.#itemsOf(request));
+    return this.#workload.requests.flatMap((request) => [
+      ...this.#itemsOf(request),
+      ...this.#backupsAt(request),
+    ]);
+  }
+
+  /** Some requests have a backup beside them, so that backups meet the same faults and moves. */
+  #backupsAt({ time, client }: Workload['requests'][number]): GroupLoadItem<Pipeline>[] {
+    if (this.#below(12) > 0) return [];
+    const abort = this.#below(5) === 0 && { abortAfterMs: this.#pick([2, 10, 30]) };
+    return [{ at: this.#timeOf(time), client, command: [backupRequest], ...abort }];
   }
 
   #itemsOf(request: Workload['requests'][number]): GroupLoadItem<Pipeline>[] {

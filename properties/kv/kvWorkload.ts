@@ -8,6 +8,7 @@ import type { Linearization } from '../../sim/page/linearization.js';
 import { NewestStates, statusView } from '../laws/shards/moveLaws.js';
 import { hasLastingFault } from '../shards/groupSituations.js';
 import { withTiedParts } from '../shards/lostData.js';
+import { backupRequest, KvBackups } from './kvBackups.js';
 import { KvClients, type KvOperation } from './kvClients.js';
 import { isKeyAt, isWrite, keysOf, parseRequest, type Words } from './kvCommands.js';
 import { checkKvHistory, slotOfKey } from './kvHistory.js';
@@ -36,6 +37,7 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #schedule: KvSchedule;
   readonly #context: WorkloadContext;
   readonly #clients: KvClients;
+  readonly #backups: KvBackups;
   readonly #operator: KvOperator;
   readonly #states = new NewestStates(slotView);
   /**
@@ -58,7 +60,13 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#context = context;
     this.#clients = new KvClients(context);
     this.#operator = new KvOperator(context);
-    this.laws = [this.#serializabilityLaw(), this.#orderLaw(), this.#availabilityLaw()];
+    this.#backups = new KvBackups(context);
+    this.laws = [
+      this.#serializabilityLaw(),
+      this.#orderLaw(),
+      this.#availabilityLaw(),
+      this.#backups.law,
+    ];
     // The groups of the first site join by themselves.
     const outsiders = sitesOf(schedule).slice(1).flat();
     if (outsiders.length === 0) return;
@@ -76,6 +84,7 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   request({ client, command = [], abortAfterMs, stallMs }: GroupLoadItem<Pipeline>): void {
+    if (command[0] === backupRequest) return this.#backups.start(client, abortAfterMs);
     const requests = command.map((request) => this.#withLiveKeys(parseRequest(request)));
     if (requests.length > 0) this.#clients.send(client, requests, { abortAfterMs, stallMs });
   }

@@ -12,6 +12,7 @@
  * runs all mutants. `npm test` only checks that each still applies to the code
  * (allMutants.test.ts).
  */
+import { backupMutants } from './backups.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
 import { keyValueMutants } from './keyValue.js';
@@ -40,6 +41,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Cross-group transactions': transactionMutants,
   'Router, hosting and Redis front end': keyValueMutants,
   'Replicated actors': replicatedMutants,
+  Backups: backupMutants,
   'Log store': storageMutants,
   'Wire format': codecMutants,
 };
