@@ -9,6 +9,8 @@ export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
   peek?(query: Uint8Array): PortResult;
   /** Submits the commands batched so far, without waiting for the end of the event-loop tick. */
   flush?(): void;
+  /** The lowest feature level of the group's servers; 0 while that of one is unknown. */
+  lowestFeatureLevel?(): number;
 }
 
 /** A group that has a server in this process. */

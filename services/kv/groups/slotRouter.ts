@@ -87,9 +87,10 @@ export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   sizeOf: (command) => command.length,
   // Reads are safe to include, because a batch stops before its replies get too long.
   // So are the writes of feature level 4, such as scripts, which check the size of their replies.
+  // WATCH is not: a write after it in the same entry would leave the key's version unchanged.
   mayBatch: (command) =>
-    command[0]! >= firstQueryOpcode ||
-    !mayHaveLongReply(command) ||
+    (command[0]! >= firstQueryOpcode && command[0] !== operation.versions) ||
+    (command[0]! < firstQueryOpcode && !mayHaveLongReply(command)) ||
     operationsByOpcode[command[0]!]?.level === 4,
   // The reply to a read can be megabytes long, and a batch would copy it on every server.
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
