@@ -24,6 +24,7 @@ export interface ProcessPortOptions {
   readonly access: ShardsCheckOptions;
   /** Returns the connection to any group. */
   readonly connectionTo: (group: string) => GroupClient;
+  readonly watch?: GroupsPortOptions['watch'];
   /** Handles the cluster-wide admin commands. */
   readonly shardsAdmin: ShardsAdmin;
   readonly backups: ProcessBackups;
@@ -44,7 +45,7 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   };
   const remote = (name: string) =>
     redirectingIfLost(connectionTo(name), () => isGroupLost(access.plan(), name));
-  return new GroupsPort({ hosted: routed, remote, processInfo, clock });
+  return new GroupsPort({ hosted: routed, remote, watch: options.watch, processInfo, clock });
 }
 
 /**
