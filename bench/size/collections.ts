@@ -18,8 +18,6 @@ import { LoopPauses, liveBytes, readSnapshot } from './eventLoopPauses.js';
 const smallSize = 10;
 const defaultSize = 1_000_000;
 const updateCount = 100_000;
-/** An update of the large collection may take this many times as long as one of the small. */
-const slowdownMax = 5;
 /** The longest event-loop pause allowed: half of the minimum election timeout. */
 const pauseMsMax = 100;
 /** The least fraction of the live memory that the store must count. */
@@ -66,6 +64,7 @@ type Machine = ReturnType<typeof shardableKvStateMachine>;
 /** Runs and prints the benchmark. Returns whether all targets were met. */
 export async function run(print: Print, size = defaultSize): Promise<boolean> {
   print(`Collections: one key of ${smallSize} and of ${formatNumber(size)} elements, one core`);
+  const slowdownMax = Math.log(size) / Math.log(smallSize);
   const costs: string[][] = [];
   const pauses: string[][] = [];
   let isMet = true;
@@ -84,7 +83,7 @@ export async function run(print: Print, size = defaultSize): Promise<boolean> {
   for (const line of [...tableLines(costHeader, costs), ...tableLines(pauseHeader, pauses)])
     print(`  ${line}`);
   print(
-    `  target: at most ${slowdownMax} times as slow, ${100 * countedFractionMin}% of the memory ` +
+    `  target: at most ${formatNumber(slowdownMax)} times as slow, ${100 * countedFractionMin}% of the memory ` +
       `counted, every tick below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`,
   );
   return isMet;

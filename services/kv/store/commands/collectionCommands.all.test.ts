@@ -1,7 +1,7 @@
 /** What holds for every type of collection, packed into its record and as a tree. */
 import { describe, expect, it } from 'vitest';
 import { finishSteps } from '../../../../actors/applying/slicing.js';
-import { sampleOf } from '../../../../properties/support/sampling.js';
+import { sampleOf, triesAll } from '../../../../properties/support/sampling.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { commandFromFields, operation } from '../kvCommand.js';
 import { TransactionEncoder } from '../transactionEncoder.js';
@@ -206,6 +206,14 @@ describe('limits', () => {
     const replies = store.submit(exec(store, ['LPOP l', 'LPOP l', 'LPOP l']));
     expect(latin1(replies, replies.length - 100)).toMatch(/-ERR the replies of a transaction/u);
     expect(plainReply(store.reply('LLEN l'))).toBe(1);
+  });
+
+  it.runIf(triesAll)('refuse a SORT whose pattern multiplies a long value', () => {
+    const store = new TestStore();
+    store.run(['SET', 'long', sixMebibytes]);
+    store.run(`RPUSH l${' long'.repeat(1_000)}`);
+    expect(store.run('SORT l ALPHA GET * STORE out')).toMatch(/^-ERR SORT would sort or store/u);
+    expect(store.run('EXISTS out')).toBe(0);
   });
 
   it('refuse an element that no chunk of a move could carry', () => {

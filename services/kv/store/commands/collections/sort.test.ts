@@ -55,3 +55,13 @@ it('looks up only the slots of its keys if the group does not serve all slots', 
   expect(store.run('SORT {t}l BY other* STORE {t}out')).toMatch(/^-ERR .* non local key/u);
   expect(store.run('EXISTS {t}out')).toBe(0);
 });
+
+it('orders texts with zero bytes by their bytes', () => {
+  const store = new TestStore();
+  const weights = ['', '\0', '\0\0', '\0\x01', 'a', 'a\0', 'a\x01'];
+  for (const [rank, weight] of weights.entries()) {
+    store.run(`LPUSH l ${rank}`);
+    store.run(['SET', `w${rank}`, weight]);
+  }
+  expect(store.run('SORT l BY w* ALPHA')).toEqual([...weights.keys()].map(String));
+});

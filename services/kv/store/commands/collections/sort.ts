@@ -10,7 +10,12 @@ import { errorReply, integer, nil, type Reply, replyType } from '../../../protoc
 import type { Request } from '../../../protocol/request.js';
 import { areSpansEqual, type ByteSpan, spanOf } from '../../byteSpan.js';
 import { sequenceOf } from '../../collections/collection.js';
-import { newEntry, readUint32, scoreBytes } from '../../collections/entryBuilder.js';
+import {
+  type EntryBuilder,
+  newEntry,
+  readUint32,
+  scoreBytes,
+} from '../../collections/entryBuilder.js';
 import { MemberTable, memberOfEntry, noValue } from '../../collections/memberTable.js';
 import type { Sequence } from '../../collections/sequence.js';
 import { memberOf, SortedSet } from '../../collections/sortedSet.js';
@@ -118,6 +123,15 @@ function* lookUp(
   return isAbsent ? undefined : fail(reply);
 }
 
+/** Patterns can repeat a long value for every element, so the memory of SORT needs a limit. */
+const sortBytesMax = 256 * 1024 * 1024;
+const tooMuchData = errorReply(`ERR SORT would sort or store more than ${sortBytesMax} bytes`);
+
+function insertWithinLimit(sequence: Sequence, rank: number, entry: ByteSpan): void {
+  if (sequence.contentBytes + entry.end - entry.start > sortBytesMax) fail(tooMuchData);
+  sequence.insert(rank, entry);
+}
+
 const notAScore = errorReply("ERR One or more scores can't be converted into double");
 
 function scoreOf(weight: ByteSpan | undefined): number {
@@ -139,13 +153,21 @@ function sortEntry(
   const entry = newEntry();
   if (!isAlphabetic) return entry.score(scoreOf(weight)).raw(element);
   if (by === undefined) return element;
-  if (weight !== undefined) {
-    entry.byte(1);
-    for (let offset = weight.start; offset < weight.end; offset++)
-      entry.byte(1).byte(weight.bytes[offset]!);
-  }
-  entry.byte(0).uint32(isDescending ? ~position >>> 0 : position);
+  if (weight !== undefined) appendEscaped(entry.byte(1), weight);
+  entry
+    .byte(0)
+    .byte(0)
+    .uint32(isDescending ? ~position >>> 0 : position);
   return entry.raw(element).uint32(element.end - element.start);
+}
+
+/** Appends a text with the byte 1 after each zero byte, so that two zero bytes can end it. */
+function appendEscaped(entry: EntryBuilder, { bytes, start: first, end: last }: ByteSpan): void {
+  const text = bytes.subarray(first, last);
+  let start = 0;
+  for (let end = text.indexOf(0) + 1; end > 0; start = end, end = text.indexOf(0, end) + 1)
+    entry.raw({ bytes: text, start, end }).byte(1);
+  entry.raw({ bytes: text, start, end: text.length });
 }
 
 function elementOfEntry(
@@ -163,12 +185,12 @@ function* sortedElements(
   item: StoredValue | undefined,
   options: SortOptions,
 ): Steps<Iterable<ByteSpan>> {
-  const sorted: Sequence = newSequence(context);
+  const sorted = newSequence(context);
   const pacer = new Pacer();
   for (const element of elementsOf(item, false)) {
     const weight = options.by === undefined ? element : yield* lookUp(caller, options.by, element);
     const entry = sortEntry(options, element, weight, sorted.size);
-    sorted.insert(sorted.countBefore(entry), entry);
+    insertWithinLimit(sorted, sorted.countBefore(entry), entry);
     if (pacer.isDueAfter(entry)) yield;
   }
   const cursor = options.isDescending ? sorted.from(sorted.size - 1, -1) : sorted.from(0);
@@ -200,7 +222,7 @@ function* sort(args: Arguments, context: CommandContext, mayStore: boolean): Ste
     if (position === options.limit && position >= 0) break;
     for (const pattern of position++ < 0 ? [] : gets.length === 0 ? ['#'] : gets) {
       const value = yield* lookUp(caller, pattern, element);
-      if (destination !== undefined) list.insert(list.size, value ?? noValue);
+      if (destination !== undefined) insertWithinLimit(list, list.size, value ?? noValue);
       else reply.push(value === undefined ? nil : bulkOf(value));
       if (pacer.isDueAfter(value ?? element)) yield;
     }

@@ -11,14 +11,13 @@ const invalidId = errorReply('ERR Invalid stream ID specified as stream command 
 const idLengthMax = 127;
 
 function parseIdPart(text: string): bigint {
-  if (!/^[\t-\r ]*\+?\d+$/u.test(text)) fail(invalidId);
+  if (text.length > idLengthMax || !/^[\t-\r ]*\+?\d+$/u.test(text)) fail(invalidId);
   const part = BigInt(text);
   return part > idPartMax ? fail(invalidId) : part;
 }
 
 /** Parses `ms-number`, or `ms`, which gets `defaultNumber`. */
 export function parseId(text: string, defaultNumber = 0n): StreamId {
-  if (text.length > idLengthMax) fail(invalidId);
   const dash = text.indexOf('-');
   if (dash < 0) return streamId(parseIdPart(text), defaultNumber);
   return streamId(parseIdPart(text.slice(0, dash)), parseIdPart(text.slice(dash + 1)));

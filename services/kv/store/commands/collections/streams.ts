@@ -56,6 +56,7 @@ import {
   parseBound,
   parseId,
   parseReadOptions,
+  type ReadOptions,
   readKeys,
   type Trimming,
 } from './streamOptions.js';
@@ -292,12 +293,13 @@ function* read(args: Arguments, context: CommandContext): Steps<Reply> {
 const readWork: Work = (args, keyspace) => {
   const keys = readKeys(args);
   let work = args.count;
+  let options: ReadOptions | undefined;
   for (const index of keys.slice(0, keysPerStep)) {
     const ranksIn = (sequence: Sequence): RankRange =>
       ranksAfter(
         new Stream(sequence),
         args.text(index + keys.length),
-        parseReadOptions(args).count,
+        (options ??= parseReadOptions(args)).count,
       );
     work += entryWork * workOnRange(keyspace, args.span(index), valueType.stream, ranksIn);
   }
