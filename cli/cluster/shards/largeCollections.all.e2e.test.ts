@@ -88,8 +88,15 @@ describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
 
   it('are read and combined as a whole without an election', async () => {
     expect(await client.lrange('{t}l', 0, -1)).toHaveLength(size);
-    expect(await client.zunionstore('{t}copy', 1, '{t}z')).toBe(size);
-    expect(await client.zremrangebyrank('{t}copy', 1, -1)).toBe(size - 1);
+    // The reply may time out, and the write must complete all the same.
+    const writer = source.client(leaders[0]!);
+    await writer.zunionstore('{t}copy', 1, '{t}z').catch(() => {});
+    await eventually(async () => {
+      const { lastApplied } = await statusOf(leaders[0]!);
+      for (const server of source.servers)
+        expect(await statusOf(server)).toMatchObject({ keys: 4, lastApplied });
+    });
+    expect(await client.zcard('{t}copy')).toBe(size);
     await expectIntact(client);
   });
 

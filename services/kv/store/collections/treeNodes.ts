@@ -65,6 +65,12 @@ export class Block {
     return rank === this.size ? this.end : skipFields(this.bytes, this.start, rank);
   }
 
+  /** The `prefixOf` the first entry. */
+  get prefix(): number {
+    const { bytes, start } = this;
+    return prefixOf(bytes, varintEnd(bytes, start), fieldEnd(bytes, start));
+  }
+
   startsBefore(key: ByteSpan): boolean {
     const { bytes, start } = this;
     return compareBytes(bytes, varintEnd(bytes, start), fieldEnd(bytes, start), key) < 0;
@@ -72,13 +78,19 @@ export class Block {
 
   countBefore(key: ByteSpan): number {
     const { bytes } = this;
-    let rank = 0;
-    for (let offset = this.start; offset < this.end; rank++) {
+    // A binary search that skips to the middle, since skipping costs far less than comparing.
+    let low = 0;
+    let lowOffset = this.start;
+    for (let high = this.size; low < high; ) {
+      const middle = (low + high) >>> 1;
+      const offset = skipFields(bytes, lowOffset, middle - low);
       const end = fieldEnd(bytes, offset);
-      if (compareBytes(bytes, varintEnd(bytes, offset), end, key) >= 0) break;
-      offset = end;
+      if (compareBytes(bytes, varintEnd(bytes, offset), end, key) < 0) {
+        low = middle + 1;
+        lowOffset = end;
+      } else high = middle;
     }
-    return rank;
+    return low;
   }
 
   insert(editor: Editor, rank: number, entry: ByteSpan): TreeNode | TreeNode[] {
@@ -158,6 +170,14 @@ export class Block {
   }
 }
 
+/** The first six bytes, padded with zeros, as a number. A lower prefix means a lower entry. */
+function prefixOf(bytes: Uint8Array, start: number, end: number): number {
+  let prefix = 0;
+  for (let offset = start; offset < start + 6; offset++)
+    prefix = prefix * 256 + (offset < end ? bytes[offset]! : 0);
+  return prefix;
+}
+
 function skipFields(bytes: Uint8Array, start: number, count: number): number {
   let offset = start;
   for (let index = 0; index < count; index++) offset = fieldEnd(bytes, offset);
@@ -169,8 +189,9 @@ export const emptyBlock = new Block(undefined, { bytes: new Uint8Array(0), start
 export class Branch {
   readonly editor: Editor;
   children: TreeNode[];
-  /** The size of each child, so that a descent does not have to load the children. */
+  /** The size and the prefix of each child, so that a descent need not load the children. */
   sizes: number[] = [];
+  prefixes: number[] = [];
   /** Number of entries below this node. */
   size = 0;
   contentBytes = 0;
@@ -182,16 +203,22 @@ export class Branch {
     this.#recount();
   }
 
+  get prefix(): number {
+    return this.prefixes[0]!;
+  }
+
   startsBefore(key: ByteSpan): boolean {
     return this.children[0]!.startsBefore(key);
   }
 
   countBefore(key: ByteSpan): number {
-    const { children } = this;
+    const { children, prefixes } = this;
+    const prefix = prefixOf(key.bytes, key.start, key.end);
     let low = 0;
     for (let high = children.length - 1; low < high; ) {
       const middle = (low + high + 1) >>> 1;
-      if (children[middle]!.startsBefore(key)) low = middle;
+      const first = prefixes[middle]!;
+      if (first < prefix || (first === prefix && children[middle]!.startsBefore(key))) low = middle;
       else high = middle - 1;
     }
     let rank = children[low]!.countBefore(key);
@@ -235,11 +262,10 @@ export class Branch {
         child.release(editor);
         children.splice(index, 1);
         sizes.splice(index, 1);
+        branch.prefixes.splice(index, 1);
       } else {
         const rest = child.remove(editor, Math.max(0, from - first), Math.min(size, to - first));
-        children[index] = rest;
-        sizes[index++] = rest.size;
-        branch.#count(rest, 1);
+        branch.#setChild(index++, rest);
       }
       first += size;
     }
@@ -264,9 +290,7 @@ export class Branch {
   /** Replaces the child at `index`, which is not counted at present, and splits if necessary. */
   #replaceChild(index: number, replacement: TreeNode | TreeNode[]): TreeNode | TreeNode[] {
     if (!Array.isArray(replacement)) {
-      this.children[index] = replacement;
-      this.sizes[index] = replacement.size;
-      this.#count(replacement, 1);
+      this.#setChild(index, replacement);
       return this;
     }
     this.children = this.children
@@ -297,6 +321,13 @@ export class Branch {
     return new Branch(editor, this.children.slice());
   }
 
+  #setChild(index: number, child: TreeNode): void {
+    this.children[index] = child;
+    this.sizes[index] = child.size;
+    this.prefixes[index] = child.prefix;
+    this.#count(child, 1);
+  }
+
   #count(child: TreeNode, sign: 1 | -1): void {
     this.size += sign * child.size;
     this.contentBytes += sign * child.contentBytes;
@@ -305,6 +336,7 @@ export class Branch {
 
   #recount(): void {
     this.sizes = this.children.map(({ size }) => size);
+    this.prefixes = this.children.map(({ prefix }) => prefix);
     this.size = 0;
     this.contentBytes = 0;
     this.heldBytes = nodeOverheadBytes;
