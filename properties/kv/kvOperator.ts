@@ -17,7 +17,7 @@ import { exactClock } from '../../sim/time/exactClock.js';
 import { encodeRequests, isError, ReplyParser } from './respClient.js';
 import { redisPortOf } from './simulatedProcess.js';
 
-/** A connection fails after this many ms without a reply. A process waits 4 s for a silent group. */
+/** The time to wait for a reply, in ms. A process itself waits 4 s for a silent group. */
 const connectionTimeoutMs = 5_000;
 const retryDelayMs = 100;
 

@@ -16,7 +16,7 @@ const idleStepCount = 200;
 const exceptionNotice = /unexpected error/iu;
 
 /** The Redis port of the process with this number. */
-export const redisPortOf = (process: number): number => 7_001 + process;
+export const redisPortOf = (index: number): number => 7_001 + index;
 
 /**
  * Starts a key-value process, as `raftchart serve` does.

@@ -74,7 +74,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: 'services/kv/groups/scatterGather.ts',
-        find: 'scatter(groupSlots.slice(halfLength));',
+        find: 'sendPart(slots.slice(length), position > 0 ? waitingSpanMin : 2 * waitingSpan);',
         replace: '',
       },
     ],
@@ -107,10 +107,10 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: 'services/kv/groups/slotRouter.ts',
-        find: 'else access(group).query(message, done, whenRoom);',
+        find: "if (kind === 'query') access(group).query(message, done, whenRoom);",
         replace:
-          'else if (access(group).peek) done(access(group).peek(message)); ' +
-          'else access(group).query(message, done, whenRoom);',
+          "if (kind === 'query' && access(group).peek) done(access(group).peek(message)); " +
+          "else if (kind === 'query') access(group).query(message, done, whenRoom);",
       },
     ],
   },

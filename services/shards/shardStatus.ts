@@ -3,7 +3,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder } from '../transactions/lockTable.js';
 import type { GroupIdentity, GroupRecovery } from './identity/identityRecords.js';
-import type { OpenMove } from './moves/openMove.js';
+import type { OpenMove } from './openMove.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 
 export type { OpenMove };

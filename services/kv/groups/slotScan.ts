@@ -67,7 +67,7 @@ export class SlotScan {
     });
   }
 
-  /** Queries the owner of a page's first slot. The page ends before a slot that this group rejects. */
+  /** Queries the owner of a page's first slot. The page ends before a rejected slot. */
   #followFirstSlot(scan: Scan, cursor: number, { first, last }: Shards): void {
     this.#router.route({
       ...this.#pageRequest(scan, cursor, { first, last }),

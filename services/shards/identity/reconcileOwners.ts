@@ -10,7 +10,7 @@ import {
   type Shards,
   subtractRange,
 } from '../../shardable/shardRanges.js';
-import type { OpenMove } from '../moves/openMove.js';
+import type { OpenMove } from '../openMove.js';
 import type { GroupRecovery } from './identityRecords.js';
 
 /** What a group reports while moves are paused. */

@@ -1,6 +1,7 @@
+/** The request that a shard router carries. */
 import type { ShardObjection } from '../../shardable/shardable.js';
 
-/** The request that a shard router carries. `M` is a command or query, and `O` is its outcome. */
+/** `M` is a command or query, and `O` is its outcome. */
 export interface ShardRequest<M, O> {
   readonly kind: 'execute' | 'query' | 'watch';
   readonly message: M;
