@@ -206,6 +206,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       ...hostedGroups,
       backups,
       connectionTo,
+      watch: (group, query, done) => connections.watch(group, query, done),
       shardsAdmin,
       access,
       remoteMemory,
