@@ -72,12 +72,12 @@ export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array>
 /** Yields the start of a snapshot, up to its state. */
 export function* encodeSnapshotHead(
   frames: FrameWriter,
-  head: SnapshotHead,
+  content: SnapshotHead,
 ): Generator<Uint8Array> {
   yield frames.prologue(snapshotFormat);
-  yield* frames.section(sectionCodes.head, [encodeHead(head)]);
-  yield* frames.section(sectionCodes.configuration, [encodeConfiguration(head.configuration)]);
-  yield* frames.section(sectionCodes.sessions, encodeSessions(head.sessions));
+  yield* frames.section(sectionCodes.head, [encodeHead(content)]);
+  yield* frames.section(sectionCodes.configuration, [encodeConfiguration(content.configuration)]);
+  yield* frames.section(sectionCodes.sessions, encodeSessions(content.sessions));
 }
 
 function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {

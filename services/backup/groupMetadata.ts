@@ -1,4 +1,4 @@
-/** Reads the shard metadata at the start of the groups' states, and checks that they fit together. */
+/** Reads the shard metadata at the start of each group's state, and checks it as a whole. */
 import { maxOf } from '../../machines/arrays.js';
 import { type Shards, subtractRange } from '../shardable/shardRanges.js';
 import type { PackedGroupShards } from '../shards/groupShards.js';

@@ -104,7 +104,8 @@ class Download {
 
   summary(): string {
     const size = `${sizeText(this.bytes)} in ${this.progress.seconds} s`;
-    return `${describeBackup(this.#decoder.finish())}, ${size}, SHA-256 ${this.#hash.digest('hex')}`;
+    const content = describeBackup(this.#decoder.finish());
+    return `${content}, ${size}, SHA-256 ${this.#hash.digest('hex')}`;
   }
 
   async #fetch(timeoutMs: number): Promise<Uint8Array> {

@@ -54,14 +54,15 @@ async function contentOf(redis: Redis): Promise<unknown> {
 }
 
 describe.runIf(triesAll && hasRedis)('import and export', () => {
-  it('bring every type from Redis to two groups and back, over TLS and with a password', async () => {
+  it('bring every type from Redis to two groups and back, with TLS and a password', async () => {
     const workspace = testWorkspace();
     const authority = createAuthority('test');
     const files = { ca: authority.cert, ...authority.issue({ dnsNames: ['localhost'] }) };
     for (const [name, text] of Object.entries(files))
       writeFileSync(join(workspace.folder, name), text);
     const [tlsPort] = await freePorts(1);
-    const tls = `--tls-port ${tlsPort} --tls-cert-file cert --tls-key-file key --tls-auth-clients no`;
+    const tlsFiles = '--tls-cert-file cert --tls-key-file key --tls-auth-clients no';
+    const tls = `--tls-port ${tlsPort} ${tlsFiles}`;
     const source = await startRedis(workspace, `${tls} --requirepass p@ss`, 'p@ss');
     await fill(source.client);
     const cluster = await Processes.reserve(workspace, 2);
