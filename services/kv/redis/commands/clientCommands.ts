@@ -318,8 +318,9 @@ type Field = readonly [name: string, value: string | number];
 /** Formats a connection for CLIENT LIST and CLIENT INFO. `nowMs` is the wall clock. */
 function formatClientLine(client: ClientState, nowMs: number): string {
   const secondsSince = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
-  const { transaction, watchedKeys } = client;
+  const { transaction, watchedKeys, subscriber } = client;
   const flags = [
+    subscriber?.isSubscribed ? 'P' : '',
     transaction === undefined ? '' : 'x',
     client.isNoEvict ? 'e' : '',
     client.isNoTouch ? 'T' : '',
@@ -335,9 +336,9 @@ function formatClientLine(client: ClientState, nowMs: number): string {
     ['idle', secondsSince(client.lastActiveMs)],
     ['flags', flags === '' ? 'N' : flags],
     ['db', 0],
-    ['sub', 0],
-    ['psub', 0],
-    ['ssub', 0],
+    ['sub', subscriber?.active[0].size ?? 0],
+    ['psub', subscriber?.active[1].size ?? 0],
+    ['ssub', subscriber?.active[2].size ?? 0],
     ['multi', transaction?.count ?? -1],
     ['watch', watchedKeys?.count ?? 0],
     ...memoryFields(client),
