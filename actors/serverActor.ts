@@ -157,7 +157,7 @@ export class ServerActor {
     this.#leaderHooks = new LeaderHooks({
       stateMachine,
       clock,
-      level: () => this.#lowestFeatureLevel(),
+      level: () => this.lowestFeatureLevel(),
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
@@ -553,12 +553,13 @@ export class ServerActor {
   }
 
   /** Returns the cluster's lowest feature level. Without handshakes, returns this release's. */
-  #lowestFeatureLevel(): number {
+  lowestFeatureLevel(): number {
     const { transport } = this.#options;
     const { featureLevel: ownLevel } = releaseFields;
     const { featureLevels } = transport;
     if (featureLevels === undefined) return ownLevel;
-    const others = serversOf(this.#context!.configuration).filter((id) => id !== this.id);
+    if (this.#context === undefined) return 0;
+    const others = serversOf(this.#context.configuration).filter((id) => id !== this.id);
     return minOf([ownLevel, ...others.map((id) => featureLevels.get(id) ?? 0)]);
   }
 
