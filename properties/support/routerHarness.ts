@@ -73,6 +73,7 @@ export function startRouter({
     whenApplied: (index: number, callback: ReadCallback) => waits.add(index, callback),
     stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
     lastApplied: 1,
+    pause: { isHolding: false },
     get leaderId() {
       return now.leaderId;
     },
