@@ -108,7 +108,15 @@ describe('imports', () => {
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
     bench: [...parts, 'cli', 'ioredis', 'bullmq', 'xstate'],
     cli: [...parts, 'diagram', 'commander'],
-    tools: [...parts, 'cli', 'diagram', 'commander', '@microsoft/api-extractor', 'rolldown'],
+    tools: [
+      ...parts,
+      'cli',
+      'diagram',
+      'commander',
+      '@microsoft/api-extractor',
+      'rolldown',
+      'playwright-core',
+    ],
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],
   };
   /** Packages that the tests of any folder may import. */
