@@ -87,7 +87,7 @@ describe('the logic of an instance', () => {
   });
 
   it('understands the refusals of a leader of release 0.2.0', async () => {
-    const machines = replicate({ order });
+    const machines = replicate({ order }, { input: { order: () => ({ lines: [] }) } });
     const log = new InstancesLog(machines() as unknown as Instances);
     const execute = async (command: object) => {
       if ('duty' in command) throw new Error(`there is no such duty: ${JSON.stringify(command)}`);
