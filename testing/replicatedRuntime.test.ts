@@ -106,17 +106,18 @@ describe('the logic of an instance', () => {
     actor.stop();
   });
 
-  it('holds an event for a machine with a child until the cluster has feature level 4', async () => {
-    const parent = createMachine({ invoke: { id: 'child', src: createMachine({}) } });
-    const machines = replicate({ parent });
+  it('holds an event whose step reads the clock until the cluster has feature level 4', async () => {
+    const actions = assign({ atMs: () => Date.now() });
+    const stamp = createMachine({ context: {}, on: { go: { actions: actions as never } } });
+    const machines = replicate({ stamp }, { traps: true });
     const log = new InstancesLog(machines() as unknown as Instances);
     const execute = async (command: object) => log.apply(command);
-    const logic = machines.actor({ execute, query: hang, watch: hang }, 'parent', '7');
+    const logic = machines.actor({ execute, query: hang, watch: hang }, 'stamp', '7');
     const refused = logic.execute({ type: 'go' }, { timeoutMs: 0 });
     await expect(refused).rejects.toThrow('or has not connected yet');
     const waiting = logic.execute({ type: 'go' });
     log.adoptNewestRules();
-    expect(Object.keys((await waiting).snapshot.children)).toEqual(['child']);
+    expect((await waiting).snapshot.context).toHaveProperty('atMs');
   });
 
   it('applies an id once, also after a leader change and after the instance is gone', async () => {
