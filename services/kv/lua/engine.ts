@@ -46,6 +46,7 @@ import { allocatedBytesMax, LimitExceeded, meter, resetMeter } from './meter.js'
 import { callFromLibrary, toText } from './operators.js';
 import { firstOf, Table, type Value } from './values.js';
 
+export { compileStepsPerByte } from './compiler.js';
 export type { Prototype as CompiledScript, ScriptHost };
 
 export interface ScriptInput {

@@ -103,11 +103,6 @@ export class PubSub {
     this.#options = options;
   }
 
-  /** The number of topics of a kind that this process receives. */
-  topicCount(kind: TopicKind): number {
-    return this.#receivers[kind]!.size;
-  }
-
   /**
    * Subscribes to topics, or unsubscribes from them. Once that is confirmed, calls `onChanged`
    * after each topic, and then `done`. A subscriber may have one change in progress.

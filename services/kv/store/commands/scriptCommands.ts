@@ -4,7 +4,12 @@
  * A script that raises an error keeps its earlier writes, as in Redis. A script that exceeds a
  * limit is rolled back: Redis would have let it finish, so its author cannot expect half of it.
  */
-import { type CompiledScript, compileScript, runScript } from '../../lua/engine.js';
+import {
+  type CompiledScript,
+  compileScript,
+  compileStepsPerByte,
+  runScript,
+} from '../../lua/engine.js';
 import { notAnInteger, outOfMemoryError, ReplyError } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { array, bulk, errorReply, nil, ok, type Reply } from '../../protocol/reply.js';
@@ -47,7 +52,6 @@ export const noScript = errorReply('NOSCRIPT No matching script. Please use EVAL
 const scriptStepsMax = 20_000_000;
 /** A batch starts no further script after this many steps. A transaction may use the sum. */
 const batchStepsMax = 2_000_000;
-const compileStepsPerByte = 16;
 /** The cost of a run itself, and that of storing a script besides compiling it. */
 const runSteps = 200;
 const storeSteps = 2_000;
