@@ -42,6 +42,10 @@ export class ReadOrder<T extends OrderedRead<T>> {
   #acceptedAt = 0;
   /** The latest completion time among the accepted reads that were redirected. */
   #redirectedAt = 0;
+  /** The latest submission time among the accepted reads that were repeated. */
+  #repeatedAt = 0;
+  /** The groups that served those reads. Null stands for a read across groups. */
+  readonly #repeatedIn = new Set<string | undefined | null>();
   /** For each group, the highest log index that an accepted read has seen. */
   readonly #seenIndexes = new Map<string | undefined, number>();
   #isAccepting = false;
@@ -93,6 +97,11 @@ export class ReadOrder<T extends OrderedRead<T>> {
     // A redirected read may have been served by another group than a concurrent read of its slot.
     if (submittedAt < this.#redirectedAt) return true;
     const { index, logName, readStates, wasRedirected } = outcome;
+    // A repeated read follows a move without a redirect, so it may have overtaken this read too.
+    if (submittedAt < this.#repeatedAt) {
+      const isSameGroup = index > 0 && this.#repeatedIn.size === 1 && this.#repeatedIn.has(logName);
+      if (!isSameGroup) return true;
+    }
     if (readStates !== undefined)
       return readStates.some((state) => state.lastIndex < this.#seenIndexOf(state.logName));
     return index === 0 ? wasRedirected === true : index < this.#seenIndexOf(logName);
@@ -117,6 +126,10 @@ export class ReadOrder<T extends OrderedRead<T>> {
       this.#acceptedAt = Math.max(this.#acceptedAt, read.completedAt);
       if (wasRedirected === true)
         this.#redirectedAt = Math.max(this.#redirectedAt, read.completedAt);
+      if (read.retryCount > 0) {
+        this.#repeatedAt = Math.max(this.#repeatedAt, read.submittedAt);
+        this.#repeatedIn.add(index > 0 ? logName : null);
+      }
       // This lowers the index only after the group was recovered or created anew.
       if (index > 0) this.#seenIndexes.set(logName, index);
       else for (const state of readStates ?? []) this.#recordState(state);
