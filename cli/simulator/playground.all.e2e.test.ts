@@ -220,10 +220,10 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   it('draws 10,000 events with a bounded number of canvas calls', async () => {
     const load = Array.from({ length: 500 }, (_, n) => ({ at: n * 50, client: n % 3, command: 1 }));
     const page = await open(fragmentOf(JSON.stringify({ servers: 5, load })));
-    await shows(page, /event 1 of [1-4]\d,\d{3}/u);
+    await shows(page, /event \d+ of [1-4]\d,\d{3}/u);
     await click(page, /heartbeats/u);
     for (let n = 0; n < 5; n++) await page.keyboard.press('-');
-    await page.evaluate(`for (const name of ['stroke', 'fill', 'fillText']) {
+    await page.evaluate(`for (const name of ['stroke', 'fill', 'fillRect', 'fillText']) {
       const original = CanvasRenderingContext2D.prototype[name];
       window.calls = 0;
       CanvasRenderingContext2D.prototype[name] = function (...args) {

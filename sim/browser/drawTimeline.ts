@@ -341,8 +341,13 @@ class Painter {
       let lastX = Number.NEGATIVE_INFINITY;
       for (const [n, bar] of bars.entries()) {
         const [x, width] = this.#visible(bar) ?? [];
-        if (x === undefined || width === undefined || x + width < lastX + 3) continue;
-        lastX = x + width;
+        if (x === undefined || width === undefined || (x > this.#left && x < lastX + 3)) continue;
+        lastX = x;
+        if (width < 2 && bar.outcome === 'done' && this.#x(bars[n + 1]?.fromMs ?? 1e12) < x + 40) {
+          this.#context.fillStyle = this.#colour('term0');
+          this.#context.fillRect(x, y - height / 2, 2, height);
+          continue;
+        }
         const barWidth = Math.max(3, width);
         if (bar.outcome === 'unknown') this.#hatch(x, y, barWidth, height);
         else {

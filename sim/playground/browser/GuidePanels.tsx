@@ -109,7 +109,7 @@ function searchText(session: Session): string {
       return `Schedule ${tried} loses a write. Shrinking it…`;
     case 'found':
       return (
-        `Found in ${tried} tries, and shrunk from ${search.partsBefore} faults and requests ` +
+        `Found at try ${tried}, and shrunk from ${search.partsBefore} faults and requests ` +
         `to ${search.scenario.schedule.windows.length + search.scenario.schedule.load.length}.`
       );
     case 'failed':

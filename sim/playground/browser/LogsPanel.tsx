@@ -57,9 +57,10 @@ function LogGrid({ servers }: { readonly servers: readonly ServerState[] }): JSX
   const [ref, { width, height }] = useSize();
   const rows = [...servers.entries()].filter(([, { status }]) => status !== 'spare');
   const leader = servers[leaderAmong(servers) ?? -1];
-  const [left, top, noteWidth] = [62, 28, width > 420 ? 112 : 66];
-  const room = Math.max(0, width - left - noteWidth);
   const lastIndex = maxOf(rows.map(([, { log }]) => log.lastIndex));
+  const digits = String(lastIndex + 1).length;
+  const [left, top, noteWidth] = [62, 28, width > 420 ? 90 + 12 * digits : 58 + 8 * digits];
+  const room = Math.max(0, width - left - noteWidth);
   const count = Math.max(2, Math.min(Math.floor(room / 46), Math.max(5, lastIndex + 1)));
   const first = Math.max(1, lastIndex + 2 - count);
   const indexes = Array.from({ length: count }, (_, n) => first + n);
