@@ -1,5 +1,5 @@
 /** Compares a sequence with an array, under random changes, new generations and copies. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { type ByteSpan, spanOf } from '../byteSpan.js';
@@ -72,7 +72,7 @@ it('behaves like an array, and leaves older versions and copies unchanged', () =
         expect(entriesOf(version).join() === entries.join()).toBe(true);
         expect(version.contentBytes).toBe(packedOf(version).length);
       }
-      expect(entriesOf(sequence, -1).reverse().join() === model.join()).toBe(true);
+      expect(entriesOf(sequence, -1).toReversed().join() === model.join()).toBe(true);
       expect(sequence.heldBytes).toBeGreaterThanOrEqual(sequence.contentBytes);
     }),
     { numRuns: 25 },

@@ -79,5 +79,5 @@ it('removes and trims across the blocks of a long list', () => {
   expect(store.run('LREM l 0 m1500')).toBe(2);
   store.run('LTRIM l 1000 2998');
   const expected = numbers(3_000).flatMap((n) => (n < 1_000 || n === 1_500 ? [] : `m${n}`));
-  expect(store.run('RPOP l 5000')).toEqual(expected.reverse());
+  expect(store.run('RPOP l 5000')).toEqual(expected.toReversed());
 });
