@@ -106,7 +106,7 @@ describe('the logic of an instance', () => {
     actor.stop();
   });
 
-  it('holds an event whose step reads the clock until the cluster has feature level 4', async () => {
+  it('holds an event whose step reads the clock until the cluster has level 4', async () => {
     const actions = assign({ atMs: () => Date.now() });
     const stamp = createMachine({ context: {}, on: { go: { actions: actions as never } } });
     const machines = replicate({ stamp }, { traps: true });

@@ -203,7 +203,7 @@ describe.runIf(inject('triesAll'))('an upgrade of sharded instances', () => {
   );
   const trials = Array.from({ length: 24 }, (_, number) => `t${number}`);
 
-  /** Returns groups with the code of version 2 and a log of version 1. `east` has half the shards. */
+  /** Returns groups with version 2's code and version 1's log. `east` has half the shards. */
   async function deploy() {
     const withOldLog = Object.assign((...args: Parameters<typeof second>) => {
       const machine = second(...args);

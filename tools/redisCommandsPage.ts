@@ -2,9 +2,10 @@
 import { type RedisCommand, withSubcommands } from '../services/kv/redis/commands/command.js';
 import { redisCommands } from '../services/kv/redis/commands/commandTable.js';
 
-const introduction = `\`npm run reference\` generates this page from the command table. [Redis clients](../redis.md) describes the differences
-from Redis, and [security](../security.md#users) the categories. Upper-case words are literal. \`[]\` marks an optional
-part, \`{}\` a group, \`|\` alternatives and \`...\` repetition.`;
+const introduction = `\`npm run reference\` generates this page from the command table.
+[Redis clients](../redis.md) describes the differences from Redis, and
+[security](../security.md#users) the categories. Upper-case words are literal.
+\`[]\` marks an optional part, \`{}\` a group, \`|\` alternatives and \`...\` repetition.`;
 
 export function redisCommandsPage(): string {
   const commands = withSubcommands(redisCommands).filter(({ run }) => run !== undefined);

@@ -1,7 +1,7 @@
 /**
  * Benchmarks each type of collection in one state machine, with 10 and with a million elements (or
- * the size argument): the CPU time of an update, the memory that `maxmemory` counts, and the longest
- * event-loop pause of a snapshot, a restore and a move.
+ * the size argument): the CPU time of an update, the memory that `maxmemory` counts, and the
+ * longest event-loop pause of a snapshot, a restore and a move.
  */
 
 import { latin1 } from '../../services/kv/protocol/latin1.js';
@@ -83,7 +83,8 @@ export async function run(print: Print, size = defaultSize): Promise<boolean> {
   for (const line of [...tableLines(costHeader, costs), ...tableLines(pauseHeader, pauses)])
     print(`  ${line}`);
   print(
-    `  target: at most ${formatNumber(slowdownMax)} times as slow, ${100 * countedFractionMin}% of the memory ` +
+    `  target: at most ${formatNumber(slowdownMax)} times as slow, ` +
+      `${100 * countedFractionMin}% of the memory ` +
       `counted, every tick below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`,
   );
   return isMet;

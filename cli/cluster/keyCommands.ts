@@ -23,7 +23,8 @@ export async function getKey(key: string, options: KeyOptions): Promise<void> {
 /** Sets a key, and prints OK once the value is durable on a majority. */
 export async function setKey(key: string, value: string, options: KeyOptions): Promise<void> {
   const reply = await sendKeyCommand(options.connect, ['SET', key, value], options);
-  if (reply.type !== 'text') throw new CliError(`${addressText(options.connect)} sent an unexpected reply`);
+  if (reply.type !== 'text')
+    throw new CliError(`${addressText(options.connect)} sent an unexpected reply`);
   console.log(reply.text);
 }
 

@@ -67,7 +67,7 @@ describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
     await workspace.remove();
   });
 
-  it('are snapshotted by every server, and restored after a kill, without an election', async () => {
+  it('are snapshotted everywhere, and restored after a kill, without an election', async () => {
     const { lastApplied } = await statusOf(leaders[0]!);
     for (const server of source.servers) {
       const admin = source.client(server);

@@ -97,7 +97,7 @@ it.skipIf(areToolsMissing)('serves redis-cli, and logs one that forgets --tls', 
   expect(server.statistics().failedHandshakes).toBe(1);
 });
 
-it('presents a renewed certificate, and keeps the old one while the files are unusable', async () => {
+it('presents a renewed certificate, but keeps the old one if the files are unusable', async () => {
   vi.useFakeTimers({ toFake: ['performance'] });
   const { port, notices, server } = await start({ tls: tlsFiles(writePair(issue([2000, 2090]))) });
   const renewed = issue([2000, 2095]);

@@ -196,7 +196,8 @@ describe('an ACL file', () => {
 
   it('may be as Redis or an editor saves it, and its rules apply in order', () => {
     const saved =
-      '\uFEFF# users\r\n\r\n  user a\ton sanitize-payload >p ~* resetkeys ~k resetchannels -@all +@STRING -Set \r\n';
+      '\uFEFF# users\r\n\r\n  user a\ton sanitize-payload >p ~* ' +
+      'resetkeys ~k resetchannels -@all +@STRING -Set \r\n';
     const send = start({ acl: saved }).logIn('a', 'p');
     expect(send('APPEND k x')).toBe(':1');
     expect(send('APPEND other x')).toMatch(noKey);

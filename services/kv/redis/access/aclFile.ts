@@ -84,7 +84,7 @@ const aliases = new Map<string, readonly string[]>([
   ['allcommands', ['+@all']],
   ['nocommands', ['-@all']],
   ['reset', ['off', 'resetpass', 'resetkeys', 'resetchannels', '-@all']],
-  // These concern RESTORE and selectors, which do not exist here. Redis's ACL SAVE writes the first.
+  // These concern RESTORE and selectors, which raftchart lacks. Redis's ACL SAVE writes the first.
   ['sanitize-payload', []],
   ['skip-sanitize-payload', []],
   ['clearselectors', []],

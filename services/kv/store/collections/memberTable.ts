@@ -101,7 +101,7 @@ export class MemberTable {
 
 const keyOf = (member: ByteSpan) => newEntry().uint32(memberHash(member)).field(member);
 
-/** Returns the rank of the entry that starts with `key`, or the complement of its insertion rank. */
+/** Returns the rank of the entry that starts with `key`, or its insertion rank's complement. */
 export function findSorted(sequence: Sequence, key: ByteSpan): number {
   const rank = sequence.countBefore(key);
   return rank < sequence.size && startsWith(sequence.at(rank), key) ? rank : ~rank;

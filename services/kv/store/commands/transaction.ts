@@ -28,7 +28,8 @@ const nestedTransactionError = errorReply('ERR transactions cannot be nested');
 
 /**
  * Runs a transaction, or a batch: independent commands that share one log entry. A batch stops
- * before the first command whose reply would make the total too long. The caller resubmits the rest.
+ * before the first command whose reply would make the total too long. The caller resubmits the
+ * rest.
  */
 export function runContainer(
   container: CommandReader,
