@@ -215,6 +215,10 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     this.#submit('watch', bytes, done);
   }
 
+  lowestFeatureLevel(): number {
+    return this.actor.lowestFeatureLevel();
+  }
+
   flush(): void {
     this.actor.flush();
   }
