@@ -75,7 +75,7 @@ const scriptReplyTooLong = errorReply('ERR the reply of the script is too long; 
 
 /** Returns an argument as a SHA-1 in lower case. */
 export function shaArgument(args: Arguments, index: number): string {
-  return args.ends[index]! - args.starts[index]! === shaLength ? args.keyword(index) : '';
+  return args.view(index).length === shaLength ? args.keyword(index) : '';
 }
 
 /** Throws `ReplyError`. */

@@ -1,0 +1,95 @@
+import { describe, expect, it } from 'vitest';
+import { latin1Bytes } from '../protocol/latin1.js';
+import { sha1Hex } from '../protocol/sha1.js';
+import type { CommandPort } from '../redis/commandPort.js';
+import { type PlainReply, plainReply, TestStore } from '../store/commands/testStore.fixture.js';
+import { keySlot } from '../store/keySlot.js';
+import { firstQueryOpcode } from '../store/kvCommand.js';
+import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { MovingGroups } from './movingGroups.fixture.js';
+
+const source = "return redis.call('APPEND', KEYS[1], ARGV[1])";
+const sha = sha1Hex(latin1Bytes(source));
+const encode = (words: string | readonly string[]) => new TestStore().encode(words) as Uint8Array;
+
+function transaction(...commands: readonly string[]): Uint8Array {
+  const encoder = new TransactionEncoder();
+  for (const command of commands) encoder.add(encode(command));
+  return encoder.encode([]).command;
+}
+
+/** Three groups, of which g1 has the key `a`, and g2 the key `b`. */
+function setUp() {
+  const cluster = new MovingGroups(['g1', 'g2', 'g3'], () => 1);
+  const move = (key: string, from: string, to: string) => {
+    const slot = keySlot(latin1Bytes(key));
+    cluster.move(from, to, { first: slot, last: slot });
+  };
+  move('b', 'g1', 'g2');
+  /** Sends commands together, and returns their replies or the types of their failures. */
+  const send = (port: CommandPort, ...commands: readonly Uint8Array[]) => {
+    const replies: PlainReply[] = [];
+    for (const [i, command] of commands.entries()) {
+      port[command[0]! < firstQueryOpcode ? 'execute' : 'query'](command, (outcome) => {
+        replies[i] = outcome.type === 'done' ? plainReply(outcome.value) : outcome.type;
+      });
+    }
+    cluster.clock.advance(10_000);
+    return replies;
+  };
+  return { cluster, move, send, one: cluster.process(), other: cluster.process(['g3']) };
+}
+
+const evalOnA = encode(['EVAL', source, '1', 'a', '.']);
+const shaOnB = `EVALSHA ${sha} 1 b .`;
+
+describe('a script that one group has', () => {
+  it('runs in any other group through any process, also after its slot has moved', () => {
+    const { send, move, one, other } = setUp();
+    expect(send(one, evalOnA)).toEqual([1]);
+    expect(send(other, transaction(shaOnB, shaOnB))).toEqual([[1, 2]]);
+    move('b', 'g2', 'g3');
+    expect(send(other, transaction(shaOnB), encode(shaOnB))).toEqual([[3], 4]);
+  });
+
+  it('is found while its EVAL is in flight, and keeps its order with later commands', () => {
+    const { send, one } = setUp();
+    const commands = [evalOnA, encode(shaOnB), encode('APPEND b xx'), encode(shaOnB)];
+    expect(send(one, ...commands)).toEqual([1, 1, 3, 4]);
+  });
+
+  it('runs in a transaction across groups', () => {
+    const { send, one, other } = setUp();
+    send(one, evalOnA);
+    const across = transaction(shaOnB, `EVALSHA ${sha} 1 a .`, shaOnB);
+    expect(send(other, across)).toEqual([[1, 2, 2]]);
+  });
+
+  it('fails a whole transaction while that group is down, unless this process has sent it', () => {
+    const { cluster, send, one, other } = setUp();
+    send(one, evalOnA, encode('GET b'));
+    send(other, encode('GET b'));
+    cluster.group('g1').isUp = false;
+    expect(send(other, transaction('APPEND b .', shaOnB))).toEqual(['notDone']);
+    expect(send(other, encode(shaOnB))).toEqual([expect.stringMatching(/^-NOSCRIPT/u)]);
+    expect(send(one, transaction(shaOnB))).toEqual([[1]]);
+  });
+});
+
+it('SCRIPT EXISTS, FLUSH and LOAD cover all groups', () => {
+  const { cluster, send, one, other } = setUp();
+  const exists = encode(`SCRIPT EXISTS ${sha} ${'0'.repeat(40)}`);
+  send(one, encode(['EVAL', source, '1', 'b', '.']));
+  expect(send(other, exists)).toEqual([[1, 0]]);
+  expect(send(other, encode('SCRIPT FLUSH'))).toEqual(['OK']);
+  expect(send(one, exists, encode(shaOnB))).toEqual([[0, 0], expect.stringMatching(/^-NOSCRIPT/u)]);
+  cluster.group('g1').isUp = false;
+  expect(send(other, encode(['SCRIPT', 'LOAD', source]))).toEqual([sha]);
+  expect(send(one, encode(shaOnB))).toEqual([2]);
+});
+
+it('a script with keys of several groups is refused', () => {
+  const { send, one } = setUp();
+  const [reply] = send(one, encode(['EVAL', source, '2', 'a', 'b', '.']));
+  expect(reply).toMatch(/^-CROSSSLOT/u);
+});
