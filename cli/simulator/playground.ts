@@ -55,11 +55,11 @@ function respond(
   response: ServerResponse,
   page: Buffer,
   gzipped: Buffer,
-) {
+): ServerResponse {
   const { method, url = '', headers } = request;
-  if (url.split('?', 1)[0] !== '/') return void response.writeHead(404).end('not found\n');
+  if (url.split('?', 1)[0] !== '/') return response.writeHead(404).end('not found\n');
   if (method !== 'GET' && method !== 'HEAD') {
-    return void response.writeHead(405, { Allow: 'GET, HEAD' }).end();
+    return response.writeHead(405, { Allow: 'GET, HEAD' }).end();
   }
   const acceptsGzip = /\bgzip\b(?!;q=0(?:\.0*)?(?:,|$))/u.test(headers['accept-encoding'] ?? '');
   const body = acceptsGzip ? gzipped : page;
@@ -70,5 +70,5 @@ function respond(
     Vary: 'Accept-Encoding',
     ...(acceptsGzip && { 'Content-Encoding': 'gzip' }),
   });
-  response.end(body);
+  return response.end(body);
 }

@@ -101,7 +101,10 @@ describe('a schedule from a link', () => {
     [{ servers: 9 }, 'servers'],
     [{ servers: 3, forMs: 1e9 }, 'longer than 120 s'],
     [{ servers: 3, groups: ['main'] }, 'several groups'],
-    [{ servers: 3, load: Array(2_001).fill({ at: 1, client: 0 }) }, 'load has more than 2000'],
+    [
+      { servers: 3, load: Array.from({ length: 2_001 }, (_, at) => ({ at, client: 0 })) },
+      'load has more than 2000',
+    ],
     [{ servers: 3, windows: [{ at: 1, dur: 1e6, fault: crashLoop }] }, 'longer than 120 s'],
   ])('is rejected with the reason (%#)', (schedule, reason) => {
     expect(() => recordFile(JSON.stringify(schedule), undefined)).toThrow(reason);

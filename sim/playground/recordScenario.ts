@@ -190,7 +190,8 @@ class Recorder {
   }
 
   /** Returns an invariant that records its first violation, and lets the run continue. */
-  #nonFatal({ name, sentence, watch }: Law): Law {
+  #nonFatal(law: Law): Law {
+    const { name, sentence } = law;
     let isBroken = false;
     const get = (target: Watch, key: keyof Watch) => {
       const hook = target[key];
@@ -203,7 +204,7 @@ class Recorder {
         this.#violations.push({ law: name, sentence, detail, at: this.#simulation.nowMs, server });
       };
     };
-    return { name, sentence, watch: () => new Proxy(watch(), { get }) };
+    return { name, sentence, watch: () => new Proxy(law.watch(), { get }) };
   }
 
   #onStep(server: number, step: ServerStep): void {

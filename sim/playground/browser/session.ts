@@ -214,8 +214,8 @@ export class Session {
     this.search = { type: 'searching', tried: first };
     this.#searcher.request({ type: 'search', bug, first, count: searchCount }, (response) => {
       if ('tried' in response) this.tried.set(bug, response.tried);
-      if (response.type === 'found') return void this.#showLoss(response);
-      this.search = response;
+      if (response.type === 'found') void this.#showLoss(response);
+      else this.search = response;
       this.update();
     });
     this.update();
