@@ -78,7 +78,7 @@ describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
     }
     const follower = source.servers.find((server) => server !== leaders[0])!;
     const { id, redisPort, run } = follower;
-    run!.kill('SIGKILL');
+    await run!.kill('SIGKILL');
     await run!.ended;
     const serverArgs = [`--id=${id}`, `--data=${id}`, `--redis=127.0.0.1:${redisPort}`];
     workspace.run('serve', `--servers=${source.addresses}`, ...serverArgs, timeoutArg);
@@ -102,7 +102,8 @@ describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
 
   it('move to another group without an election', async () => {
     // The new group gets the upper half of the slots, which has the tag `t` but not the key `b`.
-    await shards('add', `main/2=${target.servers.map(({ raftPort }) => `127.0.0.1:${raftPort}`)}`);
+    const addresses = target.servers.map(({ raftPort }) => `127.0.0.1:${raftPort}`);
+    await shards('add', `main/2=${addresses.join(',')}`);
     await eventually(async () => expect((await statusOf(leaders[1]!)).keys).toBe(4));
     await expectIntact(target.client(leaders[1]!));
   });

@@ -91,8 +91,8 @@ function* elementsOf(item: StoredValue | undefined, isBackwards: boolean): Gener
   const sequence = sequenceOf(item);
   if (item.type === valueType.set) {
     const set = new MemberTable(sequence);
-    if (set.isSmall) return yield* membersOfSmallSet(set);
-    for (const cursor = sequence.from(0); cursor.next(); ) yield memberOfEntry(cursor);
+    if (set.isSmall) yield* membersOfSmallSet(set);
+    else for (const cursor = sequence.from(0); cursor.next(); ) yield memberOfEntry(cursor);
     return;
   }
   const source = item.type === valueType.list ? sequence : new SortedSet(sequence);
