@@ -29,7 +29,7 @@ export {
 export type { MembersChange, MembersReport } from './actors/membersFormat.js';
 export { clockScheduler } from './actors/observing/clockScheduler.js';
 export type { Inspect, InspectionEvent } from './actors/observing/inspectFeed.js';
-export type { Link, LinkContext } from './actors/observing/links.js';
+export type { Link, LinkContext } from './actors/observing/linkOperators.js';
 export type { ElectionReason, LossReason, RaftEvent } from './actors/observing/raftEvents.js';
 export type { OutboundRpc, Rpc } from './actors/observing/rpcs.js';
 export type { FollowerStatus, MemberStatus, Status } from './actors/observing/status.js';
@@ -151,12 +151,12 @@ export {
   type ShardPiece,
 } from './services/shardable/shardable.js';
 export type { ShardRange, Shards } from './services/shardable/shardRanges.js';
+export { type PlanShardsOptions, planShards } from './services/shards/changeShardPlan.js';
 export type { ShardOrder, ShardVerdict } from './services/shards/controlCommands.js';
 export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
 export { moveShards, type ShardConnection, shardsAt } from './services/shards/moveShards.js';
 export type { ShardsEvent } from './services/shards/planning/nextConfiguration.js';
 export type { ShardNeighbours } from './services/shards/planning/planExchange.js';
-export { type PlanShardsOptions, planShards } from './services/shards/planShards.js';
 export type { ShardCodec } from './services/shards/shardCodec.js';
 export type { ShardConfiguration, ShardGroups } from './services/shards/shardConfiguration.js';
 export {

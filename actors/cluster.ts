@@ -11,7 +11,7 @@ import type { RequestPort } from './client/sessionClient.js';
 import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
 import { clockScheduler } from './observing/clockScheduler.js';
 import type { Inspect } from './observing/inspectFeed.js';
-import type { Link } from './observing/links.js';
+import type { Link } from './observing/linkOperators.js';
 import { ClusterRpcs, type Rpc } from './observing/rpcs.js';
 import { Subject } from './observing/rxjsImports.js';
 import { type Stream, toStream } from './observing/stream.js';

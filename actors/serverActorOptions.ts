@@ -6,9 +6,9 @@ import type { BytesStateMachine } from './applying/bytesStateMachine.js';
 import type { SessionLimits } from './applying/sessions.js';
 import type { Random } from './random.js';
 import type { LogStore } from './store/logStore.js';
+import type { TurnLimits } from './tickLimits.js';
 import type { Clock } from './time/clock.js';
 import type { Transport } from './transport/transport.js';
-import type { TurnLimits } from './turnLimits.js';
 
 export interface ServerActorOptions {
   readonly id: ServerId;

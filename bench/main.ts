@@ -13,7 +13,7 @@ import { run as redis } from './redis/redis.js';
 import { run as shards } from './shards/shards.js';
 import { run as simulator } from './simulator.js';
 import { run as collections } from './size/collections.js';
-import { run as instancesSize } from './size/instancesSize.js';
+import { run as instancesSize } from './size/instanceMemory.js';
 import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { likelyEncoding } from '../actors/textEncoding.js';
 import { BadInput } from '../sim/format/parseJson.js';
 import { CliError } from './cliError.js';
-import { verdictCodes } from './simulator/campaignReport.js';
+import { verdictCodes } from './simulator/simulationReport.js';
 
 /** The default size limit: 16 MiB. */
 const defaultBytesMax = 16 * 1_024 * 1_024;

@@ -20,7 +20,7 @@ import {
   addBootstrapOption,
   addServerCommand,
   assertListedInServers,
-} from './cluster/serverCommand.js';
+} from './cluster/serverOptions.js';
 import type { ServersOptions } from './cluster/serverReports.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/startCluster.js';

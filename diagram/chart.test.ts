@@ -16,9 +16,9 @@ import {
   stopChild,
 } from 'xstate';
 import { clientMachine } from '../machines/client/client.js';
-import { installationMachine } from '../machines/installation.js';
 import { progressMachine } from '../machines/progress.js';
 import { roleMachine, server } from '../machines/server.js';
+import { installationMachine } from '../machines/snapshotInstallation.js';
 import { TransitionCounter } from '../properties/search/transitionCounter.js';
 import { type ChartState, chartOf, statesOf } from './chart.js';
 

@@ -1,5 +1,5 @@
 /** `raftchart/machines`: Raft as XState statecharts, and `createStepper`, which runs them. */
-export { changeMachine, changeState } from '../machines/change.js';
+
 export { clientMachine } from '../machines/client/client.js';
 export * from '../machines/configuration.js';
 export {
@@ -26,10 +26,10 @@ export {
   type ServerId,
 } from '../machines/entry.js';
 export { type GuardOutcome, withGuardOutcomes } from '../machines/guardOutcomes.js';
-export { type Installation, installationMachine } from '../machines/installation.js';
 export { InvariantBroken } from '../machines/invariant.js';
 export type { Leadership, PendingReads, Transfer } from '../machines/leadership.js';
 export { Log, type LogBase, logStart } from '../machines/log.js';
+export { changeMachine, changeState } from '../machines/membershipChange.js';
 export * from '../machines/messages.js';
 export { type Progress, progressMachine } from '../machines/progress.js';
 export * from '../machines/quorum.js';
@@ -45,4 +45,5 @@ export {
 export { type Answer, rule } from '../machines/rule.js';
 export * from '../machines/server.js';
 export * from '../machines/settings.js';
+export { type Installation, installationMachine } from '../machines/snapshotInstallation.js';
 export { createStepper, type Stepper } from '../machines/stepper.js';

@@ -18,7 +18,6 @@ export {
   RecordFailure,
 } from '../services/mapReduce/job/assignment.js';
 export { type Job, job } from '../services/mapReduce/job/job.js';
-export { type BoardContext, type BoardEvent, board } from '../services/mapReduce/job/jobBoard.js';
 export type {
   Attempt,
   JobContext,
@@ -40,5 +39,6 @@ export {
   leftOut,
   type StageProgress,
 } from '../services/mapReduce/job/jobProgress.js';
+export { type BoardContext, type BoardEvent, board } from '../services/mapReduce/job/jobQueue.js';
 export { boardAt, jobAt, mapReduceMachines } from '../services/mapReduce/mapReduceMachines.js';
 export { assignmentOf, type WorkerOptions, workOn } from '../services/mapReduce/worker.js';

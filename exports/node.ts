@@ -11,7 +11,7 @@ export {
   type TcpClientPort,
   tcpClientPort,
 } from '../actors/transport/tcp/nodeTcpClient.js';
-export type { TcpOptions } from '../actors/transport/tcp/nodeTcpLimits.js';
+export type { TcpOptions } from '../actors/transport/tcp/nodeTcpOptions.js';
 export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';

@@ -24,8 +24,8 @@ export {
   type CronRun,
   cron,
 } from '../services/recipes/cron.js';
-export { type FollowShardsOptions, followShards } from '../services/recipes/followShards.js';
-export { election, lead, leaderOf, type Office } from '../services/recipes/lead.js';
+export { type FollowShardsOptions, followShards } from '../services/recipes/forwardShardPlan.js';
+export { election, lead, leaderOf, type Office } from '../services/recipes/leaderElection.js';
 export { type Lease, LeaseLost, type LeaseTimes } from '../services/recipes/lease.js';
 export {
   type MapContext,
@@ -49,7 +49,7 @@ export {
   type ReplicatedQueue,
   type Taken,
   type TakeOptions,
-} from '../services/recipes/queueOf.js';
+} from '../services/recipes/queueClient.js';
 export type { OwnerOptions } from '../services/recipes/recipeClient.js';
 export {
   type CronLogic,
@@ -71,7 +71,7 @@ export {
   type Waiter,
   waitersMax,
 } from '../services/recipes/semaphore.js';
-export { type ShardController, shardsOf } from '../services/recipes/shardsOf.js';
+export { type ShardController, shardsOf } from '../services/recipes/shardControllerClient.js';
 export { ownerOf, type ShardRange } from '../services/shardable/shardRanges.js';
 export type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';
 export { type ShardsContext, shards } from '../services/shards/planning/shardController.js';

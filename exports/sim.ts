@@ -26,9 +26,9 @@ export { type Reducer, reducerModel } from '../sim/linearizability/reducerModel.
 export { register } from '../sim/linearizability/register.js';
 export { runningSum as runningSumModel } from '../sim/linearizability/runningSum.js';
 export type { Verdict } from '../sim/linearizability/verdict.js';
-export { type Film, type FilmOptions, type Frame, film } from '../sim/page/film.js';
 export { type Futures, type FuturesOptions, futuresOf } from '../sim/page/forkAnalysis.js';
 export type { Linearization } from '../sim/page/linearization.js';
+export { type Film, type FilmOptions, type Frame, film } from '../sim/page/runRecording.js';
 export type { PageOptions } from '../sim/page/runViewModel.js';
 export type { StateChange } from '../sim/page/stateChanges.js';
 export { toHtml } from '../sim/page/toHtml.js';

@@ -22,7 +22,7 @@ export {
   type TestCluster,
   type TestClusterOptions,
 } from '../testing/createTestCluster.js';
-export { LawBrokenInTest } from '../testing/lawBrokenInTest.js';
+export { LawBrokenInTest } from '../testing/invariantError.js';
 export {
   duplicateRpcs,
   isolateServer,
@@ -32,7 +32,7 @@ export {
   type RandomLinkOptions,
   reorderRpcs,
 } from '../testing/linkOperators.js';
-export { PathFailed } from '../testing/pathFailed.js';
+export { PathFailed } from '../testing/pathFailedError.js';
 export { type Path, type PathOptions, paths } from '../testing/paths.js';
 export {
   PropertyFailed,

@@ -8,11 +8,11 @@ import {
 } from './configuration.js';
 import type { Effect } from './effects.js';
 import type { Entry, ProposedEntry, ServerId } from './entry.js';
-import type { Installation } from './installation.js';
 import type { Leadership } from './leadership.js';
 import { Log, type LogBase, logStart } from './log.js';
 import type { Message } from './messages.js';
 import type { Settings } from './settings.js';
+import type { Installation } from './snapshotInstallation.js';
 
 /** Metadata of a stored snapshot: the last entry it covers and the configuration at that entry. */
 export interface Snapshot {

@@ -6,7 +6,7 @@ import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appended, configurationEntry, members } from '../properties/support/script.js';
 import type { ServerHarness } from '../properties/support/serverHarness.js';
-import { changeState } from './change.js';
+import { changeState } from './membershipChange.js';
 
 const acknowledge = (s1: ServerHarness, from: string, match = s1.context.log.lastIndex) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));

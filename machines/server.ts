@@ -9,7 +9,8 @@
  * - `follower.ts`, `preCandidate.ts`, `candidate.ts`, `leader.ts`: one transition table per role.
  * - `raft.ts` binds the names of guards and actions to the pure functions in `rules/`.
  * - `context.ts`, `messages.ts`, `effects.ts`: state and events, RPCs, and outputs.
- * - `log.ts`, `progress.ts`, `installation.ts`, `change.ts`: the data that the rules update.
+ * - `log.ts`, `progress.ts`, `snapshotInstallation.ts`, `membershipChange.ts`: the data that the
+ *   rules update.
  * - `stepper.ts` runs the chart, and bypasses XState for steps that stay in one state.
  *
  * The cases for a message are tried in order: messages that must not change the term, a newer term,

@@ -23,7 +23,7 @@ import { shardsLaw } from '../services/recipes/shardsLaw.fixture.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { now } from '../services/replicated/validation/stepContext.js';
 import { type ShardsContext, shards } from '../services/shards/planning/shardController.js';
-import { equalState } from './laws/raft/equalState.js';
+import { equalState } from './laws/raft/replicasAgree.js';
 import { assertLaws } from './search/assertLaws.js';
 
 const laws = [

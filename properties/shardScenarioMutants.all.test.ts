@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../services/kv/store/keyspace.js';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
 import type { MoveCommand } from '../services/shards/controlCommands.js';
-import { GroupShards, type PackedGroupShards } from '../services/shards/groupShards.js';
+import { GroupShards, type PackedGroupShards } from '../services/shards/groupShardMetadata.js';
 import { ShardArrivals } from '../services/shards/moves/incomingMoves.js';
 import { Rebalancer } from '../services/shards/moves/rebalancer.js';
 import type { ShardsEvent } from '../services/shards/planning/nextConfiguration.js';

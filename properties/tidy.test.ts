@@ -267,7 +267,7 @@ describe('time, randomness and I/O', () => {
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
-    'properties/replicated/peerMachines.ts', // its steps get log time from `Date`
+    'properties/replicated/messagingMachines.ts', // its steps get log time from `Date`
     'services/replicated/activities/reportActionError.ts',
     'services/replicated/sandbox/nondeterminismGuards.ts',
     'services/web/platform.ts',

@@ -1,9 +1,9 @@
 /** The quiet period at the end of a run: no new faults start, and liveness is checked. */
 
 import { maxOf } from '../machines/arrays.js';
-import { changeState } from '../machines/change.js';
 import type { ServerContext } from '../machines/context.js';
 import { proposal, type ServerId } from '../machines/entry.js';
+import { changeState } from '../machines/membershipChange.js';
 import { type Halves, isQuorum } from '../machines/quorum.js';
 import type { Clients } from './clients/clients.js';
 import type { FaultScheduler } from './faults/faultScheduler.js';

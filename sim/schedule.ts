@@ -2,7 +2,7 @@
  * The input of a run: cluster size, faults and client requests. Anything that a schedule does not
  * mention works normally, so a shrunk schedule contains only what causes the failure.
  */
-import type { TurnLimits } from '../actors/turnLimits.js';
+import type { TurnLimits } from '../actors/tickLimits.js';
 import type { ClientSettings } from '../machines/client/clientContext.js';
 import type { Settings } from '../machines/settings.js';
 import type { FaultWindow } from './faults/fault.js';

@@ -14,7 +14,7 @@ import {
   requestMembersChange,
 } from '../actors/membership/changeMembers.js';
 import { clockScheduler } from '../actors/observing/clockScheduler.js';
-import type { Link } from '../actors/observing/links.js';
+import type { Link } from '../actors/observing/linkOperators.js';
 import type { RaftEvent } from '../actors/observing/raftEvents.js';
 import { ClusterRpcs, type Rpc } from '../actors/observing/rpcs.js';
 import { toStream } from '../actors/observing/stream.js';

@@ -3,7 +3,7 @@ import { asyncScheduler, bufferTime, delay, from, map, type OperatorFunction, Su
 import { TestScheduler } from 'rxjs/testing';
 import { describe, expect, it } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
-import type { Link } from '../actors/observing/links.js';
+import type { Link } from '../actors/observing/linkOperators.js';
 import { type Rpc, toRpc } from '../actors/observing/rpcs.js';
 import { createTestCluster } from './createTestCluster.js';
 import {

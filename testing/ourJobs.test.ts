@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { examplePlan } from '../services/mapReduce/job/examplePlan.fixture.js';
 import { job } from '../services/mapReduce/job/job.js';
-import { board } from '../services/mapReduce/job/jobBoard.js';
 import type { JobEvent } from '../services/mapReduce/job/jobContext.js';
+import { board } from '../services/mapReduce/job/jobQueue.js';
 import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';
 

@@ -4,14 +4,6 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { SnapshotFrom } from 'xstate';
-import {
-  changeMachine,
-  changeState,
-  changeTo,
-  jointConfiguration,
-  settledConfiguration,
-  votersOf,
-} from '../machines/change.js';
 import { clientMachine } from '../machines/client/client.js';
 import type {
   ClientContext,
@@ -21,14 +13,13 @@ import type {
 import { createClientStepper } from '../machines/client/clientStepper.js';
 import { configuration } from '../machines/configuration.js';
 import {
-  afterChunkAccepted,
-  afterChunkStored,
-  type Installation,
-  installationMachine,
-  isChunkWanted,
-  isStoring,
-  isWritingSnapshot,
-} from '../machines/installation.js';
+  changeMachine,
+  changeState,
+  changeTo,
+  jointConfiguration,
+  settledConfiguration,
+  votersOf,
+} from '../machines/membershipChange.js';
 import {
   afterAccepted,
   afterChunkSent,
@@ -40,6 +31,15 @@ import {
   progressMachine,
   startSnapshotting,
 } from '../machines/progress.js';
+import {
+  afterChunkAccepted,
+  afterChunkStored,
+  type Installation,
+  installationMachine,
+  isChunkWanted,
+  isStoring,
+  isWritingSnapshot,
+} from '../machines/snapshotInstallation.js';
 import { logBase, members, threeServers } from '../properties/support/script.js';
 import type { Sut } from './systemUnderTest.js';
 import { testPaths } from './testPaths.js';

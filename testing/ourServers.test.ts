@@ -10,10 +10,10 @@ import {
   type ServerEvent,
   type ServerInput,
 } from '../machines/context.js';
-import { afterChunkAccepted } from '../machines/installation.js';
 import { logStart } from '../machines/log.js';
 import { type Role, roleMachine, type ServerSnapshot, type server } from '../machines/server.js';
 import { defaultSettings } from '../machines/settings.js';
+import { afterChunkAccepted } from '../machines/snapshotInstallation.js';
 import { createStepper, type Stepper } from '../machines/stepper.js';
 import { abstractServer } from '../properties/support/abstractServer.js';
 import { roleEvents } from '../properties/support/roleEvents.js';

@@ -14,7 +14,7 @@ import { type ChildrenOptions, createModel } from './createModel.js';
 import { type ExploredPaths, exploreModel, type ModelPath } from './explore.js';
 import { eventsText, historyText, stateText } from './formatState.js';
 import type { Model, ModelState } from './model.js';
-import { PathFailed } from './pathFailed.js';
+import { PathFailed } from './pathFailedError.js';
 import type { Sut } from './systemUnderTest.js';
 import { hasTimers, replayTimed, slowMoves, type TimingOptions } from './timedPaths.js';
 

@@ -6,7 +6,7 @@ import { type ChildrenOptions, createModel } from './createModel.js';
 import type { PathStep } from './explore.js';
 import { eventsText, stateText } from './formatState.js';
 import type { Model, ModelState } from './model.js';
-import { PathFailed } from './pathFailed.js';
+import { PathFailed } from './pathFailedError.js';
 import { replayPath } from './paths.js';
 import type { Sut } from './systemUnderTest.js';
 import { hasTimers, replayTimed, type TimedMove, type TimingOptions } from './timedPaths.js';

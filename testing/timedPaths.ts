@@ -9,7 +9,7 @@ import type { AnyStateMachine, EventObject } from 'xstate';
 import { afterEventType } from '../machines/xstateInternals.js';
 import type { PathStep } from './explore.js';
 import type { Model, ModelState } from './model.js';
-import { PathFailed } from './pathFailed.js';
+import { PathFailed } from './pathFailedError.js';
 import type { Sut } from './systemUnderTest.js';
 
 export interface TimingOptions {

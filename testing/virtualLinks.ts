@@ -1,7 +1,7 @@
 /** Runs a test cluster's links in virtual time, even if their operators get no scheduler. */
 import { asyncScheduler, type SchedulerLike } from 'rxjs';
 import { clockScheduler } from '../actors/observing/clockScheduler.js';
-import { type Link, Links } from '../actors/observing/links.js';
+import { type Link, Links } from '../actors/observing/linkOperators.js';
 import type { Clock } from '../actors/time/clock.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Network } from '../sim/network/network.js';

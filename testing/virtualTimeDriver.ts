@@ -5,7 +5,7 @@
  */
 import type { Simulation } from '../sim/simulation.js';
 import type { IdleSkipping } from './idleSkipping.js';
-import { LawBrokenInTest } from './lawBrokenInTest.js';
+import { LawBrokenInTest } from './invariantError.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
 

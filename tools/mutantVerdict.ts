@@ -11,7 +11,7 @@ import type {
 } from '../properties/mutants/mutantSearch.js';
 import { mutantVariable } from '../properties/mutants/nodeMutantTests.js';
 import { singleClusterSpace } from '../properties/mutants/searchSpace.js';
-import { applyTextChange, type TextChange } from '../properties/mutants/textChange.js';
+import { applyTextChange, type TextChange } from '../properties/mutants/sourceReplacement.js';
 import type { Found } from '../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
@@ -173,7 +173,7 @@ function searchInChildProcess(
 export const removalTests = [
   'properties/removal.all.test.ts',
   'machines/progress.test.ts',
-  'machines/installation.test.ts',
+  'machines/snapshotInstallation.test.ts',
 ];
 
 /** Runs the files in `removalTests`. Returns a description of the failure, if they fail. */

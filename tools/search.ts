@@ -9,13 +9,13 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { Command, CommanderError } from 'commander';
 import { amountValue, clockSeed, seedValue, shardValue } from '../cli/optionValues.js';
+import type { CampaignShard } from '../cli/simulator/runBatchOptions.js';
 import {
   campaignLines,
   progressLine,
   verdictCodes,
   violationLines,
-} from '../cli/simulator/campaignReport.js';
-import type { CampaignShard } from '../cli/simulator/campaignScope.js';
+} from '../cli/simulator/simulationReport.js';
 import { type Campaign, campaign, clearest, type Failure } from '../properties/search/campaign.js';
 import { assertCampaignCovered } from '../properties/search/coverage.js';
 import { countedBy, play } from '../properties/search/play.js';

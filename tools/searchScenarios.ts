@@ -1,5 +1,5 @@
 /** `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. */
-import type { CampaignShard } from '../cli/simulator/campaignScope.js';
+import type { CampaignShard } from '../cli/simulator/runBatchOptions.js';
 import { clientLaws } from '../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
 import { playShardScenario } from '../properties/shardScenarios/shardScenario.js';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { campaignResult } from '../cli/simulator/campaignReport.js';
-import { scopeOf } from '../cli/simulator/campaignScope.js';
+import { scopeOf } from '../cli/simulator/runBatchOptions.js';
+import { campaignResult } from '../cli/simulator/simulationReport.js';
 import { campaign } from '../properties/search/campaign.js';
 import { play } from '../properties/search/play.js';
 import { schedules } from '../properties/search/schedules.js';

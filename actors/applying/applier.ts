@@ -16,7 +16,7 @@ import { invariant } from '../../machines/invariant.js';
 import { type Log, type LogBase, logStart } from '../../machines/log.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.js';
-import { turnLimits } from '../turnLimits.js';
+import { turnLimits } from '../tickLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, SessionTable } from './sessions.js';

@@ -1,6 +1,6 @@
 /** The interfaces of a state machine, which applies committed commands (§2), and its codec. */
 import type { ServerId } from '../../machines/entry.js';
-import type { FailedInstance, Failures } from '../failures.js';
+import type { FailedInstance, Failures } from '../failedActors.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
 import type { LeaveOffice, Office } from './leaderContext.js';
 

@@ -2,9 +2,10 @@
  * Performs a handshake with each server before it is added. The log then records its store id from
  * the start, and an unreachable or wrong server never becomes a member.
  */
-import { membersLevel } from '../../machines/change.js';
+
 import type { Member } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
+import { membersLevel } from '../../machines/membershipChange.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 

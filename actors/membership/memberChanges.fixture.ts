@@ -1,8 +1,8 @@
 /** End-to-end membership scenarios that run over any transport. */
 import { expect } from 'vitest';
-import { membersLevel } from '../../machines/change.js';
 import type { ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
+import { membersLevel } from '../../machines/membershipChange.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import type { MembersChange } from '../membersFormat.js';
 import type { Random } from '../random.js';

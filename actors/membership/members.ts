@@ -10,11 +10,11 @@
  * 3. Settled: the new voters decide alone. A removed leader transfers leadership, then stops.
  *
  * Parts:
- * - `machines/change.ts` computes the configurations, and `machines/rules/membership.ts` decides
- *   when a change starts and advances.
+ * - `machines/membershipChange.ts` computes the configurations, and `machines/rules/membership.ts`
+ *   decides when a change starts and advances.
  * - This file adds what the statechart cannot know: addresses, store ids and feature levels.
  * - `learnerHandshake.ts` checks joining servers; `peers.ts` computes the transport's peer set.
- * - `resultingQuorum.ts` checks moved servers, and that a quorum remains at the new addresses.
+ * - `quorumAfterChange.ts` checks moved servers, and that a quorum remains at the new addresses.
  * - `changeMembers.ts` is the caller's side, and `../membersFormat.ts` the request format.
  * - `inspectDataFolder.ts` and `recovery.ts` work offline, to recover from the loss of a majority.
  *
@@ -27,10 +27,11 @@
  * level 3 on every server that stays. Offline recovery bypasses consensus and can lose committed
  * entries.
  */
-import { membersLevel, votersOf } from '../../machines/change.js';
+
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
+import { membersLevel, votersOf } from '../../machines/membershipChange.js';
 import { changeRejectionReason } from '../../machines/rules/membership.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';
@@ -45,7 +46,7 @@ import {
   handshakeWithMoved,
   type MoveResults,
   validateResultingQuorum,
-} from './resultingQuorum.js';
+} from './quorumAfterChange.js';
 
 /**
  * Called once, with the index of the change's first entry, or with the reason why the change did

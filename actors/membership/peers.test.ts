@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { changeTo, jointConfiguration, settledConfiguration } from '../../machines/change.js';
 import {
   type Configuration,
   configuration,
@@ -7,6 +6,11 @@ import {
 } from '../../machines/configuration.js';
 import type { ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
+import {
+  changeTo,
+  jointConfiguration,
+  settledConfiguration,
+} from '../../machines/membershipChange.js';
 import { entry, members, snapshotAt } from '../../properties/support/script.js';
 import { peersOf } from './peers.js';
 

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
-import { changeState, membersLevel } from '../../machines/change.js';
+import { changeState, membersLevel } from '../../machines/membershipChange.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, type Server } from '../server.js';

@@ -2,7 +2,7 @@
 import type { DiskCondition, ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
-import type { FailedInstance } from '../failures.js';
+import type { FailedInstance } from '../failedActors.js';
 import type { Status } from './status.js';
 
 export type RaftEvent =

@@ -5,7 +5,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Log } from '../../machines/log.js';
 import type { Progress } from '../../machines/progress.js';
 import type { Role } from '../../machines/server.js';
-import type { Failures } from '../failures.js';
+import type { Failures } from '../failedActors.js';
 
 export interface Status {
   readonly id: ServerId;

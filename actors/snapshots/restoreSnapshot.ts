@@ -3,7 +3,7 @@ import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { IncrementalRestore } from '../applying/stateMachine.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
-import { turnLimits } from '../turnLimits.js';
+import { turnLimits } from '../tickLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 import type { SnapshotHead } from './snapshotFormat.js';
 

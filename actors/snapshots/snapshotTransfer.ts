@@ -5,7 +5,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore.js';
-import { turnLimits } from '../turnLimits.js';
+import { turnLimits } from '../tickLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
 /** Returns a decoder that checks a snapshot's integrity, and that it ends at `expected`. */

@@ -10,7 +10,7 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { clockScheduler } from '../observing/clockScheduler.js';
-import { type Link, Links } from '../observing/links.js';
+import { type Link, Links } from '../observing/linkOperators.js';
 import { Subject } from '../observing/rxjsImports.js';
 import { asError } from '../raftError.js';
 import { type Clock, systemClock } from '../time/clock.js';

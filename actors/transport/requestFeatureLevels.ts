@@ -3,8 +3,9 @@
  * connection on an unknown kind, which fails all other requests on that connection. A request is
  * therefore never sent to a server that is too old for it.
  */
-import { membersLevel } from '../../machines/change.js';
+
 import type { ServerId } from '../../machines/entry.js';
+import { membersLevel } from '../../machines/membershipChange.js';
 import { creationTrackingLevel, newerCommandLevel } from './handshake.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 

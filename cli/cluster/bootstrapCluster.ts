@@ -14,7 +14,7 @@ import {
   inspectFolder,
 } from '../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../cliError.js';
-import { type ClusterPlan, type PlannedServer, raftAddresses } from './clusterPlan.js';
+import { type ClusterPlan, type PlannedServer, raftAddresses } from './localClusterLayout.js';
 
 /** Inspects a server's folder without modifying it. Rejects with a {@link CliError} on failure. */
 export async function readFolderContent(folder: string): Promise<FolderContent> {

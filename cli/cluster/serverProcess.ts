@@ -5,7 +5,12 @@ import { nodeOptions } from '../../services/kv/nodeProcessFlags.js';
 import type { LogRecord } from '../../services/monitoring/logger.js';
 import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
 import { addressText } from '../optionValues.js';
-import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
+import {
+  type ClusterPlan,
+  loopback,
+  type PlannedServer,
+  raftAddresses,
+} from './localClusterLayout.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** A server that has not exited this long after the stop command is killed. */

@@ -8,7 +8,7 @@ import { type CommandRun, TempWorkspace } from '../commandRun.fixture.js';
 import { freeBasePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
 import { bootstrapCluster } from './bootstrapCluster.js';
-import { clusterPlan } from './clusterPlan.js';
+import { clusterPlan } from './localClusterLayout.js';
 import { sendRedisCommands } from './redisClient.js';
 
 /** The ports that `start` needs for three servers, as offsets from `--port`. */

@@ -19,6 +19,14 @@ import { CliError, throwAsCliError } from '../cliError.js';
 import { probePort } from '../freePorts.js';
 import { addressText, raftPortOffset } from '../optionValues.js';
 import { bootstrapCluster, readFolderContent } from './bootstrapCluster.js';
+import type { ServerRow } from './clusterTable.js';
+import { leaderRow } from './display.js';
+import {
+  bootstrapGroups,
+  countExistingGroups,
+  resolveGroupCount,
+} from './groups/bootstrapGroups.js';
+import { groupAddress } from './groups/groupPorts.js';
 import {
   type ClusterPlan,
   clusterPlan,
@@ -28,15 +36,7 @@ import {
   planWithHttp,
   planWithout,
   replacementLines,
-} from './clusterPlan.js';
-import type { ServerRow } from './clusterTable.js';
-import { leaderRow } from './display.js';
-import {
-  bootstrapGroups,
-  countExistingGroups,
-  resolveGroupCount,
-} from './groups/bootstrapGroups.js';
-import { groupAddress } from './groups/groupPorts.js';
+} from './localClusterLayout.js';
 import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
 import { loadRedisProtection } from './redisProtection.js';
 import { ClusterLog, type ClusterLogOptions } from './serve/clusterLog.js';

@@ -1,13 +1,13 @@
 /** The project's built-in statecharts, by their names on the command line. */
 import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
 import { partOf } from '../../diagram/topLevelState.js';
-import { changeMachine } from '../../machines/change.js';
 import { clientMachine } from '../../machines/client/client.js';
-import { installationMachine } from '../../machines/installation.js';
+import { changeMachine } from '../../machines/membershipChange.js';
 import { progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
+import { installationMachine } from '../../machines/snapshotInstallation.js';
 import { job } from '../../services/mapReduce/job/job.js';
-import { board } from '../../services/mapReduce/job/jobBoard.js';
+import { board } from '../../services/mapReduce/job/jobQueue.js';
 import { counter } from '../../services/recipes/counter.js';
 import { cron } from '../../services/recipes/cron.js';
 import { map } from '../../services/recipes/map.js';

@@ -22,7 +22,7 @@ import { resultSchema } from '../../sim/format/resultFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
 import { CliError, throwAsCliError } from '../cliError.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
-import type { CampaignResult } from '../simulator/campaignReport.js';
+import type { CampaignResult } from '../simulator/simulationReport.js';
 import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
 

@@ -12,7 +12,7 @@ import { nearestName } from '../../diagram/nearestName.js';
 import { importModule } from '../../services/mapReduce/loading/nodeImportModule.js';
 import { describeLoadError } from '../../services/mapReduce/loading/nodeLoadError.js';
 import { CliError } from '../cliError.js';
-import { verdictCodes } from '../simulator/campaignReport.js';
+import { verdictCodes } from '../simulator/simulationReport.js';
 import { ownCharts } from './builtInCharts.js';
 import { type OwnChartName, ownChartNames } from './diagramNames.js';
 

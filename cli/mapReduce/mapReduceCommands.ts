@@ -13,7 +13,7 @@ import {
   addServerCommand,
   assertListedInServers,
   requireServersOption,
-} from '../cluster/serverCommand.js';
+} from '../cluster/serverOptions.js';
 import {
   addressesValue,
   addressValue,

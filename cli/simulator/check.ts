@@ -16,7 +16,7 @@ import { checkTransactions } from '../../sim/transactions/checkTransactions.js';
 import { listText, type Transaction } from '../../sim/transactions/transaction.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
 import { countText } from '../terminal/formatCount.js';
-import { verdictCodes } from './campaignReport.js';
+import { verdictCodes } from './simulationReport.js';
 
 const transactionLengthMax = 100;
 

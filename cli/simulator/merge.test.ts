@@ -5,9 +5,9 @@ import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { manyRuns, required } from '../../properties/laws/requiredSituations.js';
 import { CliError } from '../cliError.js';
-import type { CampaignResult } from './campaignReport.js';
-import { type CampaignScope, scopeOf } from './campaignScope.js';
 import { merge } from './merge.js';
+import { type CampaignScope, scopeOf } from './runBatchOptions.js';
+import type { CampaignResult } from './simulationReport.js';
 
 let folder = '';
 let errors: string[] = [];

@@ -5,6 +5,7 @@ import { parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import { CliError } from '../cliError.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
+import { type CampaignScope, checkCoverage, unsharded } from './runBatchOptions.js';
 import {
   type CampaignResult,
   campaignLines,
@@ -13,8 +14,7 @@ import {
   verdictCode,
   verdictCodes,
   violationLines,
-} from './campaignReport.js';
-import { type CampaignScope, checkCoverage, unsharded } from './campaignScope.js';
+} from './simulationReport.js';
 
 export interface MergeOptions {
   readonly json?: boolean;

@@ -2,7 +2,7 @@
 import { inflateRawSync } from 'node:zlib';
 import { linkErrors, parseFragment, scheduleBytesMax } from '../../sim/playground/link.js';
 import { CliError } from '../cliError.js';
-import { verdictCodes } from './campaignReport.js';
+import { verdictCodes } from './simulationReport.js';
 
 export function isLink(argument: string): boolean {
   return /^(?:https?|file):\/\//u.test(argument);

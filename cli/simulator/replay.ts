@@ -9,11 +9,11 @@ import { toSvg } from '../../sim/page/toSvg.js';
 import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
-import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
 import { writeOutputFile } from './outputFile.js';
 import { isLink } from './playgroundLink.js';
 import { runFutures } from './runForks.js';
 import { filmOf, isKvCase, readCase } from './simulatedSystem.js';
+import { runLines, runResult, verdictCode, verdictCodes } from './simulationReport.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */

@@ -1,7 +1,7 @@
 /** Simulates forks ("futures"), the alternative continuations of a run, and shows progress. */
 import process from 'node:process';
-import type { Film } from '../../sim/page/film.js';
 import { type Futures, futuresOfRun } from '../../sim/page/forkAnalysis.js';
+import type { Film } from '../../sim/page/runRecording.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
 import { simulationOf } from './simulatedSystem.js';
 

@@ -18,13 +18,16 @@ import type { FaultKind } from '../../sim/faults/fault.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import { failureReport, reportName } from '../../sim/page/failureReport.js';
-import type { Film } from '../../sim/page/film.js';
 import type { Futures } from '../../sim/page/forkAnalysis.js';
+import type { Film } from '../../sim/page/runRecording.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
 import { clockSeed } from '../optionValues.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
+import { type CampaignShard, checkCoverage, scopeOf } from './runBatchOptions.js';
+import { runFutures } from './runForks.js';
+import { filmOf, isKvCase, readCase, validateGroupFaults } from './simulatedSystem.js';
 import {
   campaignLines,
   campaignResult,
@@ -32,10 +35,7 @@ import {
   progressLine,
   verdictCode,
   verdictCodes,
-} from './campaignReport.js';
-import { type CampaignShard, checkCoverage, scopeOf } from './campaignScope.js';
-import { runFutures } from './runForks.js';
-import { filmOf, isKvCase, readCase, validateGroupFaults } from './simulatedSystem.js';
+} from './simulationReport.js';
 
 export interface SimulateOptions {
   readonly seed?: number;

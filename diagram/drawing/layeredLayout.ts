@@ -306,8 +306,8 @@ export function straightenRoute(
   route: readonly Point[],
   { from, to, label }: RouteContext,
 ): readonly Point[] {
-  const fromStart = withoutFirstKink(route, from, label);
-  return withoutFirstKink(fromStart.toReversed(), to, label).toReversed();
+  const withoutStartKink = withoutFirstKink(route, from, label);
+  return withoutFirstKink(withoutStartKink.toReversed(), to, label).toReversed();
 }
 
 /**

@@ -1,14 +1,15 @@
-/** Leader rules for when a membership change starts and advances (§6). See also `change.ts`. */
+/** Leader rules that start and advance a membership change (§6, `../membershipChange.ts`). */
+
+import { type Configuration, encodeConfiguration } from '../configuration.js';
+import type { EventOf, RuleResult, ServerContext } from '../context.js';
+import { proposal, type ServerId } from '../entry.js';
 import {
   changeState,
   changeTo,
   jointConfiguration,
   settledConfiguration,
   votersOf,
-} from '../change.js';
-import { type Configuration, encodeConfiguration } from '../configuration.js';
-import type { EventOf, RuleResult, ServerContext } from '../context.js';
-import { proposal, type ServerId } from '../entry.js';
+} from '../membershipChange.js';
 import { isQuorum } from '../quorum.js';
 import { appendAndReplicate, toEntries } from './leading.js';
 

@@ -9,10 +9,10 @@ import {
 } from '../context.js';
 import type { Effect } from '../effects.js';
 import type { ServerId } from '../entry.js';
-import * as installation from '../installation.js';
 import type { Leadership } from '../leadership.js';
 import { Log, type LogBase } from '../log.js';
 import { afterAccepted, afterChunkSent, startSnapshotting } from '../progress.js';
+import * as installation from '../snapshotInstallation.js';
 import { recordLeaderContact } from './following.js';
 import { handleResponse, withoutSendTime } from './leading.js';
 import { assertOneLeader } from './lostState.js';

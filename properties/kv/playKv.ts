@@ -13,9 +13,10 @@
  * Limits: the TCP transport between servers, TLS, Node's sockets and the real disk are replaced.
  * All processes run the same release, and the members of a group do not change.
  */
+
+import { sitesOf } from '../../sim/groups/groupPlacement.js';
 import { type SimulatedGroupsOptions, simulateGroups } from '../../sim/groups/simulatedGroups.js';
-import { sitesOf } from '../../sim/groups/sites.js';
-import { type Film, filmGroups } from '../../sim/page/film.js';
+import { type Film, filmGroups } from '../../sim/page/runRecording.js';
 import type { Run } from '../../sim/run.js';
 import { electionSafety } from '../laws/raft/electionSafety.js';
 import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';

@@ -3,8 +3,8 @@ import type { Slicing, Steps } from '../../actors/applying/slicing.js';
 import type { KvPlatform } from '../../services/kv/hosting/platform.js';
 import { KvProcess } from '../../services/kv/kvProcess.js';
 import type { ClientListener, ListenerHandlers } from '../../services/kv/redis/platform.js';
+import type { SiteProcess } from '../../sim/groups/groupPlacement.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
-import type { SiteProcess } from '../../sim/groups/sites.js';
 import { SyncPromise } from '../../sim/groups/syncPromise.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 

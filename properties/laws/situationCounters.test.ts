@@ -1,9 +1,9 @@
 /** Tests that each situation counter counts what its name says. */
 import { describe, expect, it } from 'vitest';
 import type { ServerContext } from '../../machines/context.js';
-import type { Installation } from '../../machines/installation.js';
 import type { Leadership } from '../../machines/leadership.js';
 import { Log } from '../../machines/log.js';
+import type { Installation } from '../../machines/snapshotInstallation.js';
 import { entriesAfter, logBase, snapshotAt } from '../support/script.js';
 import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
 import { electionSituations, leadershipSituations, logSituations } from './situationCounters.js';

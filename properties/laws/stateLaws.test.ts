@@ -11,8 +11,8 @@ import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
 import { ScriptedRun } from '../support/scriptedRun.js';
 import { sessionsFollowTheLog } from './clients/sessionsFollowTheLog.js';
 import { configurationFollowsTheLog } from './raft/configurationFollowsTheLog.js';
-import { equalState } from './raft/equalState.js';
 import { monotonicIndexes } from './raft/monotonicIndexes.js';
+import { equalState } from './raft/replicasAgree.js';
 
 describe('Equal State', () => {
   it('breaks when two servers return different results for one entry', () => {

@@ -13,7 +13,7 @@ import { job } from '../../services/mapReduce/job/job.js';
 import { mapReduceMutants } from '../../services/mapReduce/mapReduceMutants.fixture.js';
 import { allMutants } from './allMutants.js';
 import { type Mutant, withMutant } from './mutant.js';
-import { applyTextChange } from './textChange.js';
+import { applyTextChange } from './sourceReplacement.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 

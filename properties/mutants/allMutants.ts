@@ -3,9 +3,9 @@
  * each one. A mutant that survives shows a gap in the schedules or the invariants.
  *
  * A mutant (mutant.ts) injects its bug in one of three ways: by changing source text
- * (textChange.ts), by providing another guard or action to the server's machine, or by replacing a
- * method on a prototype. Text changes are applied by a module loader (nodeMutantLoad.ts), so they
- * need a process of their own.
+ * (sourceReplacement.ts), by providing another guard or action to the server's machine, or by
+ * replacing a method on a prototype. Text changes are applied by a module loader
+ * (nodeMutantLoad.ts), so they need a process of their own.
  *
  * A mutant is killed by random search (mutantSearch.ts), by a schedule written for it
  * (mutantSchedules.ts) or, failing both, by the unit test that it names. `npm run test:mutants`

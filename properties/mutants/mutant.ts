@@ -5,7 +5,7 @@
 import { server } from '../../machines/server.js';
 import type { Schedule } from '../../sim/schedule.js';
 import type { SearchSpace } from './searchSpace.js';
-import type { TextChange } from './textChange.js';
+import type { TextChange } from './sourceReplacement.js';
 
 export interface Mutant {
   /** A unique id: `B` and a number for a well-known Raft bug, otherwise a descriptive name. */

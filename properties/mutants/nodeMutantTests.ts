@@ -3,7 +3,7 @@
  * changes as JSON from an environment variable, and applies them to the sources.
  */
 import process from 'node:process';
-import { applyTextChange, type TextChange } from './textChange.js';
+import { applyTextChange, type TextChange } from './sourceReplacement.js';
 
 /** The name of the environment variable that holds the mutant's text changes. */
 export const mutantVariable = 'RAFTCHART_MUTANT';

@@ -102,12 +102,12 @@ export const snapshotMutants: readonly Mutant[] = [
     pinned: mutantSchedules['chunk-order']!,
     text: [
       {
-        file: 'machines/installation.ts',
+        file: 'machines/snapshotInstallation.ts',
         find: "return installation.state === 'waiting' && chunk.offset === installation.offset;",
         replace: "return installation.state === 'waiting';",
       },
     ],
-    unitTest: 'machines/installation.test.ts',
+    unitTest: 'machines/snapshotInstallation.test.ts',
   },
   {
     id: 'chunk-older',
@@ -115,12 +115,12 @@ export const snapshotMutants: readonly Mutant[] = [
     breaks: [],
     text: [
       {
-        file: 'machines/installation.ts',
+        file: 'machines/snapshotInstallation.ts',
         find: '(term === installation.term && base.index > installation.base.index)',
         replace: 'base.index !== installation.base.index',
       },
     ],
-    unitTest: 'machines/installation.test.ts',
+    unitTest: 'machines/snapshotInstallation.test.ts',
   },
   {
     id: 'chunk-end',

@@ -6,7 +6,7 @@ import { moveCommand } from '../shards/runShardSchedule.js';
 import type { TransactionRequest } from '../transactions/transactionClients.js';
 import type { Mutant } from './mutant.js';
 import { transactionSpace } from './searchSpace.js';
-import type { TextChange } from './textChange.js';
+import type { TextChange } from './sourceReplacement.js';
 
 const keys = ['0', '3', '6'];
 const firstStartMs = 800;

@@ -1,9 +1,14 @@
-/** The invariants of replicated actors, for the machines of `peerMachines.ts`. */
+/** The invariants of replicated actors, for the machines of `messagingMachines.ts`. */
 import type { SendCommand, SendResult } from '../../services/replicated/state/instanceCommand.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { Operation } from '../../sim/run.js';
 import type { MachineRequest } from '../shards/machineModel.js';
-import { type ChildContext, invocationOf, type PeerVersion, peerVersions } from './peerMachines.js';
+import {
+  type ChildContext,
+  invocationOf,
+  type PeerVersion,
+  peerVersions,
+} from './messagingMachines.js';
 import type { Attempt, Peer, PeerObserver } from './peerObserver.js';
 
 export const actorLawNames = {

@@ -3,7 +3,7 @@
  * activities and are upgraded twice, under the faults and moves of `raftchart simulate --groups`.
  *
  * Parts:
- * - `peerMachines.ts`: the machines, in three versions.
+ * - `messagingMachines.ts`: the machines, in three versions.
  * - `peerObserver.ts`: reads each instance after every entry, and records activity attempts.
  * - `actorLaws.ts`: the invariants, each with the situations that must sometimes occur.
  * - `../mutants/replicated.ts`: bugs that this search must find.
@@ -36,7 +36,7 @@ import {
 } from '../shards/machineWorkload.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
 import { actorLaws } from './actorLaws.js';
-import { peerKeys, peerMachines } from './peerMachines.js';
+import { peerKeys, peerMachines } from './messagingMachines.js';
 import { PeerObserver } from './peerObserver.js';
 
 type Requests = readonly unknown[];

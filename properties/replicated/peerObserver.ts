@@ -5,12 +5,12 @@ import { parseInstanceLine } from '../../services/replicated/instancesSnapshot.j
 import { type PackedState, parseState } from '../../services/replicated/packing/packedState.js';
 import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
 import type { Instance } from '../../services/replicated/state/instance.js';
-import { boundMembers } from '../../services/shardable/boundMembers.js';
+import { boundMembers } from '../../services/shardable/delegateMembers.js';
 import type { Shardable } from '../../services/shardable/shardable.js';
 import { rangeContaining } from '../../services/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../services/shards/sharded.js';
 import type { AppliedInGroup } from '../../sim/groups/groupsLaw.js';
-import { type PeerContext, peerKeys } from './peerMachines.js';
+import { type PeerContext, peerKeys } from './messagingMachines.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
 

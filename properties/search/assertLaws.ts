@@ -35,8 +35,8 @@ import type { Law, Violation } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import { failureReport, type ReportOptions, reportName } from '../../sim/page/failureReport.js';
-import { type Film, film } from '../../sim/page/film.js';
 import { type Futures, futuresOf } from '../../sim/page/forkAnalysis.js';
+import { type Film, film } from '../../sim/page/runRecording.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { allLaws, lawsFor } from '../laws/allLaws.js';
 import {

@@ -1,6 +1,6 @@
 /** Plays a case on the built-in running sum with all invariants, and records it for a page. */
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
-import { type Film, film } from '../../sim/page/film.js';
+import { type Film, film } from '../../sim/page/runRecording.js';
 import { allLaws } from '../laws/allLaws.js';
 import type { Case } from './campaign.js';
 import { type PlayOptions, runningSum } from './play.js';

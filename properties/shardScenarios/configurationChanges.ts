@@ -5,8 +5,8 @@ import { countShardsByGroup, ownerOf } from '../../services/shardable/shardRange
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
-import type { LabController } from './lab/labController.js';
-import { groupAddresses, groupName } from './lab/labController.js';
+import type { LabController } from './lab/controllerClients.js';
+import { groupAddresses, groupName } from './lab/controllerClients.js';
 import type { ShardLab } from './lab/shardLab.js';
 import type { ShardScenario } from './shardScenario.js';
 

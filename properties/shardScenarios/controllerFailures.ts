@@ -2,7 +2,7 @@
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
-import { groupAddresses, groupName } from './lab/labController.js';
+import { groupAddresses, groupName } from './lab/controllerClients.js';
 import type { ShardLab } from './lab/shardLab.js';
 import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';

@@ -16,7 +16,7 @@ import {
   simulateGroups,
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
-import { filmGroups } from '../../sim/page/film.js';
+import { filmGroups } from '../../sim/page/runRecording.js';
 import { movesFinish, oneOwner, planComesTrue, statusView } from '../laws/shards/moveLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';

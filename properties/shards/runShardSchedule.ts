@@ -16,7 +16,7 @@ import { runningSum } from '../../sim/linearizability/runningSum.js';
 import type { Run } from '../../sim/run.js';
 import { linearizability } from '../laws/clients/linearizability.js';
 import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
-import { equalState } from '../laws/raft/equalState.js';
+import { equalState } from '../laws/raft/replicasAgree.js';
 import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
 import type { ShardView } from '../laws/shards/moveLaws.js';
 import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';

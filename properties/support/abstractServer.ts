@@ -2,7 +2,7 @@
  * Abstracts a server's state to the properties that determine its behaviour, so that the state
  * space is small enough to explore exhaustively.
  */
-import { changeState } from '../../machines/change.js';
+import { changeState } from '../../machines/membershipChange.js';
 import type { ServerSnapshot } from '../../machines/server.js';
 
 /** Returns the abstraction as text. Log lengths are capped at `lengthMax`. */

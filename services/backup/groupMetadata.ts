@@ -1,7 +1,7 @@
 /** Reads the shard metadata at the start of each group's state, and checks it as a whole. */
 import { maxOf } from '../../machines/arrays.js';
 import { type Shards, subtractRange } from '../shardable/shardRanges.js';
-import type { PackedGroupShards } from '../shards/groupShards.js';
+import type { PackedGroupShards } from '../shards/groupShardMetadata.js';
 import { isRecovering, memberNames, plannedIdOf } from '../shards/identity/groupIdentity.js';
 import { type ShardConfiguration, supersedes, unplanned } from '../shards/shardConfiguration.js';
 import { ShardedRestore } from '../shards/shardedSnapshot.js';

@@ -1,5 +1,5 @@
 /** Rewrites a group's shard metadata for a new cluster, with new names, addresses and ids. */
-import type { PackedGroupShards } from '../shards/groupShards.js';
+import type { PackedGroupShards } from '../shards/groupShardMetadata.js';
 import { incarnationOf, memberNames } from '../shards/identity/groupIdentity.js';
 import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';
 import type { PackedTransactions } from '../transactions/participant.js';

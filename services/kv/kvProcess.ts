@@ -14,8 +14,8 @@
  * transport, `remoteGroup.ts` is the client for a group hosted elsewhere, and
  * `processCommandPort.ts` combines both for the front end. `groupReconciler.ts` joins new groups to
  * the plan and publishes addresses, `leaderBalancer.ts` spreads leaders over processes, and
- * `shardsAdmin.ts` serves RAFTCHART SHARDS and PLAN. `hostedIdentities.ts`, `identityStamp.ts` and
- * `verifiedRoute.ts` keep requests away from impostors and copies. `relocation.ts` and
+ * `shardsAdmin.ts` serves RAFTCHART SHARDS and PLAN. `hostedGroupIdentities.ts`, `identityStamp.ts`
+ * and `verifiedRoute.ts` keep requests away from impostors and copies. `relocation.ts` and
  * `shardsCheck.ts` implement the repairs.
  *
  * Sockets, disks and clocks come from a `KvPlatform`: Node's in `nodeKvServer.ts`, or the
@@ -41,7 +41,7 @@ import { GroupReconciler } from './hosting/groupReconciler.js';
 import { GroupRemoval } from './hosting/groupRemoval.js';
 import { type HostOptions, KvGroupServer } from './hosting/groupServer.js';
 import { RemoteMemory } from './hosting/groupsMemoryLimit.js';
-import { displacementText, HostedIdentities } from './hosting/hostedIdentities.js';
+import { displacementText, HostedIdentities } from './hosting/hostedGroupIdentities.js';
 import { kvGroupPeers } from './hosting/kvGroupPeers.js';
 import type { KvPlatform } from './hosting/platform.js';
 import { ProcessBackups } from './hosting/processBackups.js';

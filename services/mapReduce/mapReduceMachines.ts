@@ -35,7 +35,7 @@ import type { ActorConnection } from '../replicated/changes/followChanges.js';
 import { replicate } from '../replicated/replicate.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { type Job, job } from './job/job.js';
-import { type Board, board } from './job/jobBoard.js';
+import { type Board, board } from './job/jobQueue.js';
 
 /** The replicated state machine of a MapReduce coordinator, for its servers and its clients. */
 export const mapReduceMachines = replicate({ job, board });

@@ -7,9 +7,9 @@ import { type Program, SimulatedClients } from '../recipes/simulatedClients.fixt
 import type { Assignment } from './job/assignment.js';
 import { examplePlan } from './job/examplePlan.fixture.js';
 import { type Job, job } from './job/job.js';
-import { board } from './job/jobBoard.js';
 import type { JobContext, JobEvent } from './job/jobContext.js';
 import { formatLocation } from './job/jobPlan.js';
+import { board } from './job/jobQueue.js';
 import {
   type BadRecord,
   fatalLocations,

@@ -6,10 +6,10 @@ import { replicate } from '../replicated/replicate.js';
 import { acquire, holdersOf, tryAcquire } from './acquire.js';
 import { counter, counterOf } from './counter.js';
 import { cron } from './cron.js';
-import { election, lead } from './lead.js';
+import { election, lead } from './leaderElection.js';
 import { map, mapOf } from './map.js';
 import { queue } from './queue.js';
-import { queueOf } from './queueOf.js';
+import { queueOf } from './queueClient.js';
 import { every, runCron, runnerOf } from './runCron.js';
 import { lock, semaphore } from './semaphore.js';
 

@@ -4,7 +4,7 @@
  * such an actor. Here the instance keeps its previous state until an operator calls `retry` or
  * `forget`, because that state is the only record of the instance's side effects.
  */
-import type { FailedInstance, Failures } from '../../actors/failures.js';
+import type { FailedInstance, Failures } from '../../actors/failedActors.js';
 import { packError, parseState, unpackError } from './packing/packedState.js';
 import {
   type Activity,

@@ -4,7 +4,7 @@ import { reconfigured } from '../../machines/xstateInternals.js';
 import { childLogicsOf, isMachine } from './packing/childLogic.js';
 import { withErrors } from './packing/extensions.js';
 import { pack, unpack } from './packing/pack.js';
-import { withPlannedTransitions } from './plannedTransitions.js';
+import { withPlannedTransitions } from './precomputedTransitions.js';
 import { limits } from './sandbox/limits.js';
 import { logicKindOf } from './validation/validateMachine.js';
 

@@ -22,7 +22,6 @@ import {
 } from '../../machines/xstateInternals.js';
 import { type NewInvocation, withActivityActors } from './actorSystem.js';
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
-import { inSandbox } from './inSandbox.js';
 import { applyStep, type Draft, type DraftBase, type DraftOptions } from './instanceDraft.js';
 import { endActor, type MachineRelease, migrateState } from './machineVersions.js';
 import type { Packed } from './packing/pack.js';
@@ -35,6 +34,7 @@ import {
   stringifyState,
   templateOf,
 } from './packing/packedState.js';
+import { inSandbox } from './runInSandbox.js';
 import { type Activity, parseAddress, type Timer } from './state/instance.js';
 import { matchStates } from './stateMatching.js';
 import { timerDelayMs } from './stepResult.js';

@@ -13,7 +13,7 @@ import {
   CannotApply,
   type IncrementalRestore,
 } from '../../actors/applying/stateMachine.js';
-import type { FailedInstance, Failures } from '../../actors/failures.js';
+import type { FailedInstance, Failures } from '../../actors/failedActors.js';
 import type { Shardable, ShardPiece } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
 import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';

@@ -5,7 +5,6 @@
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { inSandbox } from './inSandbox.js';
 import { withActors } from './packing/extensions.js';
 import { type Extension, pack, unpack } from './packing/pack.js';
 import {
@@ -14,6 +13,7 @@ import {
   type PackedState,
   parseState,
 } from './packing/packedState.js';
+import { inSandbox } from './runInSandbox.js';
 import { actorSystemRules, newestRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { StepContext } from './validation/stepContext.js';

@@ -12,9 +12,9 @@ import {
   inertScope,
   onTransitionsTaken,
 } from '../../machines/xstateInternals.js';
-import { olderServerReason } from './inSandbox.js';
 import { pack } from './packing/pack.js';
 import { packSnapshot, resolveSnapshot } from './packing/packedState.js';
+import { olderServerReason } from './runInSandbox.js';
 import {
   type StartedActivity,
   type StepBase,

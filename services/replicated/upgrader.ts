@@ -8,11 +8,11 @@
  * earlier rules, a state is only migrated, at its next step.
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
-import { olderServerReason } from './inSandbox.js';
 import type { Draft, DraftOptions } from './instanceDraft.js';
 import { MissingState, upgradeDraft } from './instanceUpgrade.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './machineVersions.js';
 import { parseState } from './packing/packedState.js';
+import { olderServerReason } from './runInSandbox.js';
 import { actorSystemRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';

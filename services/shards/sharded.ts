@@ -18,14 +18,14 @@
  * whose leader broadcasts it. Each group's leader moves away the shards assigned elsewhere.
  *
  * Parts:
- * - `groupShards.ts`, `shardTable.ts`, `incomingMoves.ts`: a group's replicated metadata.
+ * - `groupShardMetadata.ts`, `shardTable.ts`, `incomingMoves.ts`: a group's replicated metadata.
  * - `shardController.ts`, `nextConfiguration.ts`: the plan and its transitions.
  * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
  * - `destinations.ts`, `moveRateLimit.ts`, `moveWindow.ts`: when a move may start, and its size.
  * - `shardedSlicing.ts`: predicts the work of a long entry, so that it can run in slices.
  * - `shardedWatches.ts`: ends the watches of shards that leave.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
- * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
+ * - `shardedClient.ts`, `moveShards.ts`, `changeShardPlan.ts`: the client side.
  * - `../transactions/`: atomic commands over shards of several groups.
  *
  * Invariants:
@@ -47,7 +47,7 @@ import type {
   Surroundings,
 } from '../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../machines/entry.js';
-import { boundMembers } from '../shardable/boundMembers.js';
+import { boundMembers } from '../shardable/delegateMembers.js';
 import {
   type Shardable,
   ShardElsewhere,
@@ -59,7 +59,7 @@ import type { ShardSlicing } from '../shardable/shardSlicing.js';
 import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import type { ShardOrder, ShardVerdict } from './controlCommands.js';
-import { GroupShards, type PackedGroupShards } from './groupShards.js';
+import { GroupShards, type PackedGroupShards } from './groupShardMetadata.js';
 import { hasProvisionalPlan } from './identity/provisionalPlan.js';
 import { Destinations, type ProbeDestination } from './moves/destinations.js';
 import { Rebalancer } from './moves/rebalancer.js';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { PackedGroupShards } from './groupShards.js';
+import type { PackedGroupShards } from './groupShardMetadata.js';
 import { ShardedRestore, withMetadata } from './shardedSnapshot.js';
 
 const bytes = fc.uint8Array({ maxLength: 40 });

@@ -8,7 +8,7 @@
  * the group has an identity, `SHARD4` replaces `SHARDS`, so that servers below level 4 reject it.
  */
 import type { IncrementalRestore, StateMachine } from '../../actors/applying/stateMachine.js';
-import type { PackedGroupShards } from './groupShards.js';
+import type { PackedGroupShards } from './groupShardMetadata.js';
 
 type Restorable = Pick<StateMachine<never, unknown>, 'restore' | 'beginRestore'>;
 

@@ -1,6 +1,6 @@
 /** Group states serialized as strings, so that a model checker can inspect and resume them. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import type { PackedGroupShards } from '../shards/groupShards.js';
+import type { PackedGroupShards } from '../shards/groupShardMetadata.js';
 import { sharded } from '../shards/sharded.js';
 import { withMetadata } from '../shards/shardedSnapshot.js';
 import { initialShardTable } from '../shards/shardTable.js';

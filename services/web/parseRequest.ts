@@ -2,6 +2,7 @@
 import type { EventObject } from 'xstate';
 import { pack, unpack } from '../replicated/packing/pack.js';
 import { limits } from '../replicated/sandbox/limits.js';
+import { badRequest } from './clientError.js';
 import {
   type Address,
   type ClientRequest,
@@ -12,7 +13,6 @@ import {
   type PollRequest,
   type SendRequest,
 } from './protocol.js';
-import { badRequest } from './refusal.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -4,7 +4,7 @@ import { createActor, createMachine, toPromise } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import { createTestCluster } from '../../testing/createTestCluster.js';
 import type { ActorConnection } from '../replicated/changes/followChanges.js';
-import { boundMembers } from '../shardable/boundMembers.js';
+import { boundMembers } from '../shardable/delegateMembers.js';
 import { type JournalOptions, journal, machines, openRules, write } from './journal.fixture.js';
 import { observe, VirtualWeb } from './virtualWeb.fixture.js';
 import { createWebClient } from './webClient.js';

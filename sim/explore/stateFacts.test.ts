@@ -1,9 +1,9 @@
 /** Tests that what the facts omit does not affect a server's behaviour. */
 import { describe, expect, it } from 'vitest';
 import { firstEntry } from '../../actors/bootstrap.js';
-import { changeTo, settledConfiguration } from '../../machines/change.js';
 import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
+import { changeTo, settledConfiguration } from '../../machines/membershipChange.js';
 import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import {

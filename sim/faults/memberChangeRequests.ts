@@ -1,9 +1,9 @@
 /** Simulates an operator who requests a membership change until a leader accepts it. */
 
 import type { MembersChange } from '../../actors/membersFormat.js';
-import { votersOf } from '../../machines/change.js';
 import type { Configuration } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
+import { votersOf } from '../../machines/membershipChange.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';

@@ -1,6 +1,7 @@
 /** The fields that a schedule file has if it runs the key-value service with several groups. */
+
+import { sitesOf } from '../groups/groupPlacement.js';
 import type { GroupsSchedule } from '../groups/groupsSchedule.js';
-import { sitesOf } from '../groups/sites.js';
 import type { Schema, ValidationError } from './schema.js';
 
 const groupsMax = 9;

@@ -1,5 +1,5 @@
 /** Reads and writes schedule files. Every field but `servers` has a default. */
-import { type TurnLimits, turnLimits } from '../../actors/turnLimits.js';
+import { type TurnLimits, turnLimits } from '../../actors/tickLimits.js';
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import { simulatedClientSettings } from '../clients/sessionClients.js';
 import { isGroupsSchedule } from '../groups/groupsSchedule.js';

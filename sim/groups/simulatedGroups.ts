@@ -4,7 +4,7 @@
  * knows nothing about sharding: the caller's state machines implement that.
  *
  * By default each server has a process of its own. A workload (`workload.ts`) can instead launch
- * whole programs, each with a server of several groups (`sites.ts`).
+ * whole programs, each with a server of several groups (`groupPlacement.ts`).
  */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import { maxOf } from '../../machines/arrays.js';
@@ -23,9 +23,9 @@ import type { GroupFault, TraceEvent } from '../trace.js';
 import { Tracer } from '../tracer.js';
 import { type Directions, GroupClients } from './groupClients.js';
 import { GroupLinks } from './groupLinks.js';
+import { Sites, sitesOf } from './groupPlacement.js';
 import type { GroupsLaw, GroupsWatch } from './groupsLaw.js';
 import type { GroupLoss, GroupsSchedule } from './groupsSchedule.js';
-import { Sites, sitesOf } from './sites.js';
 import type { SyncPromise } from './syncPromise.js';
 import type { Workload, WorkloadContext } from './workload.js';
 

@@ -4,9 +4,9 @@ import type { SharedProcess } from '../sharedProcess.js';
 import type { Simulation } from '../simulation.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Tracer } from '../tracer.js';
+import type { SiteProcess } from './groupPlacement.js';
 import type { GroupsLaw } from './groupsLaw.js';
 import type { GroupLoadItem } from './groupsSchedule.js';
-import type { SiteProcess } from './sites.js';
 
 /** The clients of one run. */
 export interface Workload<C = any> {

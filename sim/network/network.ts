@@ -10,8 +10,8 @@ import type {
 } from '../../actors/transport/transport.js';
 import { ByteReader, ByteWriter } from '../../actors/wire/bytes.js';
 import { decodeMessage, encodeMessage } from '../../actors/wire/wire.js';
-import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
+import { membersLevel } from '../../machines/membershipChange.js';
 import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../random.js';
 import type { Deviation } from '../schedule.js';

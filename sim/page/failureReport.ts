@@ -2,8 +2,8 @@
 import { sumHistoryText } from '../format/historyFormat.js';
 import { scheduleText } from '../format/scheduleFormat.js';
 import { traceText } from '../format/traceFormat.js';
-import type { Film } from './film.js';
 import type { Futures } from './forkAnalysis.js';
+import type { Film } from './runRecording.js';
 import { toHtml } from './toHtml.js';
 import { toSvg } from './toSvg.js';
 

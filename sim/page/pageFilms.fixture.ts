@@ -2,7 +2,7 @@
 import { filmCase } from '../../properties/search/recordCase.js';
 import type { Fault } from '../faults/fault.js';
 import type { Schedule } from '../schedule.js';
-import type { Film } from './film.js';
+import type { Film } from './runRecording.js';
 
 /** A run in which a server loses acknowledged entries, so that the next leader lacks one. */
 export function brokenFilm(): Film {

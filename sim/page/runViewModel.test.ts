@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { TraceEvent } from '../trace.js';
-import type { Film } from './film.js';
+import type { Film } from './runRecording.js';
 import { pageRun } from './runViewModel.js';
 
 const step = { type: 'step', role: 'follower', term: 1, lastIndex: 0, commitIndex: 0 } as const;

@@ -9,9 +9,9 @@ import { scheduleText } from '../format/scheduleFormat.js';
 import type { Violation } from '../law.js';
 import type { Operation } from '../run.js';
 import type { FaultEvent, GuardAnswer, StepEvent, TraceEvent } from '../trace.js';
-import type { Film } from './film.js';
 import type { Futures } from './forkAnalysis.js';
 import { changeLabels, faultLabel, inputLabel, titleOf, valueLabel } from './labels.js';
+import type { Film } from './runRecording.js';
 import type { StateChange } from './stateChanges.js';
 
 export interface PageRun {

@@ -2,9 +2,10 @@
  * Renders a run as a self-contained HTML page: the verdict, then an interactive timeline. The
  * script and styles (`browser/`) are inlined, and the page makes no network requests.
  */
-import type { Film } from './film.js';
+
 import { pageScript, pageStyle } from './pageParts.js';
 import { customProperties, darkPalette, lightPalette } from './palette.js';
+import type { Film } from './runRecording.js';
 import { type PageOptions, type PageRun, pageRun } from './runViewModel.js';
 import { escapeXml } from './svgText.js';
 

@@ -1,6 +1,6 @@
 /** Renders a run as a compact SVG, in the viewer's light or dark colour scheme. */
 import type { ServerId } from '../../machines/entry.js';
-import type { Film } from './film.js';
+import type { Film } from './runRecording.js';
 import { type PageRun, pageRun } from './runViewModel.js';
 import {
   bandShapes,

@@ -26,7 +26,7 @@ import {
   TcpForwardStream,
   tooManyWatches,
 } from './nodeTcpForwardStream.js';
-import { watchesMaxDefault } from './nodeTcpLimits.js';
+import { watchesMaxDefault } from './nodeTcpOptions.js';
 import { validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials, type TlsSource } from './nodeTls.js';
 

@@ -7,7 +7,7 @@ import type { Handshake } from '../handshake.js';
 import type { PeerErrorReporter } from '../peerErrorReporter.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { dial, type OutgoingConnection } from './nodeTcpDial.js';
-import type { TcpLimits } from './nodeTcpLimits.js';
+import type { TcpLimits } from './nodeTcpOptions.js';
 import type { TlsCredentials } from './nodeTls.js';
 
 /** The dependencies of a {@link TcpContext}. */

@@ -9,7 +9,7 @@ import { awaitConnection, eventually, openPair } from '../../../testing/contract
 import { ByteWriter } from '../../wire/bytes.js';
 import { beginFrame, endFrame, type FrameHandler, FrameReader } from '../../wire/frame.js';
 import { encodeHello, encodeReply, type Hello } from '../handshakeFormat.js';
-import type { TcpOptions } from './nodeTcpLimits.js';
+import type { TcpOptions } from './nodeTcpOptions.js';
 import {
   closeRawServer,
   loopback,

@@ -10,7 +10,7 @@ import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
-import type { ConnectionLimits } from './nodeTcpLimits.js';
+import type { ConnectionLimits } from './nodeTcpOptions.js';
 
 /** Fails every request. Used for unknown servers and while the transport is not open. */
 export const unopenedStream: ForwardStream = {

@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
 import { closeTransport, type TransportPair } from '../../../testing/contracts/transportPair.js';
 import type { Transport, TransportNotice, TransportOptions } from '../transport.js';
-import type { TcpOptions } from './nodeTcpLimits.js';
+import type { TcpOptions } from './nodeTcpOptions.js';
 import { tcpTransport } from './nodeTcpTransport.js';
 
 /** The host on which all test servers listen. */

@@ -4,7 +4,7 @@ import { type Address, isLoopback } from '../address.js';
 import type { ClientTokenCheck } from '../handshake.js';
 import { tokenBytesMax } from '../handshakeFormat.js';
 import { normalizeSecret } from './nodeSecretFile.js';
-import type { TcpOptions } from './nodeTcpLimits.js';
+import type { TcpOptions } from './nodeTcpOptions.js';
 
 type SecurityOptions = Pick<
   TcpOptions,

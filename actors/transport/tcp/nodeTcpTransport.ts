@@ -28,9 +28,9 @@ import { TcpContext } from './nodeTcpContext.js';
 import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
 import { type ProbeCallback, probeJoiningServer } from './nodeTcpHandshake.js';
-import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpLimits.js';
 import { TcpLinks } from './nodeTcpLink.js';
 import { TcpListener } from './nodeTcpListener.js';
+import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpOptions.js';
 import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials } from './nodeTls.js';
 

@@ -13,7 +13,7 @@ import {
 import { decodeReply, type Hello } from '../handshakeFormat.js';
 import { certificateName } from '../peerIdentity.js';
 import { helloFrame, RawClient, startTlsServer } from './nodeTcpFakePeers.fixture.js';
-import type { TcpOptions } from './nodeTcpLimits.js';
+import type { TcpOptions } from './nodeTcpOptions.js';
 import {
   loopback,
   noticesOf,

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { firstGroup } from '../../../services/kv/hosting/groupName.js';
 import { groupValue, serversValue } from '../../optionValues.js';
-import { addServerCommand, assertListedInServers, requireServersOption } from '../serverCommand.js';
+import { addServerCommand, assertListedInServers, requireServersOption } from '../serverOptions.js';
 import type { BackupCommandOptions } from './backup.js';
 import type { ExportOptions } from './exportKeys.js';
 import type { ImportOptions } from './importKeys.js';

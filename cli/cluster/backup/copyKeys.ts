@@ -17,7 +17,7 @@ import {
   pageTimeoutMs,
   readError,
   wordsOf,
-} from './keyValues.js';
+} from './readCollection.js';
 import { Progress } from './streams.js';
 
 export interface KeySource {

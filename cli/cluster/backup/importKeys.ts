@@ -18,7 +18,7 @@ import {
 import { type RedisCommand, textOf } from '../resp.js';
 import type { ServersOptions } from '../serverReports.js';
 import { KeyCopier, type KeySink, nodeAddress, WriteUncertain } from './copyKeys.js';
-import { pageTimeoutMs } from './keyValues.js';
+import { pageTimeoutMs } from './readCollection.js';
 import { interruptibly } from './streams.js';
 
 export interface ImportOptions extends ServersOptions {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
 import { TempWorkspace } from '../../commandRun.fixture.js';
 import { bootstrapCluster } from '../bootstrapCluster.js';
-import { type ClusterPlan, clusterPlan } from '../clusterPlan.js';
+import { type ClusterPlan, clusterPlan } from '../localClusterLayout.js';
 import {
   bootstrapGroups,
   countExistingGroups,

@@ -11,7 +11,7 @@ import { groupName } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 import { bootstrapServers, findEmptyServers } from '../bootstrapCluster.js';
-import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
+import type { ClusterPlan, PlannedServer } from '../localClusterLayout.js';
 import { groupPort } from './groupPorts.js';
 
 /** Returns the highest group number in any server's folder, and at least 1. */

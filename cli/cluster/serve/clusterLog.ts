@@ -8,9 +8,9 @@ import type {
   LogRecord,
 } from '../../../services/monitoring/logger.js';
 import { nodeLogger } from '../../../services/monitoring/nodeLogging.js';
-import type { ClusterPlan } from '../clusterPlan.js';
 import type { ServerRow } from '../clusterTable.js';
 import { createDisplay, type Display } from '../display.js';
+import type { ClusterPlan } from '../localClusterLayout.js';
 
 export interface ClusterLogOptions {
   /** If set, every line is a log line, and there is no table. */

@@ -5,10 +5,10 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import { entriesAfter, logBase } from '../../support/script.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
+import { wholeRecovery } from './crashConsistency.js';
 import { diskLaws } from './diskLaws.js';
 import { durableCommits } from './durableCommits.js';
 import { durableVotes } from './durableVotes.js';
-import { wholeRecovery } from './wholeRecovery.js';
 
 const leadership = {} as Leadership;
 

@@ -1,8 +1,8 @@
 /** The durability invariants: state is durable before others rely on it, and survives restarts. */
 import type { Law } from '../../../sim/law.js';
+import { trueProgress } from './accurateProgress.js';
+import { wholeRecovery } from './crashConsistency.js';
 import { durableCommits } from './durableCommits.js';
 import { durableVotes } from './durableVotes.js';
-import { trueProgress } from './trueProgress.js';
-import { wholeRecovery } from './wholeRecovery.js';
 
 export const diskLaws: readonly Law[] = [durableVotes, durableCommits, trueProgress, wholeRecovery];

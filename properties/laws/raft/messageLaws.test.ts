@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import type { DiskCondition, ServerContext } from '../../../machines/context.js';
 import type { Effect, SetTimer, StoreChunk } from '../../../machines/effects.js';
-import { afterChunkAccepted } from '../../../machines/installation.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
 import { initialProgress } from '../../../machines/progress.js';
+import { afterChunkAccepted } from '../../../machines/snapshotInstallation.js';
 import { entry, logBase } from '../../support/script.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
 import {

@@ -3,7 +3,6 @@ import type { Law } from '../../../sim/law.js';
 import { unreachableLines } from '../../search/unreachableTransitions.js';
 import { configurationFollowsTheLog } from './configurationFollowsTheLog.js';
 import { electionSafety } from './electionSafety.js';
-import { equalState } from './equalState.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
 import { leaderCompleteness } from './leaderCompleteness.js';
 import { logMatching } from './logMatching.js';
@@ -20,6 +19,7 @@ import { monotonicIndexes } from './monotonicIndexes.js';
 import { monotonicTerm } from './monotonicTerm.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 import { readsAreFresh } from './readsAreFresh.js';
+import { equalState } from './replicasAgree.js';
 import { stateMachineSafety } from './stateMachineSafety.js';
 
 export const raftLaws: readonly Law[] = [

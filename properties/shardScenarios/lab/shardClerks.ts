@@ -17,7 +17,7 @@ import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
 import { exactClock } from '../../../sim/time/exactClock.js';
-import { groupName } from './labController.js';
+import { groupName } from './controllerClients.js';
 import type { ShardLab } from './shardLab.js';
 
 const utf8 = new TextEncoder();

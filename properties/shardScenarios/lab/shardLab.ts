@@ -28,7 +28,7 @@ import {
   LabPlan,
   type PlannerAdapter,
   standaloneController,
-} from './labController.js';
+} from './controllerClients.js';
 
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;

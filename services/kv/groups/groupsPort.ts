@@ -9,7 +9,7 @@
  *   commit (`crossGroupWrites.ts`), and reads an optimistic read with validation
  *   (`crossGroupReads.ts`).
  * - `scatterGather.ts` and `slotScan.ts` implement the commands on the whole keyspace, and
- *   `keyspaceRuns.ts` orders those reads among the writes of a pipeline.
+ *   `pipelinedKeyspaceReads.ts` orders those reads among the writes of a pipeline.
  * - `slotRouting.ts` picks among these parts, and `routingSupervisor.ts` replaces them after an
  *   unexpected exception.
  * - `groupsSlotMap.ts` describes the topology to cluster-aware clients.
@@ -40,7 +40,7 @@ import { operation } from '../store/kvCommand.js';
 import { slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import { type GroupAccess, groupNamesOf, type HostedGroup } from './hostedGroup.js';
-import { runRoleOf } from './keyspaceRuns.js';
+import { runRoleOf } from './pipelinedKeyspaceReads.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
 import { SentScripts } from './scriptRouting.js';
 import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';

@@ -12,7 +12,7 @@ import { crossGroupLimitError } from './crossGroupLimits.js';
 import { CrossGroupReads } from './crossGroupReads.js';
 import { CrossGroupWrites } from './crossGroupWrites.js';
 import { groupNamesOf, type HostedGroup } from './hostedGroup.js';
-import { KeyspaceRuns } from './keyspaceRuns.js';
+import { KeyspaceRuns } from './pipelinedKeyspaceReads.js';
 import type { RoutingEnvironment } from './routingSupervisor.js';
 import { ScatterGather } from './scatterGather.js';
 import { ScriptRouting, type SentScripts } from './scriptRouting.js';

@@ -11,7 +11,7 @@ import {
   collect,
   surveyCluster,
   withTimeout,
-} from './clusterSurvey.js';
+} from './fetchGroupStates.js';
 
 export interface GroupDirectory {
   /** The groups of the plan. Empty while there is no plan. */

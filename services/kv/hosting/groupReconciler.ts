@@ -10,7 +10,7 @@ import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { groupNumber } from './groupName.js';
-import { voterAddressesIn } from './hostedIdentities.js';
+import { voterAddressesIn } from './hostedGroupIdentities.js';
 import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 
 /** What the reconciler needs from a hosted group. */

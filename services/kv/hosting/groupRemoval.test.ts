@@ -3,7 +3,7 @@ import { ManualClock } from '../../../properties/support/manualClock.js';
 import { type ShardConfiguration, unplanned } from '../../shards/shardConfiguration.js';
 import { integer } from '../protocol/reply.js';
 import { slotCodec } from '../store/slots.js';
-import type { GroupClient } from './clusterSurvey.js';
+import type { GroupClient } from './fetchGroupStates.js';
 import { GroupRemoval, type RemovableGroup } from './groupRemoval.js';
 
 const base = { ranges: [], planner: 'main', groups: { main: ['a:1'] } };

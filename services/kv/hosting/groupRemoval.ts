@@ -9,7 +9,7 @@ import type { Cancel } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isGroupLost, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { type ClusterAccess, type ClusterSurvey, surveyCluster } from './clusterSurvey.js';
+import { type ClusterAccess, type ClusterSurvey, surveyCluster } from './fetchGroupStates.js';
 
 export interface RemovableGroup {
   readonly name: string;

@@ -44,7 +44,7 @@ import { slotCodec } from '../store/slots.js';
 import { errorTextOf, toPortOutcome } from './commandOutcome.js';
 import { groupNumber } from './groupName.js';
 import type { ReconciledGroup } from './groupReconciler.js';
-import type { IdentifiedGroup } from './hostedIdentities.js';
+import type { IdentifiedGroup } from './hostedGroupIdentities.js';
 import { withStampCheck } from './identityStamp.js';
 import { kvGroupPeers } from './kvGroupPeers.js';
 import type { KvPlatform } from './platform.js';

@@ -16,7 +16,7 @@ import {
   openGroup,
   responseTimeoutMs,
   withTimeout,
-} from './clusterSurvey.js';
+} from './fetchGroupStates.js';
 import { currentOwners, silentGroups } from './planRequests.js';
 import { slotCountOf } from './shardsReport.js';
 

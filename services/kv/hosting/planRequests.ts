@@ -10,7 +10,7 @@ import {
 import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../../shards/shardConfiguration.js';
-import { type ClusterSurvey, unreachableError } from './clusterSurvey.js';
+import { type ClusterSurvey, unreachableError } from './fetchGroupStates.js';
 import { firstGroup, groupName } from './groupName.js';
 
 /** A change of the plan that an operator may request. The other plan events are internal. */

@@ -19,8 +19,8 @@ import {
   supersedes,
 } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { type ClusterAccess, type GroupClient, withTimeout } from './clusterSurvey.js';
-import { voterAddressesIn } from './hostedIdentities.js';
+import { type ClusterAccess, type GroupClient, withTimeout } from './fetchGroupStates.js';
+import { voterAddressesIn } from './hostedGroupIdentities.js';
 import { hasPlannedId } from './identityStamp.js';
 import { kvGroupPeers } from './kvGroupPeers.js';
 

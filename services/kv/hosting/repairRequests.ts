@@ -9,7 +9,7 @@ import { validateAddress } from '../../../actors/transport/address.js';
 import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import { withTimeout } from './clusterSurvey.js';
+import { withTimeout } from './fetchGroupStates.js';
 import { type PlanCallback, probeTimeoutMs, relocate } from './relocation.js';
 import { repairGroups, type ShardsCheckOptions } from './shardsCheck.js';
 

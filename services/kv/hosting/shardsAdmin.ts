@@ -14,6 +14,7 @@ import {
 } from '../../shards/shardConfiguration.js';
 import { decodeSizes, encodeSizesQuery } from '../store/slotSizes.js';
 import { slotCodec } from '../store/slots.js';
+import { errorTextOf } from './commandOutcome.js';
 import {
   type ClusterAccess,
   type ClusterSurvey,
@@ -24,14 +25,13 @@ import {
   surveyCluster,
   unreachableError,
   withTimeout,
-} from './clusterSurvey.js';
-import { errorTextOf } from './commandOutcome.js';
+} from './fetchGroupStates.js';
 import { fetchGroupDirectory, type GroupDirectory } from './groupDirectory.js';
 import { type MovesPreview, previewMoves } from './movePreview.js';
 import { decodePlanRequest, type PlanRequest, planEventFor, silentGroups } from './planRequests.js';
 import { isPlanned, type ShardsReport, shardsReport } from './shardsReport.js';
 
-export type { GroupClient } from './clusterSurvey.js';
+export type { GroupClient } from './fetchGroupStates.js';
 
 export interface ShardsAdminOptions extends ClusterAccess {
   /** The name of the cluster's first group, which creates the first plan. */

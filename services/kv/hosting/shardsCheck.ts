@@ -14,8 +14,8 @@ import { recoveryObstacle } from '../../shards/identity/peerMonitor.js';
 import { addressesOf, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { upgradeAdvice } from '../../shards/shardTable.js';
-import { withTimeout } from './clusterSurvey.js';
-import { displacementCause } from './hostedIdentities.js';
+import { withTimeout } from './fetchGroupStates.js';
+import { displacementCause } from './hostedGroupIdentities.js';
 import { type DirectAccess, isSameGroup, type PlanCallback, probeGroup } from './relocation.js';
 
 /** The reply of RAFTCHART CHECK. */

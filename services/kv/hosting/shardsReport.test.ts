@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { unplanned } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import type { GroupResponse } from './clusterSurvey.js';
+import type { GroupResponse } from './fetchGroupStates.js';
 import { shardsReport } from './shardsReport.js';
 
 const plan = {

@@ -4,7 +4,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import { isWithin, type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
-import type { GroupResponse } from './clusterSurvey.js';
+import type { GroupResponse } from './fetchGroupStates.js';
 import type { PlanRequest } from './planRequests.js';
 
 export interface ShardsReport {

@@ -6,7 +6,7 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import type { Perform } from '../job/assignment.js';
 import type { JobSnapshot } from '../job/job.js';
-import type { Board } from '../job/jobBoard.js';
+import type { Board } from '../job/jobQueue.js';
 import { hasAssignableTask, hasUnassignedTask } from '../job/jobTasks.js';
 import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';

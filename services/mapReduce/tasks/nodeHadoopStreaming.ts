@@ -7,12 +7,12 @@ import type { Readable, Writable } from 'node:stream';
 import { toPlainUtf8 } from '../input/nodeDecodeInput.js';
 import { stripBom } from '../input/nodeUtf8.js';
 import type { MapReduceApp } from '../job/app.js';
+import { SeenKeys } from './keyGroupingCheck.js';
 import { groupPairs } from './mergeRuns.js';
+import { MapCalls } from './nodeCallMapFunction.js';
 import { LineSplitter } from './nodeLineSplitter.js';
-import { MapCalls } from './nodeMapCaller.js';
 import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, outputLines, pairLine } from './pairLine.js';
-import { SeenKeys } from './seenKeys.js';
 
 /** The map function is called with batches of whole lines of about this many characters. */
 const batchLength = 4 * 1024 * 1024;

@@ -12,8 +12,8 @@ import type {
 } from 'xstate';
 import { type Extension, type Packed, pack } from '../../replicated/packing/pack.js';
 import type { MachinesByName } from '../../replicated/replicate.js';
+import { Refusal } from '../clientError.js';
 import type { Address, VisibleState } from '../protocol.js';
-import { Refusal } from '../refusal.js';
 
 /** An HTTP request, independent of the framework. */
 export interface WebRequest {

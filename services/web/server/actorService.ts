@@ -14,6 +14,7 @@ import {
   type SendCommand,
   type SendResult,
 } from '../../replicated/state/instanceCommand.js';
+import { badRequest, Refusal } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
   type Address,
@@ -23,7 +24,6 @@ import {
   type SendRequest,
   type SendResponse,
 } from '../protocol.js';
-import { badRequest, Refusal } from '../refusal.js';
 import { type AccessRules, InstanceAccess, type WebRequest } from './access.js';
 import { SharedWatches } from './sharedWatches.js';
 

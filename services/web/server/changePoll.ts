@@ -7,8 +7,8 @@ import type { EventObject } from 'xstate';
 import type { Clock } from '../../../actors/time/clock.js';
 import { unpack } from '../../replicated/packing/pack.js';
 import type { InstanceChange, InstanceChanges } from '../../replicated/state/instanceCommand.js';
+import { Refusal, toWireError } from '../clientError.js';
 import type { Cursor, CursorResult, PollRequest, VisibleChange } from '../protocol.js';
-import { Refusal, toWireError } from '../refusal.js';
 import type { WebRequest } from './access.js';
 import {
   type ActorService,

@@ -1,8 +1,8 @@
 /** The HTTP side of the handler, for any framework: cross-site checks, limits and status codes. */
 import type { Clock } from '../../../actors/time/clock.js';
+import { Refusal, toWireError } from '../clientError.js';
 import { parseRequest } from '../parseRequest.js';
 import { hostHeader, statusOf, type WireError } from '../protocol.js';
-import { Refusal, toWireError } from '../refusal.js';
 import type { WebRequest } from './access.js';
 import type { ActorService, Caller } from './actorService.js';
 import { ChangePoll } from './changePoll.js';

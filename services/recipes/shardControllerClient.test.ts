@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { countShardsByGroup, ownerOf } from '../shardable/shardRanges.js';
 import { shards } from '../shards/planning/shardController.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
-import { shardsOf } from './shardsOf.js';
+import { shardsOf } from './shardControllerClient.js';
 import { SimulatedClients } from './simulatedClients.fixture.js';
 
 const machine = shards(10);

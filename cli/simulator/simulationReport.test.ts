@@ -3,7 +3,7 @@ import { type Campaign, campaign } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
 import { unreachable } from '../../properties/search/unreachableTransitions.js';
-import { campaignLines, transitionLines, verdictCode } from './campaignReport.js';
+import { campaignLines, transitionLines, verdictCode } from './simulationReport.js';
 
 /** Returns a campaign of one run with one server, with `overrides` applied. */
 function campaignWith(overrides: Partial<Campaign> = {}): Campaign {

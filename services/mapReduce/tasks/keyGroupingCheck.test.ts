@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SeenKeys } from './seenKeys.js';
+import { SeenKeys } from './keyGroupingCheck.js';
 
 describe('the keys of a streaming reducer', () => {
   it('may come in any order, but must not reappear', () => {

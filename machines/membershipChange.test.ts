@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, type EventFrom } from 'xstate';
 import { members } from '../properties/support/script.js';
-import { changeMachine, changeState, votersOf } from './change.js';
 import { decodeConfiguration, encodeConfiguration } from './configuration.js';
+import { changeMachine, changeState, votersOf } from './membershipChange.js';
 
 const servers = ['S1', 'S2', 'S3', 'S4', 'S5', 'S6', 'S7'];
 

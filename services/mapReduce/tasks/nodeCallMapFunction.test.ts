@@ -2,7 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { setTimeout as pause, setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Emit, Json, MapAnswer } from '../job/app.js';
-import { MapCalls } from './nodeMapCaller.js';
+import { MapCalls } from './nodeCallMapFunction.js';
 
 type MapFunction = (emit: Emit<Json>) => MapAnswer<Json>;
 
@@ -61,7 +61,7 @@ describe('a call of a map', () => {
   ])('fails if it emits %s after returning', async (_, map) => {
     const stack = await callMap(map);
     expect(stack).toContain('after it had returned: it must await all work that emits');
-    expect(stack).toContain('nodeMapCaller.test.ts');
+    expect(stack).toContain('nodeCallMapFunction.test.ts');
   });
 
   it('may retain its emit function, or an async resource', async () => {

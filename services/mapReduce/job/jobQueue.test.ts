@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { board } from './jobBoard.js';
+import { board } from './jobQueue.js';
 
 describe('the board', () => {
   it('lists each job once, in posting order, until it is removed', () => {

@@ -1,6 +1,6 @@
 /** Tests which group holds the plan, and which events the planner rejects. */
 import { describe, expect, it } from 'vitest';
-import { GroupShards } from './groupShards.js';
+import { GroupShards } from './groupShardMetadata.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 
 const holder = { take() {}, drop() {} };

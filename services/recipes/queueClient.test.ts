@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type Queue, queue } from './queue.js';
-import { queueOf } from './queueOf.js';
+import { queueOf } from './queueClient.js';
 import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 
 describe('a queue', () => {

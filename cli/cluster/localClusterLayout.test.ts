@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { clusterPlan, planWithout, raftAddresses, replacementLines } from './clusterPlan.js';
+import { clusterPlan, planWithout, raftAddresses, replacementLines } from './localClusterLayout.js';
 
 describe('the cluster of start', () => {
   const plan = clusterPlan({ cluster: 'main', data: 'data', port: 7001, servers: 3 });

@@ -5,7 +5,7 @@ import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
 import { countText } from '../terminal/formatCount.js';
 import { textTable } from '../terminal/textTable.js';
-import type { CampaignScope } from './campaignScope.js';
+import type { CampaignScope } from './runBatchOptions.js';
 
 export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 

@@ -15,7 +15,7 @@ import {
   isChunkWanted,
   isStoring,
   isWritingSnapshot,
-} from './installation.js';
+} from './snapshotInstallation.js';
 
 type InstallationEvent = EventFrom<typeof installationMachine>;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { applyTextChange } from './textChange.js';
+import { applyTextChange } from './sourceReplacement.js';
 
 const file = 'machines/some.ts';
 

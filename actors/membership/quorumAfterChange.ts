@@ -3,9 +3,10 @@
  * effect when it is appended. A configuration without a quorum can therefore be neither committed
  * nor undone.
  */
-import { votersOf } from '../../machines/change.js';
+
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
+import { votersOf } from '../../machines/membershipChange.js';
 import { isQuorum } from '../../machines/quorum.js';
 import { hasRecentContact } from '../../machines/rules/membership.js';
 import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHandshake.js';

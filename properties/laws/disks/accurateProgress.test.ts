@@ -3,7 +3,7 @@ import type { Leadership } from '../../../machines/leadership.js';
 import type { Progress } from '../../../machines/progress.js';
 import { initialProgress } from '../../../machines/progress.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
-import { trueProgress } from './trueProgress.js';
+import { trueProgress } from './accurateProgress.js';
 
 /** A leader's state, with its own durable index and its progress for `b`. */
 function leaderState(

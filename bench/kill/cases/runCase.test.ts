@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Round } from '../rounds.js';
-import { interruptionLines, interruptionsOf, verifyInterruptions } from './caseRun.js';
+import { interruptionLines, interruptionsOf, verifyInterruptions } from './runCase.js';
 
 /**
  * Returns a trial with one leader kill and an acknowledgement every 10 ms, except during the gaps.

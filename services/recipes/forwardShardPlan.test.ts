@@ -6,8 +6,8 @@ import { shardsAt } from '../shards/moveShards.js';
 import { shards } from '../shards/planning/shardController.js';
 import { sharded } from '../shards/sharded.js';
 import { counterShards, shardedCounters } from '../shards/shardedCounters.fixture.js';
-import { followShards } from './followShards.js';
-import { shardsOf } from './shardsOf.js';
+import { followShards } from './forwardShardPlan.js';
+import { shardsOf } from './shardControllerClient.js';
 
 it('moves shards to the groups that the controller assigns', async () => {
   const machines = replicate({ shards: shards(counterShards) });

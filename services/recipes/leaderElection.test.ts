@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
 import type { AcquireOptions } from './acquire.js';
-import { election, lead, leaderOf, type Office } from './lead.js';
+import { election, lead, leaderOf, type Office } from './leaderElection.js';
 import type { Semaphore } from './semaphore.js';
 import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 

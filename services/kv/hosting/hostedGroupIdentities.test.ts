@@ -1,7 +1,7 @@
 /** Tests when a server counts as moved, and when its group counts as a possible copy. */
 import { describe, expect, it } from 'vitest';
 import { type GroupIdentity, isDisplaced, withSite } from '../../shards/identity/groupIdentity.js';
-import { siteOf } from './hostedIdentities.js';
+import { siteOf } from './hostedGroupIdentities.js';
 
 it.each([
   ['10.0.0.1:7101', undefined, '10.0.0.1:7101'],
