@@ -45,6 +45,7 @@ import { RoutingSupervisor } from './routingSupervisor.js';
 import { SentScripts } from './scriptRouting.js';
 import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotRouting } from './slotRouting.js';
+import { WriteCoalescer } from './writeCoalescer.js';
 
 export interface GroupsPortOptions {
   /**
@@ -103,7 +104,7 @@ export class GroupsPort implements CommandPort {
     this.#options = options;
     this.#routingTable = routingTable;
     this.#getRouter = slotRouter({ routingTable, access, clock, timeoutMs });
-    this.#singleGroupPath = new SingleGroupPath(hosted, (command, done) =>
+    this.#singleGroupPath = new SingleGroupPath(hosted, clock, (command, done) =>
       this.routeCommand(command, done),
     );
     this.groupLogs = options.watch && {
@@ -215,6 +216,7 @@ type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
 class SingleGroupPath {
   readonly #hosted: readonly HostedGroup[];
   readonly #fallback: (command: Uint8Array, done: OnOutcome) => void;
+  readonly #coalescer: WriteCoalescer;
   #hasOtherGroups = false;
   #inFlightCount = 0;
   /** The commands that `fallback` is running for a recovered group that has no plan. */
@@ -225,9 +227,11 @@ class SingleGroupPath {
   /** `fallback` receives commands once the cluster has several groups. */
   constructor(
     hosted: readonly HostedGroup[],
+    clock: Clock,
     fallback: (command: Uint8Array, done: OnOutcome) => void,
   ) {
     this.#hosted = hosted;
+    this.#coalescer = new WriteCoalescer(() => hosted[0]!.port, clock);
     this.#fallback = (command, done) => {
       if (hosted[0]!.shardStatus().plan.number > 0) return fallback(command, done);
       this.#retriedCount++;
@@ -258,7 +262,7 @@ class SingleGroupPath {
       return;
     }
     this.#inFlightCount++;
-    this.#hosted[0]!.port.execute(command, (outcome) => {
+    this.#coalescer.execute(command, (outcome) => {
       if (isRedirect(outcome)) {
         this.#hasOtherGroups = true;
         this.#redirected.push([command, done]);

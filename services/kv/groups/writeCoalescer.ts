@@ -1,0 +1,83 @@
+/**
+ * Batches the writes of a cluster of one group: consecutive short writes of an event-loop tick
+ * share one log entry, because an entry costs every server more than such a write does.
+ * Commands are submitted in the order of the calls, and all in the tick in which they arrive.
+ */
+import type { Clock } from '../../../actors/time/clock.js';
+import { creationTrackingLevel } from '../../../actors/transport/handshake.js';
+import type { OnOutcome } from '../redis/commandPort.js';
+import { mayHaveLongReply, slotScopeOf } from '../store/commands/commandTraits.js';
+import { firstQueryOpcode } from '../store/kvCommand.js';
+import type { GroupAccess } from './hostedGroup.js';
+import { storeBatching } from './slotRouter.js';
+
+/** This many commands of a tick are submitted at once, so that a light load is not delayed. */
+const immediateCountMax = 4;
+const batchLengthMax = 256;
+const batchedCommandBytesMax = 1024;
+
+export class WriteCoalescer {
+  readonly #group: () => GroupAccess;
+  readonly #clock: Pick<Clock, 'defer'>;
+  #commands: Uint8Array[] = [];
+  #callbacks: OnOutcome[] = [];
+  /** The number of commands that have arrived in this tick. */
+  #arrivedCount = 0;
+
+  constructor(group: () => GroupAccess, clock: Pick<Clock, 'defer'>) {
+    this.#group = group;
+    this.#clock = clock;
+  }
+
+  execute(command: Uint8Array, done: OnOutcome): void {
+    // Defer before the group's server does, so that all commands join one replication round.
+    if (this.#arrivedCount++ === 0) this.#clock.defer(this.#flush);
+    if (this.#arrivedCount <= immediateCountMax) return this.#group().execute(command, done);
+    this.#commands.push(command);
+    this.#callbacks.push(done);
+  }
+
+  readonly #flush = (): void => {
+    if (this.#commands.length > 0) this.#submitCollected(this.#group());
+    this.#arrivedCount = 0;
+  };
+
+  #submitCollected(group: GroupAccess): void {
+    // An older server would make a batch fail for all its commands.
+    const mayBatch = (group.lowestFeatureLevel?.() ?? 0) >= creationTrackingLevel;
+    // The lists stay in place, so that a command that a callback adds is submitted after them.
+    const [commands, callbacks] = [this.#commands, this.#callbacks];
+    for (let from = 0; from < commands.length; ) {
+      let to = from;
+      const toMax = mayBatch ? Math.min(commands.length, from + batchLengthMax) : from;
+      while (to < toMax && isShortWrite(commands[to]!)) to++;
+      if (to - from > 1) submitBatch(group, commands.slice(from, to), callbacks.slice(from, to));
+      else group.execute(commands[from]!, callbacks[from]!);
+      from = Math.max(to, from + 1);
+    }
+    [this.#commands, this.#callbacks] = [[], []];
+  }
+}
+
+function submitBatch(
+  group: GroupAccess,
+  commands: readonly Uint8Array[],
+  callbacks: readonly OnOutcome[],
+): void {
+  const { length } = commands;
+  group.execute(storeBatching.join(commands), (outcome) => {
+    // Short replies never end a batch early, so either all commands have an outcome or none.
+    const outcomes = storeBatching.split(outcome, length);
+    for (let index = 0; index < length; index++) callbacks[index]!(outcomes[index] ?? outcome);
+  });
+}
+
+/** Reads stay apart: a write after a WATCH in the same entry would not change the key's version. */
+function isShortWrite(command: Uint8Array): boolean {
+  return (
+    command.length <= batchedCommandBytesMax &&
+    command[0]! < firstQueryOpcode &&
+    !mayHaveLongReply(command) &&
+    slotScopeOf(command[0]) === undefined
+  );
+}
