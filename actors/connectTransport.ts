@@ -74,7 +74,7 @@ function subscribeToOutbound({ transport, rpcs, onError }: ConnectOptions): Unsu
   });
 }
 
-/** Vote requests are deferred by a tick, so that a heartbeat on another socket goes first. */
+/** Vote requests wait one tick, so that a heartbeat from another socket is handled before them. */
 function isVoteRequest({ type }: Message): boolean {
   return type === 'PreVoteRequest' || type === 'RequestVoteRequest';
 }

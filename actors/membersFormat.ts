@@ -30,7 +30,7 @@ export interface MembersReport {
   readonly wanted: readonly ServerId[];
   /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
-  /** The reporting server's Redis address, if any, by its id. Release 0.2.0 omits this field. */
+  /** Maps the reporting server's id to its Redis address, if any. Absent in release 0.2.0. */
   readonly fronts?: Readonly<Record<ServerId, string>>;
 }
 

@@ -1,4 +1,4 @@
-/** Injectable randomness. Each call names its purpose, so unrelated calls do not affect it. */
+/** Injectable randomness. Each call names its purpose, so that purposes can be independent. */
 
 export interface Random {
   /** Returns an integer in [0, `below`). `purpose` names the use, such as `timer.election`. */

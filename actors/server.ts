@@ -310,7 +310,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     return this.stop();
   }
 
-  /** Starts an operation and awaits its end. A string result rejects as a RaftError of `code`. */
+  /** Starts an operation and awaits its end. A string result becomes a RaftError with `code`. */
   #awaitOperation(
     code: RaftErrorCode,
     startOperation: () => OperationResult,

@@ -321,7 +321,7 @@ export class ServerActor {
     return { index, term };
   }
 
-  /** Returns false if the proposal is rejected at once. A held one is rejected by `settle`. */
+  /** Proposes once any pause ends. Returns false if rejected now; `settle` reports it later. */
   #proposeAfterPause(proposal: ProposedEntry, settle: SettleCallback): boolean {
     if (!this.pause.isHolding) return 'index' in this.propose(proposal, settle);
     this.pause.hold(() => {
@@ -600,7 +600,7 @@ export class ServerActor {
     }
   }
 
-  /** Applies a limited batch per tick, unless one is scheduled or a snapshot is restoring. */
+  /** Applies one batch of entries, unless a batch is scheduled or a snapshot is being restored. */
   #applyCommitted(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
@@ -695,7 +695,7 @@ export class ServerActor {
   }
 }
 
-/** Whether a later vote write of the step includes this term write, which saves an fsync. */
+/** Whether a later write of the step also stores term and vote, so this fsync can be skipped. */
 function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;
   return effects.some(

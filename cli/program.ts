@@ -87,7 +87,7 @@ export function program(version: string, actions: Actions): Command {
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
   return raftchart.hook('preSubcommand', ({ args }, command) => {
-    // The servers of `start` inherit its environment, but take their options from it alone.
+    // Servers spawned by `start` inherit its environment, but must use only their arguments.
     if (['serve', 'init'].includes(command.name()) && !args.includes('--supervised'))
       bindEnvironment(command);
   });

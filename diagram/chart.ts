@@ -136,7 +136,7 @@ export function statesOf(state: ChartState): readonly ChartState[] {
   return [state, ...state.states.flatMap(statesOf)];
 }
 
-/** `invokers` lists the machines around this state, or is undefined if children are not drawn. */
+/** Converts a state. `invokers` lists the enclosing machines; undefined omits invoked machines. */
 function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | undefined): ChartState {
   return {
     id: node.id,

@@ -1,4 +1,4 @@
-/** Builds a page that is one HTML file, with a policy that forbids every request. */
+/** Builds a page as one HTML file, with a Content Security Policy that forbids all requests. */
 import { createHash } from 'node:crypto';
 
 export interface PageParts {

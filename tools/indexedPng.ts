@@ -9,7 +9,7 @@ function distance(a: number, b: number): number {
   return difference(16) ** 2 + difference(8) ** 2 + difference(0) ** 2;
 }
 
-/** Repeatedly picks the colour that causes the largest total error. */
+/** Builds a palette by repeatedly adding the colour whose pixels have the largest total error. */
 function paletteOf(counts: ReadonlyMap<number, number>): number[] {
   const palette: number[] = [];
   const colours = [...counts].map(([colour, count]) => ({ colour, count, error: 1e6 }));

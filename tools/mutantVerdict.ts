@@ -77,7 +77,7 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
     : testVerdict(unitTest, mutant);
 }
 
-/** A quick search is bounded by runs, so that load cannot change it. `msMax` catches hangs. */
+/** Limits a quick search by runs, so machine load cannot affect it. `msMax` only catches hangs. */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
 /** A fast `judgeMutant`: uses the pinned schedule or unit test, or else a short search. */

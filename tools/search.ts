@@ -34,7 +34,7 @@ interface SearchOptions {
 
 const counterexamplesFolder = join('properties', 'counterexamples');
 
-/** From this many runs on, a search fails if a required event never occurred. */
+/** A search of at least this many runs fails if a required event never occurred. */
 const coverageRunsMin = 3_000;
 
 const failuresMax = 3;

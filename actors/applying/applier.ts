@@ -163,7 +163,7 @@ export class Applier {
         if (stepCount === entriesPerTurnMax || monotonicMs() > deadlineMs) return false;
       }
     } catch {
-      // Applying the entry meets the same error, and reports it in the same way on every server.
+      // Ignore the error: applying the entry throws it again, and every server reports it alike.
     }
     this.#preparation = undefined;
     return true;

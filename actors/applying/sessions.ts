@@ -173,7 +173,7 @@ export class SessionTable {
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
-  /** Returns a point-in-time view. The table copies a session's results before a change. */
+  /** Returns a point-in-time view. From now on, a session is copied before it is changed. */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];

@@ -23,7 +23,7 @@ export interface Slicing<C, R> {
   read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined;
 }
 
-/** The outcome of a logged read whose result has not been computed. */
+/** The outcome of a read that went through the log, but whose result is not computed yet. */
 export class DeferredResult {
   readonly steps: Steps<unknown>;
 

@@ -10,7 +10,7 @@ export interface AppliedEntry {
   readonly term: number;
   /** Log time: the timestamp that the leader gave the entry, in ms since 1970. */
   readonly at: number;
-  /** @internal The feature level of the oldest release that reads the entry. */
+  /** @internal The lowest feature level that a release needs in order to read the entry. */
   readonly featureLevel?: number;
   /** Returns a deterministic pseudo-random number in [0, 1), seeded by the entry. */
   random(): number;
@@ -88,7 +88,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
   lead?(office: Office<C>): LeaveOffice;
 }
 
-/** Returns the kind of entry that keeps the releases out that would apply a command differently. */
+/** Picks an entry kind that a release rejects if it would apply the command differently. */
 export function commandKindOf<C>(
   machine: Pick<StateMachine<C, unknown>, 'isNewer' | 'needsLevel4'>,
   command: C,

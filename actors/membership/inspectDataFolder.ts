@@ -19,7 +19,7 @@ export interface FolderSurvey {
   readonly currentTerm: number;
   /** The last log entry; index 0 if there is none. */
   readonly last: LogBase;
-  /** The kinds of the last two entries, as far as no snapshot has replaced them. */
+  /** The kinds of the last two entries, without any that a snapshot has replaced. */
   readonly lastKinds: readonly EntryKind[];
   /** A lower bound on the commit index. */
   readonly commitIndex: number;
@@ -35,7 +35,7 @@ const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'
   restore() {},
 };
 
-/** Calls back with undefined for an uninitialized folder, and an error if damaged or in use. */
+/** Inspects a folder. Gives undefined if it is uninitialized, an error if damaged or in use. */
 export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
   disk.prepare((lockError, release) => {
     if (lockError !== undefined) return done(lockError, undefined);

@@ -15,7 +15,7 @@ export const handshakeTimeoutMs = 3_000;
 export interface LearnerHandshakeOptions {
   readonly transport: Transport;
   readonly clock: Clock;
-  /** The addresses given at startup: all that a transport without handshakes can reach. */
+  /** The startup addresses. A transport without handshakes can reach only these servers. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 

@@ -92,7 +92,7 @@ export class MembershipManager {
   #leaderId: ServerId | undefined;
   /** The addresses of the transport's current peers, by server id. */
   #peerAddresses: Readonly<Record<ServerId, string>>;
-  /** The last configuration passed to `onCommitted`; initially the commit index. */
+  /** Index of the latest configuration passed to `onCommitted`; initially the commit index. */
   #reportedIndex = 0;
 
   constructor(options: MembershipManagerOptions) {
@@ -278,7 +278,7 @@ export class MembershipManager {
     };
   }
 
-  /** Returns the bootstrap fingerprint, which a later member knows only from `config`. */
+  /** Returns the bootstrap fingerprint. A server that joined later has it only in `config`. */
   #fingerprintOf(config: Configuration): string {
     return config.founding || this.#options.fingerprint();
   }

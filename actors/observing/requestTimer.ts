@@ -8,7 +8,7 @@ export type TimingListener = (kind: RequestKind, outcome: string, ms: number) =>
 
 type OnOutcome<O> = (outcome: O) => void;
 
-/** It has listeners instead of an observable, which would allocate for each request. */
+/** Reports request durations to listeners. An observable would allocate for each request. */
 export class RequestTimer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #listeners: readonly TimingListener[] = [];
@@ -25,7 +25,7 @@ export class RequestTimer {
     };
   }
 
-  /** Starts timing a request, and returns its callback. Returns `done` without a listener. */
+  /** Starts timing a request, and returns a wrapped `done`, or `done` itself if nobody listens. */
   time<O extends { readonly type: string }>(kind: RequestKind, done: OnOutcome<O>): OnOutcome<O> {
     if (this.#listeners.length === 0) return done;
     const startedMs = this.#clock.monotonicMs();

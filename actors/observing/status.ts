@@ -21,7 +21,7 @@ export interface Status {
   readonly snapshotIndex: number;
   /** Log time: the timestamp of the last applied entry, in ms since 1970; initially 0. */
   readonly logTimeMs: number;
-  /** How far the host's clock is ahead of this server's time, in ms; absent up to one second. */
+  /** How far the host's clock is ahead of this server's time, in ms; absent if within 1 s. */
   readonly clockAheadMs?: number;
   /** Number of open client sessions. */
   readonly sessions: number;

@@ -18,7 +18,7 @@ export type BackupRequest = { readonly id: string } & BackupStep;
 export type BackupStep =
   /** Holds all other requests for up to `ms`. The response has the log's last index. */
   | { readonly type: 'pause'; readonly ms: number }
-  /** Ends the pause, if any. The response has an index that no committed entry exceeded before. */
+  /** Ends any pause. The response has an upper bound on the indexes committed until then. */
   | { readonly type: 'resume' }
   /** Waits up to `ms` until `index` is applied. `freeze` then opens a view and returns its base. */
   | { readonly type: 'catchUp' | 'freeze'; readonly index: number; readonly ms: number }
@@ -35,7 +35,7 @@ export function encodeBackupRequest(request: BackupRequest): ForwardRequest {
 /** A view that nothing has read for this long is closed, in ms. */
 export const viewIdleMs = 60_000;
 const viewsMax = 8;
-/** At the limit, a new view replaces one that nothing has read for this long, in ms. */
+/** With `viewsMax` views open, a new one replaces a view that was unread for this many ms. */
 const abandonedMs = 5_000;
 const readBytesMax = 1024 * 1024;
 const applyWaitMsMax = 5_000;
@@ -67,7 +67,7 @@ export class BackupRequests {
   handle({ bytes }: ForwardRequest, respond: Respond): void {
     const request = decodeRequest(bytes);
     if (request === undefined) return respond({ type: 'threw', message: 'not a backup request' });
-    // The work waits for a tick of its own, outside any step of the statechart.
+    // Serve the request in a later tick, so that it runs outside any step of the statechart.
     this.#clock.defer(() => this.#serve(request, respond));
   }
 
@@ -100,7 +100,7 @@ export class BackupRequests {
     actor.flush();
     const response = { type: 'done', index: actor.lastIndex, bytes: noBytes } as const;
     if (request.type === 'pause') return respond(response);
-    // The log of a deposed leader may lack committed entries, so a majority must confirm this one.
+    // A deposed leader may lack committed entries, so confirm leadership with a majority.
     actor.read((reason) => respond(reason === undefined ? response : { type: 'notDone', reason }));
     actor.pause.end(request.id);
   }
@@ -158,7 +158,7 @@ export class BackupRequests {
     return { type: 'done', index: 0, bytes: bytes.subarray(0, length) };
   }
 
-  /** Turns an error of the state machine into a response. It ends the backup, not the server. */
+  /** Turns an error of the state machine into a response. The error ends only the backup. */
   #guarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
     try {
       return run();

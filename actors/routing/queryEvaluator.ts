@@ -16,7 +16,7 @@ export interface QueryEvaluatorOptions {
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** The largest forwarded result. The forwarding server computes larger ones from its own state. */
+/** Size limit for a forwarded result. The forwarding server computes a larger one itself. */
 export const forwardedResultBytesMax = 64 * 1024;
 
 /** Backpressure: calls `run` when the client can accept a response. */
@@ -90,7 +90,7 @@ export class QueryEvaluator {
       whenRoom(() => {
         const response = this.#runQuery(query);
         if (!('type' in response)) {
-          // A read that has to wait starts over, because the client may be full by its turn.
+          // A read that must wait starts over, since the client's buffer may fill meanwhile.
           if (this.#stepRunner.isBusy)
             this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
           else this.compute(response, this.#options.actor.lastApplied, respond);

@@ -174,7 +174,7 @@ export class RequestHandler {
     else this.#propose(kind, request, respond);
   }
 
-  /** Serves a forwarded request, unless it is for another term, which could reorder requests. */
+  /** Serves a forwarded request. One for another term is rejected, to keep requests in order. */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
     if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);

@@ -7,7 +7,7 @@ import type { Clock } from '../time/clock.js';
 
 /** The time budget of one event-loop tick, in ms. */
 const sliceMsMax = 4;
-/** The limit on steps in one tick. It ends a slice on a virtual clock, which stands still. */
+/** The limit on steps in one tick. A virtual clock stands still, so time cannot end a slice. */
 const stepsPerSliceMax = 64;
 
 export type StepsOutcome =

@@ -1,4 +1,4 @@
-/** Takes a snapshot (§7): writes a point-in-time view, one frame per tick, while applying. */
+/** Takes a snapshot (§7): writes a frozen view, one frame per tick, while entries are applied. */
 import type { Snapshot } from '../../machines/context.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';

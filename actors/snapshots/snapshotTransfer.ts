@@ -189,7 +189,7 @@ export interface SnapshotReceiverOptions {
   readonly chunkStored: (base: LogBase, offset: number) => void;
   /** Called when the whole snapshot is durable. */
   readonly snapshotStored: (snapshot: Snapshot) => void;
-  /** The partial snapshot was discarded. `SnapshotDamaged` blames the sender, others the disk. */
+  /** The partial snapshot was discarded. `SnapshotDamaged`: bad data; otherwise a disk error. */
   readonly failed: (base: LogBase, error: Error) => void;
 }
 

@@ -49,7 +49,7 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
-/** Whether preallocation, at `allocatedBytes`, is far enough ahead of the writes to slow down. */
+/** Whether preallocation, now at `allocatedBytes`, is so far ahead of writes that it may pause. */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**

@@ -71,7 +71,7 @@ function addLockSocket(path: string, release: Release, done: LockCallback): void
   );
 }
 
-/** The folders locked by this process. Any other lock file with its PID is stale. */
+/** The folders that this process has locked. Elsewhere, a lock file with its PID is stale. */
 const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */

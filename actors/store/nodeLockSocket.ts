@@ -25,7 +25,7 @@ const isLockSocket = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name
 const probeTimeoutMs = 2_000;
 const retryIntervalMs = 20;
 
-/** Locks a folder. Resolves to undefined if it is locked; rejects if sockets are unsupported. */
+/** Locks a folder. Resolves to undefined if it is in use; rejects if sockets are unsupported. */
 export async function createLockSocket(path: string): Promise<RemoveLockSocket | undefined> {
   const ownName = socketPrefix + randomBytes(8).toString('hex');
   // Node truncates socket paths over 107 bytes, so reach the folder through its descriptor.

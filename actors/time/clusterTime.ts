@@ -11,7 +11,7 @@ import type { Entry, ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 
-/** An entry's assumed maximum delay. A clock ahead of an entry by less is not set back. */
+/** An entry's assumed maximum delay. A clock that is less far ahead of an entry is not set back. */
 const entryDelayMsMax = 60_000;
 /** Maximum assumed age of the time that a peer sends in its handshake, in ms. */
 const handshakeDelayMsMax = 5_000;

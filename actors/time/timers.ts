@@ -84,7 +84,7 @@ export class Timers {
     return true;
   }
 
-  /** Keeps both timers from firing. The returned function restarts them, after a heartbeat. */
+  /** Suspends both timers. The returned function restarts them and triggers a heartbeat. */
   suspend(): () => void {
     this.#isSuspended = true;
     for (const name of timerNames) {

@@ -72,7 +72,7 @@ export function encodeForwardRequest(
   if (includesPayload) writer.bytes(request.bytes);
 }
 
-/** Whether a request may stay pending. A view of it would then retain its socket buffer. */
+/** Whether a request may stay pending for long, and so would keep its socket buffer alive. */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }

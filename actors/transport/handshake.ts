@@ -267,7 +267,7 @@ export function validateAcceptance(reply: HandshakeReply): string | undefined {
   return `it chose wire version ${reply.version}, which this release does not support`;
 }
 
-/** A client's handshake with any server. With TLS, the token follows certificate verification. */
+/** A client's handshake. With TLS, the token is sent only after the certificate is verified. */
 export class ClientHandshake implements DialerHandshake {
   readonly #clusterId: string;
   readonly #token: string;

@@ -159,7 +159,7 @@ export class KnownServers {
     return true;
   }
 
-  /** Builds a peer's info from a reply, keeping its last address and configuration index. */
+  /** Builds a peer's info from a reply. The known address and configuration index are kept. */
   infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
     const { storeId, featureLevel } = reply;
     const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};

@@ -45,7 +45,7 @@ export interface TransportOptions {
   readonly serverId: ServerId;
   /** The id of this server's store, which peers learn in the handshake. */
   readonly storeId: string;
-  /** A fingerprint of the initial members, if known. Peers with another are rejected. */
+  /** A fingerprint of the initial members, if known. Peers with a different one are rejected. */
   readonly founding?: string | undefined;
   /** Addresses by server id, including this server's, in the format of the transport. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -223,7 +223,7 @@ export interface Transport {
   readonly endings$?: Observable<ServerId>;
   /** Notices for the server and its operator. */
   readonly notices$: Observable<TransportNotice>;
-  /** Each peer's level at its latest handshake. Undefined if all run the same release. */
+  /** Each peer's feature level, from its latest handshake. Undefined if all run one release. */
   readonly featureLevels?: ReadonlyMap<ServerId, number> | undefined;
   /** Returns undefined unless the transport has been opened. */
   statistics?(): TransportStatistics | undefined;

@@ -11,7 +11,7 @@ import { ByteWriter } from './bytes.js';
 const retainedChunkBytesMin = 4096;
 /** From this total size, the final buffer is allocated early. Below it, chunks are joined. */
 const preallocateBytesMin = 1024 * 1024;
-/** The final buffer is allocated early only up to this multiple of the bytes received. */
+/** The final buffer is allocated early only if it is at most this many times the bytes received. */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {

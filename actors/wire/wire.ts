@@ -41,7 +41,7 @@ export function mayCarryEntries(body: Uint8Array): boolean {
   return body.length >= entryMessageBytesMin;
 }
 
-/** Larger payloads go to the socket without a copy, which would need a buffer per partial write. */
+/** Larger payloads go to the socket uncopied. Copying would need a buffer per partial write. */
 export const largePayloadBytesMin = 64 * 1024;
 
 /** Returns the payload of a single-entry message that is large enough to send without a copy. */

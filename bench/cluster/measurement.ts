@@ -170,7 +170,7 @@ export function compareWithTarget(
   return { target, throughputRatio, cpuEfficiencyRatio, missed: isMet ? undefined : message };
 }
 
-/** Alternates the contenders to spread noise. Prints a table, and returns each one's median. */
+/** Runs the systems in turn, so noise hits all alike. Prints a table, and returns their medians. */
 export async function measureAlternately(
   contenders: readonly Contender[],
   workload: Workload,

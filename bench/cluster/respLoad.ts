@@ -73,7 +73,7 @@ export interface RespOperation {
   readonly replyBytes: number;
 }
 
-/** Returns a generator that pipelines over up to `connections` sockets. Default `keys`: all. */
+/** Returns a generator that pipelines over up to `connections` sockets. It defaults to all keys. */
 export function respGenerator(connections: number, keys?: readonly string[]): LoadGenerator {
   return {
     open: (port, kind, outstanding) =>

@@ -76,7 +76,7 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
   const { BASELINE: baselineCheckout } = process.env;
   const sqlite = await measureSqlite(print);
   const { rates, idleBytes } = await withCluster(thisCheckout, async (cluster) => ({
-    // Memory is measured first, while no log entries of the load can be compacted meanwhile.
+    // Measure memory before the load. Compacting the load's log entries would distort the result.
     idleBytes: await measureIdleBytes(cluster, idleInstances),
     rates: await measureRates(cluster, ['concurrent', 'bursts', 'sequential']),
   }));

@@ -29,7 +29,7 @@ export interface ProcessOptions {
 
 export interface ProcessMethods {
   load(kind: LoadKind, forMs: number): Promise<LoadResult>;
-  /** Begins instances that stay idle. */
+  /** Creates `count` instances that stay idle. */
   create?(count: number): Promise<void>;
   isLeader?(): boolean;
   /** The live memory of the process, once it has applied all committed entries. */

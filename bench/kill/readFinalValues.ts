@@ -9,7 +9,7 @@ import type { Reading } from './verify.js';
 /** Maximum number of leader kills. After each kill, either of the other two servers may win. */
 const leaderKillsMax = 20;
 
-/** Reads `keys` through every server, then kills leaders and reads through each as leader. */
+/** Reads `keys` through every server, and again through each server while it is the leader. */
 export async function takeReadings(
   cluster: ProcessCluster,
   keys: readonly string[],

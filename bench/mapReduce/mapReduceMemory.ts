@@ -93,7 +93,7 @@ async function measureJob(app: string, inputPath: string, megabytes: number, fol
   return { megabytes, worker: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
 }
 
-/** Samples are frequent, because the kernel forgets the peak memory of a process that exits. */
+/** Sample often, because the kernel forgets a process's peak memory when the process exits. */
 const sampleIntervalMs = 20;
 
 /** Tracks the peak resident memory (VmHWM) of a process and its direct children. */

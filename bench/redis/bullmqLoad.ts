@@ -3,9 +3,9 @@
 const concurrency = 50;
 const jobsPerBulk = 500;
 
-/** Returns the jobs a second, from the first addition to the last completion. */
+/** Returns the jobs per second, measured from adding the first job to completing the last. */
 export async function runJobs(port: number, count: number): Promise<number> {
-  // BullMQ is a development dependency, which the other benchmarks do not need.
+  // Import BullMQ lazily: it is a development dependency that the other benchmarks do not need.
   const { Queue, Worker } = await import('bullmq');
   const connection = { host: '127.0.0.1', port };
   const queue = new Queue('bench', { connection, defaultJobOptions: { removeOnComplete: true } });

@@ -19,7 +19,7 @@ interface Load {
   readonly label: string;
   /** The number of operations in a round. */
   readonly count: number;
-  /** Returns the operations a second. */
+  /** Runs one round, and returns the operations per second. */
   readonly run: (port: number, count: number) => Promise<number>;
   /** The lowest acceptable ratio to Redis, or to raftchart's own SET. */
   readonly target: readonly [ratioMin: number, baseline: 'Redis' | 'own SET'];
@@ -58,7 +58,7 @@ const redisBenchmark =
     return perSecond;
   };
 
-/** GET follows the SETs, so that its keys exist. */
+/** The loads, in the order in which they run. GET runs after the SETs, so that its keys exist. */
 const loads: readonly Load[] = [
   { label: 'SET', count: 100_000, run: redisBenchmark('set'), target: [0.6, 'Redis'] },
   {
@@ -74,7 +74,7 @@ const loads: readonly Load[] = [
   { label: 'BullMQ jobs, concurrency 50', count: 10_000, run: runJobs, target: [0.35, 'Redis'] },
 ];
 
-/** `setCount` scales all rounds; it is the number of SETs in one. */
+/** Runs the benchmark. `setCount` is the number of SETs per round; other loads scale with it. */
 export async function run(print: Print, setCount = loads[0]!.count): Promise<boolean> {
   const versions = ['redis-server', 'redis-benchmark'].map((name) =>
     spawnSync(name, ['--version']),

@@ -165,7 +165,7 @@ const baselineMs = 1_000;
 /** Thresholds for a move's speed and downtime, relative to the time to write the keys. */
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
-/** The number of timed moves after the warm-up. As many again measure unavailability. */
+/** The number of timed moves after the warm-up. The same number then measure unavailability. */
 const moveCount = 4;
 
 /** Performs a move, and resolves with its duration in ms. */
@@ -218,7 +218,7 @@ async function timeMove(load: Load, bytes: number, writeMs: number, move: Move) 
   };
 }
 
-/** Returns the longest wait for a response during a move minus that before it, in ms. */
+/** Returns by how many ms a move increases the longest wait for a response. */
 async function measureUnavailability(
   port: number,
   keys: readonly string[],
@@ -302,7 +302,7 @@ class AvailabilityProbe {
     this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
-  /** Returns the longest gap between responses since the last call, own pauses included. */
+  /** Returns the longest gap between responses since the previous call, with the probe's pauses. */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

@@ -20,14 +20,14 @@ const defaultSize = 1_000_000;
 const updateCount = 100_000;
 /** The longest event-loop pause allowed: half of the minimum election timeout. */
 const pauseMsMax = 100;
-/** The least fraction of the live memory that the store must count. */
+/** The minimum fraction of the live memory that the store must count towards `maxmemory`. */
 const countedFractionMin = 0.9;
 
 interface Workload {
   readonly name: string;
   /** The command that adds element number `n`. */
   readonly add: (n: number) => string;
-  /** The commands of update number `n` on the existing `element`. They keep the size. */
+  /** The commands of update number `n` on `element`. They leave the collection's size unchanged. */
   readonly update: (n: number, element: number, size: number) => readonly string[];
 }
 

@@ -40,7 +40,7 @@ async function initJoining(options: InitJoinOptions): Promise<void> {
   if (content.type === 'founded')
     throw new CliError(`${alreadyHoldsText(data, content)}; choose another with --data`);
   const joinOptions = { ...options, address: addressText(options.address) };
-  // Loaded here, because it brings the whole server with it.
+  // Import lazily, because this module loads the whole server.
   const { prepareJoin } = await import('./members/join.js');
   const report = await prepareJoin(joinOptions);
   console.log(`created server ${id} of cluster ${cluster} in ${data}; it must run to be added`);
@@ -74,7 +74,7 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
       folder,
     });
   }
-  // The first group comes last, because a waiting server starts as soon as that group exists.
+  // Bootstrap group 1 after the others, because a waiting server starts as soon as it exists.
   for (const group of newGroups.toReversed())
     await promisify(foundKvServer)(group).catch(throwAsCliError);
   if (newGroups.length > 0) return newGroups.map((group) => group.cluster);

@@ -8,7 +8,7 @@ export interface RedisProtectionOptions {
   readonly redisTlsClientCa?: string;
 }
 
-/** The options of a client that name PEM files. `tls` turns TLS on without any. */
+/** A client's TLS options, which name PEM files. `tls` turns TLS on without any files. */
 export interface ClientTlsOptions {
   readonly tls?: boolean;
   readonly tlsCa?: string;

@@ -1,4 +1,4 @@
-/** Turns the command line's protection of the Redis port into options of a server. */
+/** Converts the command-line options that secure the Redis port into server options. */
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { loadRedisUsers } from '../../services/kv/checkRedisAuth.js';
 import { aclFile } from '../../services/kv/nodeAclFile.js';

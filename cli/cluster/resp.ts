@@ -11,7 +11,7 @@ export type RedisReply =
   | { readonly type: 'null' };
 
 export function encodeCommands(commands: readonly RedisCommand[]): Uint8Array {
-  /** A line with a count has its type, at most 10 digits, and CR LF. */
+  /** Maximum length of a line that holds a count: a type byte, up to 10 digits, and CR LF. */
   const countBytesMax = 13;
   let capacity = 0;
   for (const command of commands) {
@@ -44,7 +44,7 @@ const notRedis = 'it does not speak the Redis protocol';
 /** Parses replies from a stream of chunks. The bytes in a reply are views of the chunks. */
 export class ReplyParser {
   readonly replies: RedisReply[] = [];
-  /** The chunks of an incomplete line or string, their length, and how long they must become. */
+  /** The chunks of an incomplete line or string. The next fields hold current and needed length. */
   #chunks: Uint8Array[] = [];
   #length = 0;
   #neededLength = 0;

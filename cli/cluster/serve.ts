@@ -34,7 +34,7 @@ import {
 } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
 
-/** The time after `drainMs` that a shutdown gets for a leadership transfer and a last sync. */
+/** Extra time after `drainMs` in which a shutdown may transfer leadership and sync the log. */
 const shutdownGraceMs = 5_000;
 
 /** What the log calls a server whose id is not known yet. */
@@ -77,7 +77,7 @@ export interface ResolvedServeOptions
   readonly waitForInit?: boolean;
 }
 
-/** The options before the id is known, which `--wait-for-init` reads from the data folder. */
+/** The options while the id may be unknown. `--wait-for-init` reads it from the data folder. */
 export type ServeOptions = Omit<ResolvedServeOptions, 'id'> & { readonly id?: ServerId };
 
 /** The parts of the process around the server. */
@@ -103,7 +103,7 @@ export async function serve(options: ServeOptions): Promise<void> {
       const record = { level, server: id, group, isProcessWide: true, message, ...details };
       supervisor.report({ type: 'log', record });
     },
-    // Nothing needs to be shut down yet. The first process of a container has no default handler.
+    // Nothing needs a shutdown yet. Exit explicitly, since PID 1 has no default signal handler.
     onStopRequest: () => process.exit(0),
   };
   supervisor.onStopRequest((mode) => surroundings.onStopRequest(mode));

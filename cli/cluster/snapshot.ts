@@ -14,7 +14,7 @@ import {
 } from './redisClient.js';
 import { fetchReport, firstError } from './serverReports.js';
 
-/** The wait for one snapshot. A snapshot that takes longer continues on the server. */
+/** Timeout for one snapshot. A snapshot that takes longer still continues on the server. */
 const snapshotTimeoutMs = 600_000;
 const pollIntervalMs = 20;
 
@@ -37,8 +37,8 @@ export async function takeSnapshots(options: GroupOptions): Promise<void> {
 }
 
 /**
- * Yields each group's servers in the named processes. For a group that has none there, yields all
- * its servers that respond. Throws a {@link CliError} on reaching a silent group.
+ * Yields, for each group, its servers in the processes that `--connect` names, or else all its
+ * servers that respond. Throws a {@link CliError} at a group in which no server responds.
  */
 function* snapshotTargets(
   view: ClusterView,

@@ -117,7 +117,7 @@ function abortBootstrap(): void {
   process.exit(1);
 }
 
-/** Returns example commands. They work at once, because servers queue until a leader exists. */
+/** Returns example commands. They work at once, since servers queue requests until one leads. */
 function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
   const firstPort = servers[0]!.redisPort;
   const lastPort = servers.at(-1)!.redisPort;

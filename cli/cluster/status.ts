@@ -34,7 +34,7 @@ export interface StatusOptions extends ServersOptions {
 /** Poll interval of `--watch`. A server that takes longer to respond is shown as down. */
 const watchIntervalMs = 1_000;
 
-/** Prints the status. Without `--watch`, rejects if a named server or a whole group is silent. */
+/** Prints the status. Without `--watch`, rejects if a named server or a group does not respond. */
 export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watchStatus(options);
   const view = await fetchClusterView(options);
@@ -131,7 +131,7 @@ function groupsTable({ named, groups }: ClusterView): string[] {
   const rows = groups.flatMap(({ name, servers }) => {
     const leader = leaderReport(servers);
     return servers.map(({ id, process, report }) => {
-      // A server that has an id but no address may be up: its group has just named it.
+      // A server with an id but no address was not queried. It may be up: its group just named it.
       const isNotQueried = process === undefined && id !== undefined;
       const cells = cellsOf(report, leader, id, isNotQueried ? 'unknown' : 'down');
       return [name, process === undefined ? '-' : addressText(process.address), ...cells];

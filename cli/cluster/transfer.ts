@@ -25,7 +25,7 @@ export interface TransferOptions extends ServersOptions {
   readonly group?: string;
 }
 
-/** The wait for a new leader. It far exceeds the election timeout, which aborts a transfer. */
+/** Timeout for a new leader to appear. A transfer aborts much sooner, after an election timeout. */
 const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;

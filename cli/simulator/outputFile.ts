@@ -1,4 +1,4 @@
-/** Writes the files that the simulator's commands are asked for. */
+/** Writes the output files of the simulator's commands. */
 import { writeFileSync } from 'node:fs';
 import { CliError } from '../cliError.js';
 

@@ -20,7 +20,7 @@ export function isKvCase(testCase: Case<any>): testCase is KvCase {
   return isGroupsSchedule(testCase.schedule);
 }
 
-/** Reads a schedule file of either kind, or a link. Throws a `CliError` if it is invalid. */
+/** Reads a schedule for either system from a file or link. Throws a `CliError` if invalid. */
 export function readCase(file: string): Case<any> {
   const name = isLink(file) ? 'the link' : inputName(file);
   const text = isLink(file) ? scheduleOfLink(file) : inputText(file);
@@ -46,7 +46,7 @@ export function validateGroupFaults(kinds: readonly FaultKind[]): string | undef
   return kind && `a run of several groups has no fault ${kind}; use ${groupFaultKinds.join(', ')}`;
 }
 
-/** Runs a case, and records it for its page. */
+/** Runs a case, and returns the recording that its HTML page shows. */
 export function filmOf(
   testCase: Case<any>,
   options: { readonly until?: number | undefined; readonly guards?: boolean } = {},

@@ -14,11 +14,11 @@ const undecidedLawName = 'Linearizability (undecided)';
 
 type Situations = Run['sometimes'];
 
-/** The runs of several groups whose history the check could not decide. */
+/** Counts the multi-group runs for whose history the checker reached no verdict. */
 const uncheckedCountOf = (sometimes: Situations) =>
   sometimes['a history was too hard to check'] ?? 0;
 
-/** A search is undecided if a larger share of its histories is unchecked. */
+/** A search counts as undecided if more than this fraction of its histories is unchecked. */
 const uncheckedShareMax = 0.05;
 
 /** Returns the command's exit code, given the names of the violated invariants. */

@@ -41,7 +41,7 @@ const labelLengthMax = 26;
 const aspect = { best: 1.3, min: 0.55, max: 1.9 } as const;
 /** With more children than this, a layered layout takes too long and is too narrow. */
 const layeredChildrenMax = 60;
-/** From this many children, rows are tried if every layered layout is too narrow. */
+/** With at least this many children, rows are tried if every layered layout is too narrow. */
 const gridChildrenMin = 4;
 
 type ElkOptions = Readonly<Record<string, string>>;
@@ -118,7 +118,7 @@ class CompactLayout {
     for (const parts of state.states.length > layeredChildrenMax ? [] : choices)
       for (const elkOptions of arrangementsOf(state))
         shapes.push(finish(await inLayers(parts, edges, elkOptions)));
-    // Layers are easier to read than rows, so only the whole picture must be well proportioned.
+    // Layers are easier to read than rows, so accept worse proportions except for the root state.
     const isGood = state === this.#chart ? isWellProportioned : (shape: Shape) => skewOf(shape) < 1;
     if (state.states.length >= gridChildrenMin && !shapes.some(isGood)) {
       for (const parts of choices)
@@ -162,7 +162,7 @@ class CompactLayout {
     return this.#paths.get(id)!.at(-1)!.name;
   }
 
-  /** Returns a state's card, without the rows that an arrow to a sibling shows in full. */
+  /** Returns a state's card. Omits the transitions that an arrow to a sibling fully describes. */
   #cardOf(state: ChartState): Card {
     const parentOf = (id: string) => this.#paths.get(id)!.at(-2);
     const isSimpleTransition = (transition: ChartState['transitions'][number]): boolean =>

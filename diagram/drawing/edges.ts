@@ -75,7 +75,7 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
   return transitions.every(({ taken }) => taken === 0);
 }
 
-/** Returns an edge's label, grouped by guard. Beyond `unguardedMax`, events are only counted. */
+/** Returns an edge's label, by guard. More than `unguardedMax` unguarded events show as a count. */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
   unguardedMax = Number.POSITIVE_INFINITY,

@@ -144,7 +144,7 @@ function placeRows(
   return { boxes, channels, width: width + trackGap, height: y };
 }
 
-/** Groups edges by their end with more edges. */
+/** Groups edges into buses. An edge joins the bus of whichever of its ends has more edges. */
 function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
   const counts = new Map<string, number>();
   const keysOf = ({ from, to }: EdgeToPlace) => [`from ${from}`, `to ${to}`] as const;

@@ -11,7 +11,7 @@ export interface Interval {
   readonly toMs: number;
 }
 
-/** A time in which a server kept its role and term. */
+/** An interval during which a server kept its role and term. */
 export interface Span extends Interval {
   readonly role: string;
   readonly term: number;
@@ -22,18 +22,18 @@ export interface Span extends Interval {
 export interface Lane {
   readonly name: string;
   readonly spans: readonly Span[];
-  /** The times of folded heartbeats. */
+  /** The times of heartbeats that are drawn as tick marks instead of arrows. */
   readonly ticks?: readonly number[];
   readonly faults?: readonly (Interval & { readonly label: string })[];
 }
 
 export interface Arrow extends Interval {
-  /** Lane numbers. */
+  /** `from` and `to` are the lane numbers of the sender and the receiver. */
   readonly from: number;
   readonly to: number;
   readonly term: number;
   readonly style: 'solid' | 'dashed' | 'faint';
-  /** The part of the way after which the message was lost. */
+  /** The fraction of its way that the message travelled before it was lost. */
   readonly lostAfter?: number | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface OperationBar extends Interval {
 }
 
 export interface TimelineModel {
-  /** The whole time, which the overview shows. */
+  /** The time span of the whole run, which the overview shows. */
   readonly extent: Interval;
   readonly lanes: readonly Lane[];
   readonly arrows?: readonly Arrow[];
@@ -54,9 +54,9 @@ export interface TimelineModel {
 }
 
 export interface TimelineView {
-  /** The visible time. */
+  /** The visible time span. */
   readonly range: Interval;
-  /** What follows the cursor is drawn paler. */
+  /** The cursor's time. Everything after it is drawn paler. */
   readonly cursorMs?: number | undefined;
   /** Nothing after this time is drawn. */
   readonly horizonMs?: number | undefined;

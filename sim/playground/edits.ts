@@ -113,7 +113,7 @@ export function extended(scenario: Scenario): Scenario {
   return patched(scenario, { forMs: endMs, load: [...load, ...steadyLoad(forMs + 1, endMs)] });
 }
 
-/** The scenario on arrival: five servers, two spares and one client, on a visibly slow network. */
+/** The scenario that the page opens with: five servers, two spares, one client, a slow network. */
 export const firstScenario: Scenario = {
   seed: 1,
   schedule: {

@@ -3,7 +3,7 @@
 export interface KnownBug {
   readonly id: string;
   readonly name: string;
-  /** How to lose a write by hand. Absent if the bug loses no write. */
+  /** Tells the user how to provoke a lost write. Absent if the bug loses no write. */
   readonly hint?: string;
 }
 

@@ -5,7 +5,7 @@ import { untilHealedMs } from './edits.js';
 import type { Recording, Scenario } from './recording.js';
 
 export interface LessonStep {
-  /** The step ends at the next event whose sentence starts with `until[0]` and has `until[1]`. */
+  /** The step ends at the next event whose text starts with `until[0]` and contains `until[1]`. */
   readonly until: readonly [start: string, part: string];
   /** Virtual ms to continue after that event, so that its messages are visible. */
   readonly plusMs?: number;
@@ -22,7 +22,7 @@ export interface LessonStep {
 export interface Lesson {
   readonly id: string;
   readonly title: string;
-  /** The part of the Raft paper. */
+  /** The part of the Raft paper that the lesson covers. */
   readonly source: string;
   readonly scenario: Scenario;
   readonly steps: readonly LessonStep[];

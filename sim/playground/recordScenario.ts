@@ -69,7 +69,7 @@ class Recorder {
   readonly #simulation: Simulation<number, number>;
   readonly #events: Mutable<RecordedEvent>[] = [];
   readonly #messages: Mutable<RecordedMessage>[] = [];
-  /** The messages whose fate is still open, by link and number. */
+  /** The messages that have neither arrived nor been lost yet, by link and sequence number. */
   readonly #inFlight = new Map<string, Mutable<RecordedMessage>>();
   readonly #faults = new Map<number, Mutable<RecordedFault>>();
   readonly #violations: Violation[] = [];
@@ -144,7 +144,7 @@ class Recorder {
         ...(operation as Operation<number, number>),
         pointMs: moments.get(index),
       })),
-      // A check that only counts situations is no invariant.
+      // Omit linearizability, and the checks that only count situations: they are not invariants.
       invariants: this.#laws
         .filter(({ name }) => !/^(?:Sightings|Linearizability)/u.test(name))
         .map(({ name, sentence }) => ({ name, sentence })),
@@ -368,7 +368,7 @@ class Recorder {
   }
 }
 
-/** Linearizability has a verdict of its own. */
+/** Whether an invariant was violated. Linearizability is reported separately, as a verdict. */
 function isOfInvariant({ law }: Violation): boolean {
   return !law.startsWith('Linearizability');
 }
@@ -384,7 +384,7 @@ function tailOf(log: Log): LogTail {
   return { lastIndex: log.lastIndex, baseIndex: log.base.index, entries };
 }
 
-/** Returns the time of the first response after which a history fails the check. */
+/** Returns the time of the earliest response that makes the history fail the check. */
 function failureMs(history: readonly Operation[]): number {
   const times = history.flatMap(({ returned }) => returned ?? []).sort((a, b) => a - b);
   const passes = (ms: number) => {

@@ -21,7 +21,7 @@ export interface LogTail {
 }
 
 export interface ServerState {
-  /** A `spare` server is no member, and is not shown until a fault asks to add it. */
+  /** A `spare` server is not a member. It is hidden until a membership change adds it. */
   readonly status: 'spare' | 'up' | 'paused' | 'down' | 'removed';
   /** The path of the active state, such as `leader.serving`. */
   readonly state: string;
@@ -73,7 +73,7 @@ export interface RecordedMessage {
   readonly sentAt: number;
   /** When the message arrives, or would arrive if it were not lost. */
   readonly dueAt: number;
-  /** The part of the way after which the message is lost, from 0 to 1. */
+  /** The fraction of its way, from 0 to 1, that the message travels before it is lost. */
   readonly lostAfter?: number;
 }
 
@@ -100,7 +100,7 @@ export interface Recording {
   readonly digest: string;
   readonly endMs: number;
   readonly events: readonly RecordedEvent[];
-  /** In the order in which they were sent. */
+  /** All messages, in the order in which they were sent. */
   readonly messages: readonly RecordedMessage[];
   readonly faults: readonly RecordedFault[];
   readonly operations: readonly RecordedOperation[];

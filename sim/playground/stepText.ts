@@ -120,7 +120,7 @@ function effectText(effect: Effect, write: number | undefined): string {
   }
 }
 
-/** What a rule means, for the rules whose result does not show in role, log or commit index. */
+/** A description of each rule whose effect is not visible in the role, log or commit index. */
 const ruleTexts: Readonly<Record<string, string>> = {
   grantVote: 'grants its vote',
   refuseVote: 'denies its vote',

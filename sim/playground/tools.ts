@@ -37,7 +37,7 @@ export interface Tool {
   readonly modes: readonly Mode[];
 }
 
-/** Starts a fault, or ends it if it is active. Equivalent faults may be listed after it. */
+/** Starts `faults[0]`, unless it or an equivalent in `faults` is active: then ends those. */
 function toggled({ scenario, at, activeFaults }: Moment, faults: readonly Fault[]): Scenario {
   const texts = new Set(faults.map((fault) => JSON.stringify(fault)));
   const same = activeFaults.filter(({ fault }) => texts.has(JSON.stringify(fault)));
@@ -49,7 +49,7 @@ function toggling(name: string, effect: string, faultOf: (server: number) => Fau
   return { name, effect, target: 'server', apply };
 }
 
-/** Returns a mode that damages a disk for good, and then restarts the server. */
+/** Returns a mode that permanently damages a server's disk, and then restarts the server. */
 function damaging(name: string, effect: string, kind: 'bitRot' | 'wipe'): Mode {
   const apply = ({ scenario, at }: Moment, server: number) =>
     withFault(scenario, at, { kind, server }, restartMs);
@@ -82,10 +82,10 @@ export function linkToggled(moment: Moment, a: number, b: number): Scenario {
   ]);
 }
 
-/** How long a membership change is requested again while no leader accepts it, in ms. */
+/** How long a membership change is retried while no leader accepts it, in ms. */
 const changeRetryMs = 2_000;
 
-/** Returns the voters, or those that the last request asks for while it is active. */
+/** Returns the voters that the latest active change request asks for, or else the current ones. */
 function wantedVoters({ servers, activeFaults }: Moment): readonly number[] {
   const request = activeFaults.findLast(({ fault }) => fault.kind === 'change')?.fault;
   if (request?.kind === 'change') return request.to;

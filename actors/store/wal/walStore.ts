@@ -280,7 +280,7 @@ class WalStore implements LogStore {
     this.#writeAndReport();
   }
 
-  /** Starts the next disk operations before reporting, so the disk works during the report. */
+  /** Starts the next batch before reporting durable writes, so that the disk works meanwhile. */
   #writeAndReport(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#writeNextBatch();
@@ -297,7 +297,7 @@ class WalStore implements LogStore {
     this.#hasSpace = hasSpace;
     if (shouldReport && this.#failure === undefined && !this.#isClosed)
       this.#listener?.room(hasSpace);
-    // A full disk lifts the limit on records per segment, so a waiting batch may fit now.
+    // The record limit per segment is ignored on a full disk, so a waiting batch may now fit.
     this.#writeAndReport();
   }
 

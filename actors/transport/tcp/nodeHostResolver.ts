@@ -32,7 +32,7 @@ export const lateMs = 200;
 
 /** The lookup state and the last result of one host name. */
 interface HostEntry {
-  /** The result for callers if the next lookup is late. Undefined before the first. */
+  /** The result for callers if the next lookup is late. Undefined until a lookup has ended. */
   fallback: Resolution | undefined;
   /** Whether the last lookup was late and failed. */
   hasTimedOut: boolean;

@@ -1,7 +1,7 @@
 /** Detects two processes with one server id, which keep replacing each other's connection. */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** This many replacements within `windowMs` indicate a duplicate id, not a flaky network. */
+/** A connection replaced this often within `windowMs` means a duplicate id, not a flaky network. */
 const replacementsMax = 4;
 const windowMs = 30_000;
 

@@ -49,7 +49,7 @@ export class TcpForwardStream implements ForwardStream {
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
-  /** Requests for newer servers, held until the handshake reveals the peer's feature level. */
+  /** Requests that need a newer release. They wait for the peer's handshake to show its level. */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
   #watchCount = 0;
   #backgroundCount = 0;

@@ -14,7 +14,7 @@ import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
-/** A shorter pause in sending, as a fraction of `silenceMs`, does not restart the timeout. */
+/** A pause in sending restarts the silence timeout if it lasts this fraction of `silenceMs`. */
 const sendGapFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
@@ -82,7 +82,7 @@ export class TcpLink {
     this.#context.errorReporter.forget(this.#peerId);
   }
 
-  /** Redials, dropping unsent data, if the preferred address changed or the current one left. */
+  /** Redials, dropping unsent data, if the preferred address changed or the one in use is gone. */
   setAddresses(addresses: CandidateAddresses): void {
     const addressIndex = addresses.findIndex((candidate) => isSameAddress(candidate, this.address));
     const isPreferredUnchanged = isSameAddress(addresses[0], this.#addresses[0]);

@@ -167,7 +167,7 @@ export class TcpListener {
   }
 }
 
-/** Incomplete handshakes. The oldest is evicted, so slow connections cannot lock servers out. */
+/** Sockets still in their handshake. The oldest is evicted, so slow ones cannot block servers. */
 class UnauthenticatedSockets {
   readonly #countMax: number;
   readonly #onEvict: () => void;

@@ -74,7 +74,7 @@ export class ReloadingTls {
     return this.#generation;
   }
 
-  /** Returns the error of `validate` for the certificates. Reloaded ones must pass it too. */
+  /** Checks the certificates with `validate`, and returns its error. Reloads are checked too. */
   require(validate: (material: TlsMaterial) => string | undefined): string | undefined {
     this.#validate = validate;
     return validate(this.#material);
@@ -94,7 +94,7 @@ export class ReloadingTls {
     }
   }
 
-  /** Makes a listener present renewed certificates, from the connection that finds them on. */
+  /** Checks for renewed certificates on each new connection, and presents them from then on. */
   renewOnConnection(server: Server, contextOptions: () => SecureContextOptions): void {
     let generation = this.#generation;
     server.prependListener('connection', () => {
@@ -106,8 +106,8 @@ export class ReloadingTls {
   }
 
   /**
-   * Returns when the certificates expire, in ms since 1970. A chain expires with its first
-   * certificate, and a bundle of CAs with its last, because old CAs stay in it during a rotation.
+   * Returns when the certificates expire, in ms since 1970. A chain expires at its earliest expiry.
+   * A bundle of CAs expires at its latest, because old CAs stay in it during a rotation.
    */
   expiries(): Readonly<Record<string, number>> {
     this.reloadIfDue();
@@ -210,7 +210,7 @@ export class TlsCredentials extends ReloadingTls {
     };
   }
 
-  /** Returns an error if this side's certificate, also a reloaded one, is unusable. */
+  /** Returns an error if this side's certificate is unusable. Reloads get the same check. */
   validateOwnCertificate(clusterId: string, serverId: ServerId): string | undefined {
     return this.require((material) => validateOwner(material, clusterId, serverId));
   }

@@ -174,7 +174,7 @@ export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions
   return tableLines(['longest time without an acknowledged write, ms', 'raftchart', 'etcd'], rows);
 }
 
-/** Returns a message for each of raftchart's interruptions that is too long beside etcd's. */
+/** Returns a message for each interruption of raftchart that is too long compared with etcd's. */
 export function verifyInterruptions(raftchart: Interruptions, etcd: Interruptions): string[] {
   return interruptionTitles.flatMap(([kind, title]) => {
     const [raftchartMs, etcdMs] = [raftchart[kind], etcd[kind]];

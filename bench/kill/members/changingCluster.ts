@@ -123,7 +123,7 @@ export class ChangingCluster extends ProcessCluster {
     return spawnRaftchart(args, join(this.#folder, `${id}.log`));
   }
 
-  /** Waits until a joining server listens. Restarts it if it exits for lack of members. */
+  /** Waits until a joining server listens. Restarts it if it exits because no member responded. */
   async #waitUntilListening(server: ServerIndex): Promise<void> {
     await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {
       if (this.processOf(server)?.isRunning === false) this.start(server);

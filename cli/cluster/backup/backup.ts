@@ -17,7 +17,7 @@ export interface BackupCommandOptions extends ServersOptions {
   readonly verify?: boolean;
 }
 
-/** A process tries for 10 s to capture the state, and its last attempt has several steps. */
+/** Timeout for the capture. A process retries for 10 s, and its final attempt has several steps. */
 const captureTimeoutMs = 45_000;
 const readTimeoutMs = 15_000;
 /** How often a backup starts over after it has been interrupted. */
@@ -57,7 +57,7 @@ async function tryProcesses(
     } catch (error) {
       if (signal.aborted || !(error instanceof CliError)) throw error;
       const isLost = error instanceof ConnectionError;
-      // A process may be cut off from a group that the next one can reach.
+      // If the backup did not start, try the next process: it may reach a group that this cannot.
       if (download.bytes === 0) {
         if (startErrors.push(error) < addresses.length) continue;
         throw startErrors.find((other) => !(other instanceof ConnectionError)) ?? startErrors[0]!;
@@ -89,7 +89,7 @@ class Download {
     this.#connection = connection;
   }
 
-  /** Has the cluster capture its state. */
+  /** Asks the cluster to capture its state. */
   async start(): Promise<void> {
     this.#chunk = await this.#fetch(captureTimeoutMs);
   }

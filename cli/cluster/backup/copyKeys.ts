@@ -39,13 +39,13 @@ export interface KeySink {
   write(commands: readonly RedisCommand[]): Promise<ReadonlyMap<number, string>>;
 }
 
-/** A write may or may not have taken effect. Its keys are copied again from their start. */
+/** A write may or may not have taken effect. Its keys are then copied again from scratch. */
 export class WriteUncertain extends CliError {}
 
 interface ScannedKey {
   readonly key: Uint8Array;
   readonly type: string;
-  /** In ms since 1970; undefined if the key does not expire. */
+  /** The key's expiry time, in ms since 1970; undefined if the key does not expire. */
   readonly expiresAt: string | undefined;
 }
 
@@ -209,7 +209,7 @@ export class KeyCopier {
       if (reason !== undefined) throw new KeySkipped(reason);
     };
     try {
-      // A page is written once the next one is known, so that a small key takes a single write.
+      // Hold each page back until the next is read, so that a small key needs only one write.
       let page: readonly RedisCommand[] | undefined;
       for await (const next of read({
         connection,
@@ -225,7 +225,7 @@ export class KeyCopier {
       await write(expiresAt === undefined ? page : [...page, ['PEXPIREAT', key, expiresAt]]);
     } catch (error) {
       if (!(error instanceof KeySkipped)) throw error;
-      // A part of a collection would pass for the whole.
+      // Delete a partly copied collection, which would otherwise look complete.
       if (isStarted) await this.#sink.write([['DEL', key]]);
       return this.#omit(error.message, key);
     }
@@ -268,7 +268,7 @@ async function requestOrFail(node: RedisConnection, command: RedisCommand): Prom
   return reply!;
 }
 
-/** If keys must be read node by node, returns the primaries and a text that names their slots. */
+/** For a cluster that is read node by node, returns its primaries and a text naming their slots. */
 async function clusterNodes(
   node: RedisConnection,
 ): Promise<{ readonly primaries: readonly Address[]; readonly layout: string } | undefined> {
@@ -294,7 +294,7 @@ export function nodeAddress(host: string, port: string, via: Address): Address {
   return parseAddress(`${host}:${port}`) ?? { host, port: Number(port) };
 }
 
-/** SCAN may return a key twice, and two copies of one list at once would mix. */
+/** Removes duplicates. SCAN may return a key twice, and concurrent copies of a list would mix. */
 function distinct(keys: readonly Uint8Array[]): readonly Uint8Array[] {
   return [...new Map(keys.map((key) => [Buffer.from(key).toString('latin1'), key])).values()];
 }

@@ -132,7 +132,7 @@ class ClusterSink implements KeySink {
       positionsByConnection.set(connection, positions);
       positions.push(position);
     }
-    // Wait for all connections, so that no write of this attempt overtakes one of the next.
+    // Wait for all connections, so that no write is still in flight when the next attempt starts.
     const results = await Promise.allSettled(
       [...positionsByConnection].map(async ([connection, positions]) => {
         const errors = await this.#send(

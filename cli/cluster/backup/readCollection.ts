@@ -17,12 +17,12 @@ type CollectionReader = (source: CollectionSource) => AsyncGenerator<readonly Re
 
 /** The number of elements in the first page, and the most in any page. */
 const [firstPageSize, pageSizeMax] = [64, 1_000];
-/** The size of one write, unless a single element is larger. Pages adapt to it. */
+/** The size of one write, unless a single element is larger. Page sizes are adjusted to match. */
 export const batchBytes = 1024 * 1024;
-/** A large page of a busy server takes long, in ms. */
+/** Timeout for reading one page, in ms. A busy server is slow to return a large page. */
 export const pageTimeoutMs = 60_000;
 
-/** The readers by the result of TYPE. Each yields nothing if the key has vanished. */
+/** The reader for each type that TYPE reports. A reader yields nothing if its key has vanished. */
 export const collectionReaders: ReadonlyMap<string, CollectionReader> = new Map([
   ['hash', (source) => scan(source, 'HSCAN', 'HSET', (words) => pairsOf(words))],
   ['set', (source) => scan(source, 'SSCAN', 'SADD', (words) => words.map((word) => [word]))],
@@ -86,7 +86,7 @@ async function* readStream(source: CollectionSource): AsyncGenerator<readonly Re
     pairsOf(itemsOf(infoReply)).map((pair) => pair.map(textOf) as [string, string]),
   );
   if (Number(info.get('groups')) > 0) source.onOmitted('consumer groups of a stream');
-  // The last id may be that of a deleted entry. Later entries must have higher ids.
+  // The last id may belong to a deleted entry. It still matters: new entries need higher ids.
   const generatedId = info.get('last-generated-id') ?? '0-0';
   if (lastId === undefined) yield [['XADD', key, 'MAXLEN', '0', '0-1', 'field', 'value']];
   if (generatedId !== (lastId ?? '0-1')) yield [['XSETID', key, generatedId]];

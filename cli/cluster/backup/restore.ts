@@ -156,7 +156,7 @@ function assertDistinctAddresses(groups: readonly PlacedGroup[]): void {
   }
 }
 
-/** Lets `write` fill a folder inside `data`, and then moves its content up. */
+/** Lets `write` fill a subfolder of `data`, and then moves that content into `data` itself. */
 async function createAtomically(
   data: string,
   write: (staging: string) => Promise<void>,

@@ -57,7 +57,7 @@ export async function bootstrapGroups(
     const serversWithoutData = await findEmptyServers(group);
     if (serversWithoutData.length === 0) continue;
     const bootstrapped = group.servers.filter((server) => !serversWithoutData.includes(server));
-    // The operator has deleted the folders of a removed group.
+    // Skip a group without data: it was removed, and the operator has deleted its folders.
     if (bootstrapped.length === 0 && !mayCreate) continue;
     const isNew = (await Promise.all(bootstrapped.map(hasNeverRun))).every(Boolean);
     if (isNew) await bootstrapServers(group, serversWithoutData);
@@ -76,7 +76,7 @@ async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
   return survey?.last.index === 1 && survey.currentTerm === 1;
 }
 
-/** Returns the requested number of groups, by default the existing. Throws if it is lower. */
+/** Returns the requested group count, or else the existing one. Throws if fewer are requested. */
 export function resolveGroupCount(
   existingCount: number,
   requestedCount: number | undefined,

@@ -121,7 +121,7 @@ export async function completeView(
         process: findProcess(processes, name, id, front),
       }),
     );
-    // These host a server that is not a member yet, or a group that is not in the plan.
+    // Add the processes whose server is not a member yet, or whose group is not in the plan.
     const unlisted = processes
       .filter((process) => hostedGroups(process).includes(name))
       .filter((process) => !members.some((member) => member.process === process))
@@ -184,7 +184,7 @@ function findProcess(
   );
 }
 
-/** Treats a process of another cluster as silent. It may have taken a dead process's port. */
+/** Treats a process of another cluster as not responding. It may have taken a dead one's port. */
 function rejectForeign(process: ProcessResult, { groups, left }: GroupDirectory): ProcessResult {
   const { members, address } = process;
   if (members === undefined || left.includes(members.cluster)) return process;

@@ -46,7 +46,7 @@ export async function selectGroups<T extends GroupOptions>(
   );
 }
 
-/** Whether a group is the first one of its processes. Such a group runs as long as they do. */
+/** Whether a group is the first that its processes host. Such a group runs as long as they do. */
 function ownsFolders({ name, servers }: GroupView): boolean {
   return servers.some(({ process }) => process !== undefined && hostedGroups(process)[0] === name);
 }

@@ -71,7 +71,7 @@ async function recoverGroup(
     print(lossLines(surveyed));
     if (!acceptLoss) return print(adviceLines(surveyed));
   }
-  // The folder of a sole member may be an old copy, whose group must reconcile its slots too.
+  // Recover even a sole member: its folder may be an old copy, whose slots need reconciling.
   if (acceptLoss && !isAwaitingRestart(survey)) {
     await promisify(recoverAsSoleMember)(walStore({ disk: nodeDisk(folder) }), survey).catch(
       throwAsCliError,

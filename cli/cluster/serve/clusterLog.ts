@@ -18,7 +18,7 @@ export interface ClusterLogOptions {
   readonly logLevel?: LogLevel;
 }
 
-/** The name of the process of `start` in its own log lines. */
+/** The name under which the `start` process logs its own lines. */
 const ownName = 'start';
 
 export class ClusterLog {
@@ -45,7 +45,7 @@ export class ClusterLog {
     this.#logger.log(record);
   }
 
-  /** Prints a line of the process of `start` itself. */
+  /** Prints a line that comes from the `start` process itself, not from a server. */
   printLine(line: string, level: LogLevel = 'info'): void {
     if (this.#display !== undefined) return this.#display.printLine(line);
     const source = { server: ownName, group: this.#cluster, isProcessWide: true };

@@ -6,14 +6,14 @@ import type { MonitoringHandler } from '../../../services/monitoring/nodeMonitor
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 
-/** Limits that keep HTTP clients from using up the files of the process. */
+/** Limits that keep HTTP clients from using up the process's file descriptors. */
 export const connectionsMax = 128;
 const requestTimeoutMs = 10_000;
 
 export class HttpPort {
   /** Answers the requests once the server exists. */
   handler: MonitoringHandler | undefined;
-  /** What the process does until then. */
+  /** Describes what the process is doing while `handler` is not set yet. */
   activity = 'is starting';
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -28,7 +28,7 @@ export class HttpPort {
   /** Rejects with a {@link CliError} if the port cannot be opened. */
   listen(address: Address): Promise<void> {
     return new Promise((resolve, reject) => {
-      // The listener stays, because a failed `accept` must not end the process.
+      // This listener is never removed, because a failed `accept` must not end the process.
       this.#server.on('error', (cause: NodeJS.ErrnoException) => {
         const reason =
           cause.code === 'EADDRINUSE' ? 'another program listens there' : cause.message;
@@ -51,7 +51,7 @@ export class HttpPort {
     response.end(`the server ${this.activity}\n`);
   }
 
-  /** Closes the oldest connection at the limit, so that idle ones cannot lock a probe out. */
+  /** Tracks a socket. At the limit, closes the oldest, so that idle ones cannot block a probe. */
   #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));

@@ -12,7 +12,7 @@ import {
 /** The speeds, as real ms for each virtual ms. */
 export const slowdowns = [500, 100, 50, 20, 5, 1] as const;
 
-/** A frame advances by at most this many real ms, so a slow machine plays slower. */
+/** A frame advances by at most this many real ms, so playback slows down on a slow machine. */
 const frameMsMax = 100;
 
 export class Player {
@@ -42,7 +42,7 @@ export class Player {
     return this.recording.events[this.index]!.servers;
   }
 
-  /** The index of the last event that is not folded. */
+  /** The index of the latest event that `foldsHeartbeats` does not hide. */
   get shownIndex(): number {
     let { index } = this;
     while (this.#isFolded(this.recording.events[index]!)) index--;
@@ -103,7 +103,7 @@ export class Player {
     this.#onChange();
   }
 
-  /** Plays up to a time within a few seconds, and pauses there. Jumps if the time is past. */
+  /** Plays up to `ms` within a few seconds, and pauses there. Jumps if `ms` has already passed. */
   playTo(ms: number, index: number): void {
     this.pause();
     if (ms <= this.ms || prefersStillness()) return this.seek(ms, { index });
@@ -123,7 +123,7 @@ export class Player {
     const ms = this.ms + elapsedMs / goal.slowdown;
     if (ms < goal.ms) return this.seek(ms);
     this.seek(goal.ms, { index: goal.index });
-    // At the end of the run, the listener may have asked for a longer one.
+    // At the end of the run, keep playing if the listener has requested a longer run.
     if (!this.isWaiting) this.pause();
   }
 
@@ -143,7 +143,7 @@ export function prefersStillness(): boolean {
   return matchMedia('(prefers-reduced-motion: reduce)').matches;
 }
 
-/** Returns the range at the start of a run: about 1 ms for each pixel, so that arrows slant. */
+/** Returns the initial visible range: about 1 ms per pixel, so that arrows visibly slant. */
 export function firstRange(): Interval {
   return { fromMs: 0, toMs: Math.min(1_000, innerWidth * 1.2) };
 }

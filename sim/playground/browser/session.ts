@@ -20,7 +20,7 @@ import { SimulatorWorker } from './simulatorWorker.js';
 interface Fork {
   scenario: Scenario;
   seenMs: number;
-  /** The time at which the fork left its original. */
+  /** The time at which this fork diverged from the run that it was forked from. */
   readonly forkedMs: number;
 }
 
@@ -47,7 +47,7 @@ export class Session {
   fork!: Fork;
   tool: Tool = tools[0]!;
   mode: Mode | undefined;
-  /** The first server of a link that is being picked. */
+  /** While the user picks a network link: the server that was clicked first. */
   linkStart: number | undefined;
   notice: string | undefined;
   lesson: LessonState | undefined;
@@ -82,7 +82,7 @@ export class Session {
     this.#onChange();
   }
 
-  /** Opens what the address names: a run, a lesson, or else the first scenario. */
+  /** Opens the run or lesson that the page's URL names, or else the initial scenario. */
   async openAddress(): Promise<void> {
     const fragment = location.hash.slice(1);
     const lesson = lessons.find(({ id }) => fragment === `lesson=${id}`);
