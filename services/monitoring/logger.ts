@@ -12,12 +12,12 @@ export interface LogRecord {
   readonly level: LogLevel;
   readonly server: string;
   readonly group: string;
-  /** Whether the message concerns all groups of the process. `group` is then the first. */
+  /** Whether the message concerns all groups of the process. `group` is then its first group. */
   readonly isProcessWide?: boolean | undefined;
   /** The peer or the part of the process that the message concerns, unless it is the server. */
   readonly about?: string | undefined;
   readonly message: string;
-  /** Whether the message reports a state. Its numbers then distinguish it from earlier ones. */
+  /** Whether the message reports a state. Messages with other numbers then count as different. */
   readonly isState?: boolean | undefined;
 }
 
@@ -46,7 +46,7 @@ interface Repetition {
   latest: LogRecord;
 }
 
-/** Messages are similar if they differ only in their numbers, which includes IPv4 addresses. */
+/** Writes log lines, and rate-limits similar ones: those that differ only in numbers or IPv4s. */
 export class Logger {
   readonly #options: LoggerOptions;
   readonly #repetitions = new Map<string, Repetition>();

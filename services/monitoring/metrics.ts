@@ -23,9 +23,9 @@ export interface ProcessObservation {
 
 /** An undefined value yields no sample. */
 type Value = number | boolean | HistogramData | undefined;
-/** One value, or one for each value of a further label. */
+/** A single value, or an additional label with one metric value for each of the label's values. */
 type Values = Value | { readonly label: string; readonly values: Readonly<Record<string, Value>> };
-/** The name lacks the prefix, and its ending determines the type (`typeOf`). */
+/** A metric's definition. The name has no prefix, and its suffix determines the type (`typeOf`). */
 type Metric<T> = readonly [name: string, help: string, read: (subject: T) => Values];
 
 const by = (label: string, values: Readonly<Record<string, Value>> = {}) => ({ label, values });

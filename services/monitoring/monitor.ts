@@ -145,7 +145,7 @@ class SourceMonitor {
   #record(kind: RequestKind, outcome: string, ms: number): void {
     (kind === 'read' ? this.#latencies.read : this.#latencies.write).record(ms);
     if (outcome === 'done' || outcome === 'threw') return;
-    // A read has no effect, whatever became of it.
+    // A failed read counts as `notDone` even if its outcome is unknown, since it has no effect.
     this.#failures[outcome === 'notDone' || kind === 'read' ? 'notDone' : 'unknown']++;
   }
 }

@@ -51,7 +51,7 @@ export interface EventCounts {
 
 export interface CommandObservation {
   readonly server: string;
-  /** For a Redis front end, the first group of its process. */
+  /** The group's name. For a Redis front end, it is the first group of the process. */
   readonly group: string;
   readonly write: HistogramData;
   readonly read: HistogramData;

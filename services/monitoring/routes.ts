@@ -32,7 +32,7 @@ export function monitoringRoutes(monitor: Monitor, metrics: () => Promise<string
   ]);
 }
 
-/** Responds with one line for each server, and with 503 if one of them has the problem. */
+/** Responds with one line per server. The status is 503 if `problem` is set for any of them. */
 function probe(
   { servers }: Observation,
   problem: 'notLive' | 'notReady',

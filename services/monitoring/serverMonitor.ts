@@ -42,7 +42,7 @@ export class ServerMonitor {
   /** A commit index that the server must apply, and when it was learned, in monotonic ms. */
   #targetIndex: number;
   #targetSinceMs: number;
-  /** Whether the server has reached a target since it started or installed a snapshot. */
+  /** Whether the server has reached `#targetIndex` since it started or installed a snapshot. */
   #hasCaughtUp = false;
   #stopReason = 'has stopped';
   #diskSpace: DiskSpace | undefined;

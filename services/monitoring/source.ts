@@ -10,12 +10,12 @@ import type { KvObservation } from './observation.js';
 export interface MonitoredSource {
   /** The Raft servers. There is at least one, and a server may leave the list. */
   servers(): readonly MonitoredServer[];
-  /** Returns the timer of client commands. Commands may be slower from the first call on. */
+  /** Returns the timer of client commands. Once this is called, timing may slow commands down. */
   commandTimer(): RequestTimer;
-  /** The state of the service around the Raft servers, if it does not accept clients. */
+  /** The phase of the service while it accepts no clients; otherwise undefined. */
   phase?(): 'starting' | 'draining' | undefined;
   keyValue?(): KvObservation;
-  /** Registers a listener for the notices of a service that words its own. */
+  /** Registers a listener for log records, if the service writes its own log messages. */
   onLog?(listener: (record: LogRecord) => void): void;
 }
 

@@ -1,11 +1,11 @@
-/** Limits on a command whose keys are in several groups. Splitting it cannot run in slices. */
+/** Limits on a command with keys in several groups, since splitting it blocks the event loop. */
 import { errorReply, type Reply } from '../protocol/reply.js';
 import { countArguments } from '../store/commands/encodedFields.js';
 import { CommandReader, operation } from '../store/kvCommand.js';
 import { argumentsPerKey } from './splitCommand.js';
 
 const keysMax = 200_000;
-/** The most commands and watched keys of an EXEC. Each costs as much as several keys. */
+/** Limit on an EXEC's commands plus watched keys. Each costs as much to split as several keys. */
 const transactionCommandsMax = 50_000;
 
 /** Returns the error for a command beyond the limits, and undefined for any other. */

@@ -32,7 +32,7 @@ export interface CrossGroupReadsOptions {
   readonly transact: (command: Uint8Array, done: OnOutcome) => void;
 }
 
-/** A longer query is sent to its group, which evaluates it in slices. */
+/** Size limit for a query on a local replica. A longer one goes to its group, to run in slices. */
 const peekBytesMax = 64 * 1024;
 
 const { readings: codec } = slotCodec;

@@ -65,7 +65,7 @@ const { transactions } = slotCodec;
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
-  /** The groups whose logs are known to be closed to servers below feature level 4. */
+  /** The groups whose logs are known to be unreadable for servers below feature level 4. */
   readonly #level4Groups = new Set<string>();
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
 
@@ -96,7 +96,7 @@ export class CrossGroupWrites {
       parts: () => {
         if (!isSplitFresh) split = splitCommand(command, groupOf);
         isSplitFresh = false;
-        // A move has added a participant whose level is not known.
+        // A slot move may have added a group whose feature level has not been checked yet.
         if (split !== undefined && this.#uncheckedGroupOf(command, split) !== undefined)
           return undefined;
         return split && [...split.parts].map(([group, commands]) => ({ group, commands }));
@@ -128,8 +128,8 @@ export class CrossGroupWrites {
   }
 
   /**
-   * Closes a group's log and snapshots to older servers, before any group takes locks. The entries
-   * of the transaction protocol are the same at every feature level.
+   * Makes older servers reject a group's log and snapshots, before any group takes locks. The
+   * transaction's own entries cannot do that, since they are the same at every feature level.
    */
   #requireLevel4(group: string, proceed: () => void, done: OnOutcome): void {
     this.#options.access(group).execute(encodeCommand(operation.trackCreations, 0), (outcome) => {
@@ -181,7 +181,7 @@ function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): Por
   if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;
   if (type !== 'done') return { type, reason: outcome.reason };
-  // Merged commands have no replies of their own.
+  // A command that was merged into a batch gets no reply of its own, so use the constant one.
   if (split.hasConstantReply) return outcomeWithReply(ok);
   const replies = Object.entries(outcome.answers).map(([group, results]) => {
     const groupReplies = results.map((result) =>

@@ -41,7 +41,7 @@ export class GroupQueryCache<T> {
     return this.#answers.get(group)?.value;
   }
 
-  /** Returns the group's latest answer, unless a refresh should have replaced it by now. */
+  /** Returns the group's latest answer, unless it is so old that a refresh is overdue. */
   recent(group: string): T | undefined {
     return this.#ageMs(group) < freshMs + timeoutMs ? this.latest(group) : undefined;
   }

@@ -76,7 +76,7 @@ export class GroupsPort implements CommandPort {
   };
   readonly #routingTable: RoutingTable;
   readonly #sentScripts = new SentScripts();
-  /** Routes GET, which holds no place in a shared queue and so needs no supervisor. */
+  /** The router for GET. A GET never waits in a shared queue, so it needs no supervisor. */
   readonly #getRouter: SlotRouter;
 
   constructor(options: GroupsPortOptions) {
@@ -181,7 +181,7 @@ export class GroupsPort implements CommandPort {
     this.#routing.run((routing, onOutcome) => routing.query(query, onOutcome, whenRoom), done);
   }
 
-  /** To the supervisor a run is one request, which ends with its last outcome or an exception. */
+  /** Executes a run as one supervised request, which ends when all commands end or one throws. */
   #executeRun(
     commands: readonly Uint8Array[],
     done: (position: number, outcome: PortOutcome) => void,
@@ -267,7 +267,7 @@ class SingleGroupPath {
         this.#hasOtherGroups = true;
         this.#redirected.push([command, done]);
       } else done(outcome);
-      // Only now, so that a command that `done` submits cannot overtake the waiting ones.
+      // Decrement after `done`, so that a command submitted by `done` cannot overtake queued ones.
       this.#inFlightCount--;
       if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drainToFallback();
     });

@@ -36,7 +36,7 @@ export class GroupsSlotMap implements SlotMap {
   readonly #options: GroupsSlotMapOptions;
   readonly #remoteStatuses: GroupQueryCache<ShardStatus>;
   readonly #health: GroupQueryCache<GroupHealth>;
-  /** Whether all servers of a plan are on one machine, for the plan that was last examined. */
+  /** The most recently examined plan, and whether all its servers are on one machine. */
   #placement: { readonly plan: ShardConfiguration; readonly isOneMachine: boolean } | undefined;
 
   constructor(options: GroupsSlotMapOptions) {
@@ -84,7 +84,7 @@ export class GroupsSlotMap implements SlotMap {
       const { fronts = {}, leader: announcedLeader } = this.#statusOf(name) ?? {};
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
       if (hostedGroup !== undefined && leader === hostedGroup.serverId) return true;
-      // A remote group that has not been queried yet probably binds like this process.
+      // If a remote group's leader is unknown, assume that it listens on the same kind of address.
       if (hostedGroup === undefined && leader === undefined)
         return !this.#isUsable(this.#ownAddress, client);
       const address = leader === undefined ? undefined : fronts[leader];
@@ -130,7 +130,7 @@ export class GroupsSlotMap implements SlotMap {
     return this.#hostedGroup(name)?.shardStatus() ?? this.#remoteStatuses.latest(name);
   }
 
-  /** The address that this process has recorded in its groups' logs, if it has yet. */
+  /** The address that this process has recorded in its groups' logs; undefined until then. */
   get #ownAddress(): string | undefined {
     for (const group of this.#options.hosted) {
       const address = group.shardStatus().fronts[group.serverId];
@@ -179,7 +179,7 @@ export class GroupsSlotMap implements SlotMap {
       const { fronts = {}, leader: announcedLeader } = statuses.get(name) ?? {};
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
       const isServed = this.#isServed(name);
-      // This process is known to be up, and it holds the clients' commands until there is a leader.
+      // Without a live leader, list this process: it is up, and holds commands until one exists.
       const leading = processAt(leader === undefined ? undefined : fronts[leader]);
       const first = leading === undefined || leading.isFailed === true ? thisProcess : leading;
       const all = [first, ...Object.values(fronts).flatMap((address) => processAt(address) ?? [])];
@@ -200,7 +200,7 @@ export class GroupsSlotMap implements SlotMap {
     const addresses = new Set<string>();
     for (const [name, { fronts }] of statuses) {
       const health = this.#health.recent(name);
-      // A group that never reports its health, as under 0.2.0, is healthy while it is served.
+      // A group that never reports its health (release 0.2.0) counts as healthy if it has a leader.
       const isUnreported = this.#health.latest(name) === undefined && this.#isServed(name);
       if (health === undefined && !isUnreported) continue;
       for (const [server, address] of Object.entries(fronts)) {

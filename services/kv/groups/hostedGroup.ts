@@ -9,7 +9,7 @@ export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
   peek?(query: Uint8Array): PortResult;
   /** Submits the commands batched so far, without waiting for the end of the event-loop tick. */
   flush?(): void;
-  /** The lowest feature level of the group's servers; 0 while that of one is unknown. */
+  /** The lowest feature level of the group's servers; 0 while any server's level is unknown. */
   lowestFeatureLevel?(): number;
 }
 
@@ -18,7 +18,7 @@ export interface HostedGroup extends LocalGroup {
   readonly port: GroupAccess;
 }
 
-/** Returns the names of all groups. The first is the planner, and so the same in every process. */
+/** Returns the names of all groups, starting with the planner, on which all processes agree. */
 export function groupNamesOf(plan: ShardConfiguration, hosted: readonly HostedGroup[]): string[] {
   const { planner = hosted[0]!.name, groups, leaving } = plan;
   return [...new Set([planner, ...Object.keys({ ...groups, ...leaving })])];

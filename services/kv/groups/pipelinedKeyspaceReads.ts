@@ -38,7 +38,7 @@ interface Step {
 
 type RangesByGroup = ReadonlyMap<string, readonly Shards[]>;
 
-/** Returns whether a command can be part of a run, and as what. */
+/** Returns the role that a command can have in a run, or `none` if it cannot be part of one. */
 export function runRoleOf(command: Uint8Array): RunRole {
   const isRead = command[0]! >= firstQueryOpcode;
   if (command.length > commandBytesMax || (isRead && !mayBeLogged(command, true))) return 'none';
@@ -95,7 +95,7 @@ export class KeyspaceRuns {
     this.#options.runAlone(step.standalone ?? step.command, (outcome) => {
       step.done(outcome);
       if (outcome.type === 'done') return this.#runInTurn(steps, index + 1);
-      // Each remaining command would wait for the same failed group.
+      // Fail the remaining commands at once, since each would wait for the same failed group.
       const failure: PortOutcome = { type: 'notDone', reason: outcome.reason };
       for (const later of steps.slice(index + 1)) later.done(failure);
     });

@@ -35,7 +35,7 @@ export class RoutingSupervisor<T> {
   readonly #environment: RoutingEnvironment;
   readonly #create: (environment: RoutingEnvironment) => T;
   #routing: T;
-  /** Counts the replacements. The callbacks of a replaced routing are not called. */
+  /** How often the routing was replaced. The callbacks of a replaced routing are not called. */
   #generation = 0;
   readonly #pending = new SequenceMap<OnOutcome>();
   #lastId = 0;

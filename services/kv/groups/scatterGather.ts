@@ -48,8 +48,8 @@ const scatteredOpcodes = new Set<number>([
 const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 /**
- * The number of slots that wait together for a move, at first. The slots after them are tried at
- * once, in spans that double. Otherwise a request would wait for each move of a rebalance in turn.
+ * How many slots initially wait together for a move. Later slots are tried at once, in spans that
+ * double in size. Otherwise a request would wait for each move of a rebalance in turn.
  */
 const waitingSpanMin = 16;
 
@@ -163,7 +163,7 @@ export function scatterPlanOf(command: Uint8Array): ScatterPlan {
   }
 }
 
-/** Joins array replies by copying their bodies, so the time does not grow with each key. */
+/** Joins array replies by copying their bodies whole, without decoding each key. */
 function concatenateKeys(replies: readonly Reply[]): Reply {
   const length = replies.reduce((sum, reply) => sum + reply.length - 1, 1);
   if (length > replyBytesMax) return tooManyKeysError;

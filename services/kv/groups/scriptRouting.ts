@@ -38,7 +38,7 @@ export interface ScriptRoutingOptions {
   readonly clock: Clock;
 }
 
-/** A search for a source ends after this long, in ms. */
+/** Timeout for finding a script's source in the groups, in ms. */
 const searchTimeoutMs = 3_000;
 const knownScriptsMax = 10_000;
 const sentBytesMax = 8 * 1024 * 1024;
@@ -54,7 +54,7 @@ const evalOpcodes: Readonly<Record<number, number>> = {
 const unreachable: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
 const none: readonly never[] = [];
 
-/** The latest sources that the clients of this process have sent. */
+/** The script sources that the clients of this process have sent most recently. */
 export class SentScripts {
   readonly #bySha = new Map<string, { readonly source: Uint8Array; inFlightCount: number }>();
   #byteCount = 0;
@@ -80,7 +80,7 @@ export class SentScripts {
     };
   }
 
-  /** A script whose commands have ended may have been flushed through another process. */
+  /** Returns a source. It may be stale (flushed elsewhere) once no command in flight carries it. */
   get(sha: string, mayBeStale: boolean): Uint8Array | undefined {
     const item = this.#bySha.get(sha);
     return item && (mayBeStale || item.inFlightCount > 0) ? item.source : undefined;
@@ -95,7 +95,7 @@ export class SentScripts {
   }
 }
 
-/** The result of a search: a source, or whether every group has said that it lacks the script. */
+/** A search's result: the source, `absent` if every group lacks it, or else `unreachable`. */
 type Found = Uint8Array | 'absent' | 'unreachable';
 
 export class ScriptRouting {
@@ -104,7 +104,7 @@ export class ScriptRouting {
   readonly #known = new Map<string, Set<string>>();
   /** The callbacks that wait for a script to be loaded into a group, by group and SHA-1. */
   readonly #loading = new Map<string, ((found: Found) => void)[]>();
-  /** The commands without keys that have not been sent. The shard router does not order them. */
+  /** Unsent commands without keys. They queue here, as the shard router does not order them. */
   readonly #keyless: ((onSent: () => void) => void)[] = [];
   #isKeylessWaiting = false;
 
@@ -129,7 +129,7 @@ export class ScriptRouting {
         next();
       });
     const onOutcome: OnOutcome = (outcome) => {
-      // The group has flushed or evicted scripts.
+      // NOSCRIPT means that the group has flushed or evicted scripts, so forget what it had.
       if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
       done(outcome);
     };
@@ -142,8 +142,8 @@ export class ScriptRouting {
   }
 
   /**
-   * Passes a command across groups to `run`, with EVAL in place of EVALSHA. The coordinator of a
-   * transaction may change, and the next one would not load the scripts.
+   * Passes a cross-group command to `run`, with EVAL in place of EVALSHA. A transaction's
+   * coordinator may change, and the new coordinator would not load the scripts.
    */
   withSources(command: Uint8Array, run: (command: Uint8Array) => void, fail: OnOutcome): void {
     const shas = isContainer(command[0]) ? shasIn(command) : none;
@@ -160,7 +160,7 @@ export class ScriptRouting {
     });
   }
 
-  /** Runs a command without keys in `group`, behind the earlier ones, or else in all groups. */
+  /** Runs a keyless command after the earlier ones: SCRIPT in all groups, others in `group`. */
   executeWithoutKeys(group: string, command: Uint8Array, done: OnOutcome): void {
     this.#keyless.push((onSent) => {
       if (this.runInAllGroups('execute', command, done)) onSent();
@@ -195,7 +195,7 @@ export class ScriptRouting {
     };
     const send = (group: string, answered: () => void) =>
       this.#options.access(group)[kind](command, (outcome) => {
-        // One group is enough to keep a script.
+        // A load succeeds as soon as one group has stored the script.
         if (opcode === load && isSuccess(outcome)) finish(outcome);
         outcomes.push(outcome);
         answered();
@@ -298,7 +298,7 @@ function elementsOf(reply: Reply): Reply[] {
 
 const noScriptText = latin1(noScript);
 
-/** Whether the reply of a command, or one in that of a transaction or batch, is NOSCRIPT. */
+/** Whether a reply is NOSCRIPT, or is a transaction's or batch's reply that contains NOSCRIPT. */
 function hasNoScript(reply: Reply, isNested = false): boolean {
   if (reply[0] !== replyType.array || isNested)
     return reply.length === noScript.length && latin1(reply) === noScriptText;
@@ -311,7 +311,7 @@ const carriesSource = (opcode: number): boolean =>
   opcode === scriptOpcode.evalReadOnly ||
   opcode === scriptOpcode.load;
 
-/** Returns the command itself, or those of its transaction or batch, if their opcodes match. */
+/** Returns the commands with a matching opcode: `command` itself, or those nested in it. */
 function commandsIn(
   command: Uint8Array,
   isMatch: (opcode: number) => boolean,
@@ -327,7 +327,7 @@ function commandsIn(
   });
 }
 
-/** Returns the source or the SHA-1 of a command. */
+/** Returns the script argument of a command: the script's source or its SHA-1. */
 function scriptField(command: Uint8Array): Uint8Array {
   const reader = new CommandReader(command);
   if (reader.opcode === scriptOpcode.load) reader.next();
@@ -355,7 +355,7 @@ function inlineSources(transaction: Uint8Array, sources: ReadonlyMap<string, Fou
     const sha = namesSha(command[0]!) ? shaOf(command) : '';
     const found = sources.get(sha);
     const source = found instanceof Uint8Array ? found : undefined;
-    // The first use in a slot stores the script in that slot's group.
+    // Send the source once per slot. That use stores the script in the slot's group.
     const use = source && `${sha} ${slotsOf(command)[0]}`;
     if (source === undefined || uses.has(use) || source.length > bytesLeft) {
       commands.push(command);

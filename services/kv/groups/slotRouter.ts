@@ -53,7 +53,7 @@ export function outcomeWithReply(value: Reply): PortOutcome {
   return { type: 'done', index: 0, value };
 }
 
-/** Wraps a reply that was merged from several reads. `wasSplit`: a redirect divided one of them. */
+/** Wraps a reply merged from several reads. `wasSplit` says whether a redirect split any read. */
 export function mergedResultOf(
   value: Reply,
   parts: readonly PortResult[],

@@ -1,4 +1,4 @@
-/** Sends each command or query of the store to the part of the routing that handles its shape. */
+/** Sends each command or query to the part of the routing that handles that kind of request. */
 import type { ShardObjection } from '../../shardable/shardable.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardRequest } from '../../shards/routing/shardRequest.js';

@@ -67,7 +67,7 @@ export class SlotScan {
     });
   }
 
-  /** Queries the owner of a page's first slot. The page ends before a rejected slot. */
+  /** Queries the owner of the first slot. If it rejects a later slot, the page ends before that. */
   #followFirstSlot(scan: Scan, cursor: number, { first, last }: Shards): void {
     this.#router.route({
       ...this.#pageRequest(scan, cursor, { first, last }),

@@ -109,7 +109,7 @@ function splitByKeys(
   const parts = groupNames.map(() => ({ bytes: noBytes, length: commandHeaderBytes, keyCount: 0 }));
   /** For each key, the index of its part, and the end offset of its arguments. */
   const [keyParts, keyEnds]: [number[], number[]] = [[], []];
-  // A command may have 200,000 keys, so neither pass allocates an object for each.
+  // A command may have 200,000 keys, so neither pass over them allocates an object per key.
   while (reader.hasMore) {
     const { offset } = reader;
     reader.next();
@@ -146,7 +146,7 @@ function splitByKeys(
 
 const noBytes: Uint8Array = new Uint8Array(0);
 
-/** `keyParts` has for each key the index of the reply that covers it. */
+/** Merges the groups' replies. `keyParts` gives the index of the reply that covers each key. */
 function mergeKeyReplies(
   opcode: number,
   keyParts: readonly number[],

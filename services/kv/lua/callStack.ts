@@ -8,7 +8,7 @@ export interface Site {
   readonly chunk: string;
   /** -1 outside Lua code. */
   readonly line: number;
-  /** The number of host frames from the start of the function to this site. */
+  /** The number of JavaScript stack frames between the start of the function and this site. */
   readonly nesting: number;
   /** The name by which the site calls a function, for messages about arguments. */
   readonly callee?: string | undefined;

@@ -31,7 +31,7 @@ export class Closure extends LuaFunction {
     const caller = thread.frame;
     let frame = this.#enter(caller, args);
     let ending = this.prototype.body(frame);
-    // Tail calls run in this loop, so they take no stack.
+    // Tail calls run in this loop, so they do not grow the stack.
     while (ending === completion.tailCall) {
       const callee = frame.tailCallee as Closure;
       frame = callee.#enter(caller, frame.results as Value[]);

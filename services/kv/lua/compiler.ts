@@ -251,7 +251,7 @@ class FunctionCompiler extends ExpressionCompiler {
   }
 
   #conditionLoop({ kind, condition, block }: ConditionLoop): Execute {
-    // The body comes first, because the condition of `repeat` sees its variables.
+    // Compile the body before the condition, which in `repeat` can use the body's variables.
     const body = this.#block(block);
     const stepsBefore = this.steps;
     const test = this.value(condition);
@@ -323,7 +323,7 @@ class FunctionCompiler extends ExpressionCompiler {
   }
 }
 
-/** A library function runs at once, so that its errors name the line of the `return`. */
+/** Makes a tail call. A library function runs at once, so that its errors name this line. */
 function tailCall(callee: Value, args: Value[], frames: number, name?: string) {
   const { frame } = thread;
   if (!(callee instanceof Closure)) {

@@ -84,7 +84,7 @@ export function compileScript(source: string): Prototype | Reply {
   }
 }
 
-/** Runs a script. Throws only what the host throws. */
+/** Runs a script. Only exceptions from `host` propagate; Lua errors become an error reply. */
 export function runScript(code: Prototype, input: ScriptInput, host: ScriptHost): ScriptOutcome {
   const { sha, stepsMax } = input;
   const globals = (thread.globals ??= createGlobals());
@@ -154,7 +154,7 @@ function createGlobals(): Table {
     string,
     struct: structLibrary(),
     table: tableLibrary(),
-    // With these two in place, the first run costs as much as any other.
+    // Predefine KEYS and ARGV, so that the first run is not charged extra for adding them.
     KEYS: false,
     ARGV: false,
   });

@@ -19,9 +19,9 @@ import { firstOf, isTrue, type Results, Table, type Value } from './values.js';
 
 export type Evaluate<T = Value> = (frame: Frame) => T;
 
-/** The parser limits nesting, but not chains such as `a + b + …`, which nest to the left. */
+/** Limits the depth of chains such as `a + b + …`, which the parser's nesting limit misses. */
 const nestingMax = 500;
-/** The host frames of a call itself: `callForValue`, `call`, `Closure.call` and a block. */
+/** JavaScript stack frames per Lua call: `callForValue`, `call`, `Closure.call` and a block. */
 export const callFrames = 4;
 
 export abstract class ExpressionCompiler {
@@ -248,7 +248,7 @@ export abstract class ExpressionCompiler {
       frame.site = site;
       for (let i = 0; i < pairs.length; i += 2) {
         const key = pairs[i];
-        // A positional item wins over a field with the same index.
+        // A positional item overrides an explicit field with the same index.
         if (Number.isInteger(key) && (key as number) >= 1 && (key as number) <= itemCount) continue;
         rawSet(table, key, pairs[i + 1]);
       }
@@ -262,7 +262,7 @@ export abstract class ExpressionCompiler {
     let operand = this.value(node);
     if (operator === 'not') return (frame) => !isTrue(operand(frame));
     if (operator === '#' && node.kind === 'variable' && !node.variable.isCaptured) {
-      // Taking the length does not join a string, so it pays no debt.
+      // Taking the length does not flatten a string, so its debt (`debtSlotOf`) is not charged.
       const { slot } = node.variable;
       operand = (frame) => frame.slots[slot] as Value;
     }

@@ -14,7 +14,7 @@ export function decompose(value: number): [bigint, number] {
 /** Returns `value * 2^exponent`. */
 export function scaleByPowerOfTwo(value: number, exponent: number): number {
   let result = value;
-  // The remainder goes first, so that only the last multiplication can round.
+  // Apply the exponent's remainder before its thousands, so that only the final product rounds.
   for (let left = Math.max(-2200, Math.min(2200, exponent)); left !== 0; ) {
     const part = left % 1000 || Math.sign(left) * 1000;
     scratch.setUint32(0, (part + 1023) << 20);

@@ -13,7 +13,7 @@ import { firstOf, isTrue, LuaFunction, type Results, Table, typeOf, type Value }
 
 /** The longest chain of `__index` or `__newindex` tables. */
 const chainMax = 100;
-/** The host's frames between an operator or library function and a function that it calls. */
+/** JavaScript stack frames between an operator or library function and the function it calls. */
 const indirectCallFrames = 8;
 
 export function metatableOf(value: Value): Table | undefined {

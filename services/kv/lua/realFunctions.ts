@@ -11,9 +11,9 @@ import { decompose, scaleByPowerOfTwo } from './numbers.js';
 /** A fixed-point number is an integer that counts units of 2^-bits. */
 const bits = 160n;
 const one = 1n << bits;
-/** Reducing the largest double modulo π takes this many bits of π. */
+/** The precision of π, in bits, that is needed to reduce the largest double modulo π. */
 const wideBits = 1280n;
-/** Below this magnitude, sin x, tan x and their like round to x. */
+/** Below this magnitude, sin x, tan x and similar functions round to x. */
 const negligible = 1e-9;
 const seriesSteps = 4000;
 

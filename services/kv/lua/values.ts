@@ -40,7 +40,7 @@ export class Table {
   #capacity: number;
   /** Maps a key to its offset in `#entries`. */
   #offsets: Map<Value, number> | undefined = undefined;
-  /** Alternating keys and values. A removed key stays, with nil, so that a traversal continues. */
+  /** Alternating keys and values. A removed key stays with value nil, so `next` still finds it. */
   #entries: Value[] | undefined = undefined;
   #removedCount = 0;
   #longKeyCount = 0;
@@ -84,8 +84,8 @@ export class Table {
   }
 
   /**
-   * The operator `#`. With holes any border is correct. Searching as the reference implementation
-   * does finds the same border in the common cases.
+   * The operator `#`. If the array has holes, Lua allows any border (a non-nil index before a nil).
+   * This search follows the reference implementation, and usually finds the same border.
    */
   get length(): number {
     const { array } = this;
@@ -166,7 +166,7 @@ export class Table {
     let kept = 0;
     for (let offset = 0; offset < entries.length; offset += 2) {
       const key = entries[offset];
-      // The lookup charges for the key.
+      // This lookup is made only to charge the meter for the key.
       this.#offsetOf(key);
       if (entries[offset + 1] === undefined) {
         this.#offsets!.delete(key);

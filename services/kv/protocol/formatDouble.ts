@@ -18,7 +18,7 @@ export function formatDouble(value: number): string {
   return sign + withPoint(digits.padEnd(exponent + 1, '0'), exponent + 1);
 }
 
-/** Like `toExponential`, which rounds an exact tie up instead. */
+/** Like `toExponential`, but rounds an exact tie to even instead of up. */
 function roundHalfToEven(value: number): string {
   const isTie = /[02468]5e/u.test(value.toExponential(digitCount));
   const tie = isTie ? /^(.{18})50+(e.*)$/u.exec(value.toExponential(100)) : null;

@@ -127,7 +127,7 @@ export function markFinal(reply: Reply): Reply {
   return mayBeRedirect(reply) ? withTypeByte(replyType.finalError, reply) : reply;
 }
 
-/** Whether a reply is an error that starts with M or T. */
+/** Whether a reply is an error that starts with M or T, and so may be MOVED or TRYAGAIN. */
 export function mayBeRedirect(reply: Reply): boolean {
   return reply[0] === replyType.error && (reply[1] === 0x4d || reply[1] === 0x54);
 }

@@ -35,7 +35,7 @@ export interface CommandPort {
   wallMs(): number;
   /** Called while a large request arrives, so that the server can send overdue heartbeats. */
   sendOverdueHeartbeats?(): void;
-  /** Registers a listener for the port's unexpected exceptions that end no request. */
+  /** Registers a listener for unexpected exceptions that cannot be attributed to a request. */
   whenUnexpected?(listener: (error: unknown) => void): void;
   /** Memory use and limit. If absent, there is no limit. */
   readonly memory?: DataMemory | undefined;
@@ -63,7 +63,7 @@ export interface GroupLogs {
   watch(group: string, query: Uint8Array, done: OnOutcome): void;
 }
 
-/** Whether a command can be part of a run, and as what. */
+/** The role that a command can have in a run (`CommandRuns`); `none` if it cannot join one. */
 export type RunRole = 'keyed' | 'keyspaceRead' | 'none';
 
 /** Runs consecutive commands of one connection together. */
@@ -165,7 +165,7 @@ export interface PortResult {
   readonly value: Uint8Array;
   /** The group whose log `index` refers to, if there are several groups. */
   readonly logName?: string;
-  /** For a read across groups, what it saw of each. `index` is then 0. */
+  /** For a read across groups, the state that it saw in each group. `index` is then 0. */
   readonly readStates?: readonly ReadState[] | undefined;
   /**
    * Set if the command was redirected, or ran as a transaction, or if its slots changed groups
@@ -174,7 +174,7 @@ export interface PortResult {
   readonly wasRedirected?: boolean;
 }
 
-/** The slots that were read from a group were the same from one log index to another. */
+/** A range of a group's log indexes during which the slots that were read did not change. */
 export interface ReadState {
   readonly logName: string | undefined;
   readonly firstIndex: number;

@@ -62,7 +62,7 @@ export function createRedisTlsServer(
     ...contextOptions(),
     handshakeTimeout: handshakeTimeoutMs,
     requestCert,
-    // The listener below rejects the client, because Node would do so without a reason.
+    // The listener below rejects unauthorized clients, because Node would give no reason.
     rejectUnauthorized: false,
   });
   server.on('secureConnection', (socket) => {
@@ -90,7 +90,7 @@ export function createRedisTlsServer(
   server.on(
     'tlsClientError',
     ({ code = '', message }: NodeJS.ErrnoException, socket: TLSSocket) => {
-      // Port checks of load balancers connect and close.
+      // Ignore resets: a load balancer's port check connects and closes at once.
       if (code !== 'ECONNRESET')
         onFailedHandshake(socket.remoteAddress, describeFailure(code, message));
       socket.destroy();

@@ -44,7 +44,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
   #redirectedAt = 0;
   /** The latest submission time among the accepted reads that were repeated. */
   #repeatedAt = 0;
-  /** The groups that served those reads. Null stands for a read across groups. */
+  /** The groups that served the accepted, repeated reads. Null means a read across groups. */
   readonly #repeatedIn = new Set<string | undefined | null>();
   /** For each group, the highest log index that an accepted read has seen. */
   readonly #seenIndexes = new Map<string | undefined, number>();
@@ -97,7 +97,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
     // A redirected read may have been served by another group than a concurrent read of its slot.
     if (submittedAt < this.#redirectedAt) return true;
     const { index, logName, readStates, wasRedirected } = outcome;
-    // A repeated read follows a move without a redirect, so it may have overtaken this read too.
+    // A repeated read can reach a slot's new group without a redirect, and overtake this read.
     if (submittedAt < this.#repeatedAt) {
       const isSameGroup = index > 0 && this.#repeatedIn.size === 1 && this.#repeatedIn.has(logName);
       if (!isSameGroup) return true;
@@ -148,7 +148,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
 
 const bytesOf = (outcome: PortOutcome) => (outcome.type === 'done' ? outcome.value.length : 0);
 
-/** A failure or an error reply shows the client nothing of the state. */
+/** Whether a read's outcome reveals any state. A failure or an error reply reveals none. */
 function hasSeenState(outcome: PortOutcome | undefined): outcome is PortResult {
   return outcome?.type === 'done' && outcome.value[0] !== replyType.error;
 }

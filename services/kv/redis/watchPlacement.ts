@@ -44,7 +44,7 @@ export class WatchPlacement {
     if (!isSet && !writesThatKeepKeys.has(command[0]!)) this.#lastRemovalMs = this.#port.wallMs();
   }
 
-  /** Call when the connection has no write in flight, to release the latest one. */
+  /** Call when the connection has no write in flight, so that the remembered SET can be freed. */
   onIdle(): void {
     this.#lastSet = undefined;
   }

@@ -45,7 +45,7 @@ export class Keyspace {
    */
   #viewBytes = 0;
   #readerCount = 0;
-  /** In a keyspace that `view` returned: `dueMs`, since a view has no expiry queue. */
+  /** The value of `dueMs` if this keyspace is a view (see `view`), which has no expiry queue. */
   #viewDueMs: number | undefined;
   /** The collection whose fragments `joinRecord` is reading. It is not yet a key. */
   #partial: PartialCollection | undefined;
@@ -64,7 +64,7 @@ export class Keyspace {
     return this.#generation;
   }
 
-  /** Whether the last record given to `joinRecord` must be continued. */
+  /** Whether the latest record given to `joinRecord` is a fragment that needs a continuation. */
   get hasPartialCollection(): boolean {
     return this.#partial !== undefined;
   }
@@ -93,7 +93,7 @@ export class Keyspace {
     return this.#viewDueMs ?? this.#expiringLeaves.first()?.earliestExpiry;
   }
 
-  /** Whether keys of at least `count` leaves may expire by `timeMs`. */
+  /** Whether at least `count` leaves may have keys that expire by `timeMs`. */
   hasDueLeaves(timeMs: number, count: number): boolean {
     const leaves = this.#expiringLeaves;
     return leaves.mayBeDue(timeMs) && leaves.countDue(timeMs, count) >= count;
@@ -160,7 +160,7 @@ export class Keyspace {
     this.advance(this.#nowMs);
   }
 
-  /** Copies records into one leaf, and returns the index of the first one that is left. */
+  /** Copies records into one leaf, and returns the index of the first record not copied. */
   #copyRun(records: MigratedRecords, from: number): number {
     const hash = records.hashAt(from);
     const regionIndex = regionOf(hash);

@@ -107,7 +107,7 @@ export const setFlag = {
  */
 export const scanFlag = { ranges: 1 } as const;
 
-/** The types that `scan` can select. The flags above `ranges` hold the index plus one, or 0. */
+/** The types that `scan` can select. Flag bits above `ranges` hold the index plus 1; 0 is any. */
 const scannedTypes = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
 
 /** Returns the flags of a `scan` for a type's name, or 0 if there is no such type. */

@@ -49,7 +49,7 @@ export class PreparedKeyspace {
   /** Receives the events of each command when the command takes effect. */
   onEvent: ((event: StoreEvent) => void) | undefined;
   readonly #onExpired: OnExpired | undefined;
-  /** The prepared changes that have not been revealed, in order: the time, then the writes. */
+  /** The prepared changes that are not visible yet: the advance of time, and then the writes. */
   #time: PreparedTime | undefined;
   #writes: PreparedWrite[] = [];
 
@@ -64,12 +64,12 @@ export class PreparedKeyspace {
     return (this.#time ?? this.#writes[0]!).before;
   }
 
-  /** Computes the passing of time until `timeMs`, and then the writes. */
+  /** Prepares the effects of advancing the time to `timeMs`, and then those of the writes. */
   *prepare(timeMs: number, writes: readonly KeyspaceWrite[]): Steps<void> {
     this.#revert();
     const preparedWrites = this.#writes;
     const steps = this.#compute(timeMs, writes);
-    // A revert or a restore replaces the list, and the remaining steps must not run then.
+    // Stop early if a revert or a restore has replaced the list of prepared writes.
     while (this.#writes === preparedWrites && steps.next().done !== true) yield;
   }
 
@@ -120,7 +120,7 @@ export class PreparedKeyspace {
       const prepared: PreparedWrite = { write, before: latest.view(), result: undefined };
       this.#writes.push(prepared);
       if (write.kind === 'command') {
-        // Views share the record of creations, which has no copy-on-write of its own.
+        // Copy `creations` explicitly: views share it, and it is not copy-on-write.
         latest.creations = latest.creations?.copy();
         // An unknown opcode ends the preparation, and applying the entry decides what it means.
         const execution = new Execution(latest, { ...write, toleratesUnknown: false });
@@ -139,7 +139,7 @@ export class PreparedKeyspace {
     return result;
   }
 
-  /** Returns the next prepared write if it is this one. Reverts them all otherwise. */
+  /** Returns the next prepared write if it matches. Otherwise reverts all prepared writes. */
   #reveal(
     kind: KeyspaceWrite['kind'],
     bytes: Uint8Array,
@@ -171,7 +171,7 @@ export class PreparedKeyspace {
   }
 }
 
-/** Returns false for an unreadable chunk, whose error belongs to the entry that installs it. */
+/** Imports a chunk. Returns false if it is malformed; applying its entry reports the error. */
 function tryImport(keyspace: Keyspace, { bytes, version }: KeyspaceWrite): boolean {
   try {
     importSlots(keyspace, bytes, version);

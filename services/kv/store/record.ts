@@ -33,7 +33,7 @@ export const valueType = {
   stream: 0x78, // x
 } as const;
 
-/** In snapshots and moves: the type of a record that the next one continues. */
+/** The type byte of a fragment, a record that the next one continues in a snapshot or move. */
 export const fragmentType = 0x63; // c
 
 const typeNames = new Map<number, string>([

@@ -69,7 +69,7 @@ export function exportSlots(
   return { piece: chunk, next: encodeCursor({ hash: nextHash, within }) };
 }
 
-/** For a key with the cursor's hash. Returns undefined if earlier chunks have all of it. */
+/** Returns the rank at which to resume a key at the cursor's hash; undefined if fully exported. */
 function firstRankToExport({ within }: ExportCursor, key: ByteSpan): number | undefined {
   if (within === undefined) return 0;
   const order = compareBytes(key.bytes, key.start, key.end, within.key);

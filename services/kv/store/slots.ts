@@ -44,7 +44,7 @@ export function slotsOf(command: Uint8Array): readonly number[] | 'all' {
   return slots;
 }
 
-/** Routing, locking and applying each ask for a command's slots, which is slow for a large one. */
+/** Caches the slots of large commands, since routing, locking and applying all need them. */
 const slotsOfLargeCommands = new WeakMap<Uint8Array, readonly number[] | 'all'>();
 const cachedBytesMin = 64 * 1024;
 
@@ -124,7 +124,7 @@ function slotsOfTransaction(command: Uint8Array): readonly number[] {
   return slotsOfCommands(reader, watched);
 }
 
-/** For a read of slot ranges, returns a text that only reads of the same slots share. */
+/** For a read of slot ranges, returns a key. Reads with equal keys cover the same slots. */
 function rangesKeyOf(bytes: Uint8Array, start: number, end: number): string | undefined {
   const opcode = bytes[start];
   if (opcode === operation.countSlots || opcode === operation.scan)
@@ -145,7 +145,7 @@ function slotsOfCommands(reader: CommandReader, slots: number[] = []): readonly 
   while (reader.hasMore) {
     reader.next();
     const { bytes, start, end } = reader;
-    // A batch may repeat a read of thousands of slots many times.
+    // Handle equal reads only once: a batch may repeat a read of thousands of slots many times.
     const ranges = rangesKeyOf(bytes, start, end);
     if (ranges !== undefined) {
       if (addedRanges?.has(ranges)) continue;

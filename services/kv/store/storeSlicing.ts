@@ -10,14 +10,14 @@ import { operation } from './kvCommand.js';
 import type { KeyspaceWrite, PreparedKeyspace } from './preparedKeyspace.js';
 
 /**
- * Work from which a command runs in slices, in keys: about 4 ms. Slicing freezes the keyspace, so
- * the next write to each leaf has to copy that leaf. That would outweigh a shorter command.
+ * The least work, in keys (about 4 ms), for which a command runs in slices. Slicing freezes the
+ * keyspace, so the next write to each leaf must copy it. For less work, that costs too much.
  */
 export const longWorkMinDefault = 8_192;
 
 /**
- * A read of the whole keyspace runs in slices from this fraction of that work, because its request
- * is so short that one tick can receive a thousand of them.
+ * A read of the whole keyspace already runs in slices at this fraction of the usual threshold. Its
+ * request is so short that a thousand such reads can arrive in one tick.
  */
 const keyspaceReadFraction = 1 / 32;
 
@@ -25,7 +25,7 @@ const keyspaceReadFraction = 1 / 32;
 const expiryWorkPerLeaf = 32;
 /** The fewest bytes that a command takes for each unit of work that its arguments cause. */
 const bytesPerWork = 2;
-/** The most commands of one entry that are prepared. Each may copy the record of creations. */
+/** Limit on the prepared commands of one entry, since each may copy the `KeyCreations` filter. */
 const preparedCommandsMax = 8;
 
 export function storeSlicing(
@@ -57,7 +57,7 @@ export function storeSlicing(
       keyspace.prepare(Math.floor(at), writesOf('chunk', chunks, index)),
     isLongRead(request) {
       const opcode = request[0] ?? 0;
-      // WATCH must pass through `query`, which may have to start the record of creations.
+      // WATCH must go through `query`, which may have to start tracking key creations.
       if (opcode === operation.versions || !onlyReads(request)) return false;
       const work = workOf(keyspace.visible, request);
       return work > 0 && work >= longWorkMin * (slotScopeOf(opcode) ? keyspaceReadFraction : 1);

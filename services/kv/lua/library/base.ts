@@ -28,7 +28,7 @@ import {
   untilZero,
 } from './builtin.js';
 
-/** The host frames that compiling the deepest chunk takes. */
+/** The number of JavaScript stack frames needed to compile the most deeply nested chunk. */
 const compilerFrames = 2000;
 
 /** Calls a function. Returns true and its results, or false and what `onError` returns. */
@@ -41,7 +41,7 @@ function protectedCall(callee: Value, args: Value[], onError: (error: Value) => 
     return [true, ...results];
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
-    // Unwinding the host's stack is slow.
+    // Charge for each unwound frame, because unwinding the JavaScript stack is slow.
     charge(400 + 40 * (meter.depth - depth));
     thread.frame = frame;
     meter.depth = depth;

@@ -23,7 +23,7 @@ function packNumber(value: number): string {
   return byte((value < 0 ? 0xd0 : 0xcc) + sizeClass) + packInteger(value, 1 << sizeClass);
 }
 
-/** The header with a 16-bit length has the type `code`, and the one with 32 bits the next type. */
+/** Encodes a header: type `code` with a 16-bit length, or type `code + 1` with a 32-bit length. */
 function longHeader(code: number, length: number): string {
   const isShort = length < 0x1_0000;
   return byte(isShort ? code : code + 1) + packInteger(length, isShort ? 2 : 4);

@@ -9,7 +9,7 @@ import { Builtin, failOnArgument, int32At, library, numberAt } from './builtin.j
 const radiansPerDegree = Math.PI / 180;
 const randomMax = 0x7fff_ffff;
 
-/** POSIX's `lrand48`, which Redis uses too: a seed gives the same numbers as there. */
+/** POSIX's `lrand48`, which Redis uses too, so a seed gives the same numbers as in Redis. */
 export class RandomNumbers {
   #state: bigint | undefined;
 
@@ -69,7 +69,7 @@ const binary = (compute: (x: number, y: number) => number) => (args: Value[]) =>
 export function mathLibrary(generator: () => RandomNumbers): Table {
   const remainder = new Builtin(
     binary((x, y) => {
-      // The time of a remainder grows with the difference of the exponents.
+      // Computing a remainder takes longer the more the operands' exponents differ.
       charge(Math.abs(x / y) < 1e18 ? 8 : 500);
       return x % y;
     }),

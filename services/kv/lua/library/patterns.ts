@@ -5,7 +5,7 @@ import { isSpace } from '../numbers.js';
 import type { Value } from '../values.js';
 
 const capturesMax = 32;
-/** Marks in place of a capture's length. */
+/** Special values that are stored instead of a capture's length. */
 const unfinished = -1;
 const positionOnly = -2;
 const noMatch = -1;
@@ -52,7 +52,7 @@ export class Matcher {
     return this.#match(start, 0);
   }
 
-  /** Returns a capture of the last match. Without captures, the first is the whole match. */
+  /** Returns a capture of the latest match. If the pattern has none, capture 0 is the match. */
   capture(index: number, start: number, end: number): string | number {
     if (index >= this.#captureCount) {
       return index === 0 ? this.#slice(start, end) : fail('invalid capture index');

@@ -12,7 +12,7 @@ import { errorTable, type RespVersion, toValue } from './replies.js';
 
 /** The store, as a script sees it. A command is its name and arguments, one character a byte. */
 export interface ScriptHost {
-  /** Runs a command. `charge` takes the steps that it costs, and throws if there are too few. */
+  /** Runs a command, and passes its cost in steps to `charge`, which throws at the limit. */
   call(command: readonly string[], charge: (steps: number) => void): Reply;
   /** Whether the script's user may run a command. Returns undefined for an unknown command. */
   isPermitted(command: readonly string[]): boolean | undefined;
@@ -75,14 +75,14 @@ function sha1hex(args: Value[]): string {
   return sha1Hex(latin1Bytes(text));
 }
 
-/** Checks its arguments and writes nothing: every server would log it, again at each replay. */
+/** `redis.log` only checks its arguments. Every server would log the line, on each replay too. */
 function log(args: Value[]): Results {
   if (args.length < 2) raise('redis.log() requires two arguments or more.');
   const level = toNumber(args[0]) ?? raise('First argument must be a number (log level).');
   return level > -1 && level < 4 ? [] : raise('Invalid debug level.');
 }
 
-/** Checks its argument and changes nothing: every write is replicated. */
+/** `redis.set_repl` only checks its argument, because every write is replicated. */
 function setRepl(args: Value[]): Results {
   if (args.length !== 1) raise('redis.set_repl() requires one argument.');
   if (((toNumber(args[0]) ?? 0) & ~3) === 0) return [];

@@ -38,7 +38,7 @@ function transformBytes(text: string, transform: (bytes: Uint8Array) => Uint8Arr
   return latin1(transform(latin1Bytes(text)));
 }
 
-/** Returns the function that changes the case of the 26 letters from the code `first`. */
+/** Returns a function that changes the case of the 26 letters whose codes start at `first`. */
 const changingCase = (first: number) => (args: Value[]) =>
   transformBytes(stringAt(args, 0), (bytes) =>
     bytes.map((code) => (code >= first && code < first + 26 ? code ^ 32 : code)),
@@ -69,7 +69,7 @@ function char(args: Value[]): string {
   return text;
 }
 
-/** Searches for plain text. The host's own search can take quadratic time without a charge. */
+/** Searches for plain text. The built-in search could take quadratic time, and charges no steps. */
 function findText(subject: string, text: string, start: number): number {
   if (text === '') return start;
   for (let from = start; ; ) {
@@ -200,7 +200,7 @@ export function stringLibrary(): Table {
       const text = stringAt(args, 0);
       const start = Math.max(positionAt(args, 1, text), 1) - 1;
       const part = text.slice(start, positionAt(args, 2, text, -1));
-      // The host does not copy a longer part.
+      // Charge at most 16 bytes, because JavaScript does not copy a longer substring.
       allocateString(Math.min(part.length, 16));
       return part;
     },

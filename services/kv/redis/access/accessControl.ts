@@ -30,14 +30,14 @@ export interface LoginResult {
 
 const firstDelayMs = 50;
 const delayMaxMs = 1_000;
-/** Failures are forgotten this long after the last one. */
+/** Failed logins are forgotten this long after the latest one. */
 const failureMemoryMs = 60_000;
 const trackedSourcesMax = 10_000;
 
 export class AccessControl {
   readonly #options: AccessControlOptions;
   #users: AclUsers = new Map();
-  /** The recent failures by host and user, with the most recent last. */
+  /** The recent failed logins by host and user, ordered from oldest to newest. */
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
 
   /** There is no user until `reload` has been called. */
@@ -120,7 +120,7 @@ export class AccessControl {
 
 export const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':'));
 
-/** Unknown names count like known ones, so that the delay does not reveal which users exist. */
+/** Returns the key for counting failures. Unknown users count too, so delays do not reveal them. */
 function sourceOf(address: string, name: string): string {
   return `${hostOf(address)} ${name.slice(0, 64)}`;
 }

@@ -3,7 +3,7 @@ import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { aclCategories } from '../../store/commands/commandInfo.js';
 import { Permissions } from '../../store/commands/permissions.js';
 
-/** Names, passwords and patterns have one character for each byte of their UTF-8. */
+/** A user. Names, passwords and patterns are strings with one character per UTF-8 byte. */
 export interface AclUser {
   readonly name: string;
   readonly isEnabled: boolean;
@@ -19,7 +19,7 @@ export type AclUsers = ReadonlyMap<string, AclUser>;
 
 export const defaultUserName = 'default';
 
-/** The most bytes of one user's permissions. Each of the user's scripts carries them. */
+/** Size limit for one user's permissions, which are copied into each script's log entry. */
 const rulesBytesMax = 16 * 1024;
 
 export const toBytewise = (text: string): string => latin1(new TextEncoder().encode(text));
@@ -69,7 +69,7 @@ function parseLine(line: string, commandNames: ReadonlySet<string>): AclUser | u
   for (const [index, rule] of rules.entries()) {
     const error = builder.apply(rule);
     if (error === undefined) continue;
-    // A word that does not begin like a permission may be part of a password.
+    // Quote the word only if it looks like a permission. Otherwise it may be part of a password.
     const subject = /^[+\-%(~&]/u.test(rule) ? `"${fromBytewise(rule)}"` : `number ${index + 1}`;
     throw new Error(`rule ${subject} of user ${fromBytewise(name)} ${error}`);
   }
@@ -84,7 +84,7 @@ const aliases = new Map<string, readonly string[]>([
   ['allcommands', ['+@all']],
   ['nocommands', ['-@all']],
   ['reset', ['off', 'resetpass', 'resetkeys', 'resetchannels', '-@all']],
-  // These concern RESTORE and selectors, which raftchart lacks. Redis's ACL SAVE writes the first.
+  // No-ops, since raftchart lacks RESTORE and selectors. Redis's ACL SAVE writes the first one.
   ['sanitize-payload', []],
   ['skip-sanitize-payload', []],
   ['clearselectors', []],

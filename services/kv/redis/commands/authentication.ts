@@ -107,7 +107,7 @@ function parseHelloOptions(request: Request): HelloOptions | { error: Reply } {
   return options;
 }
 
-/** Checks a name and password, and replies after the delay that earlier failures call for. */
+/** Checks a name and password. After earlier failed logins, the reply is delayed. */
 function logIn(
   session: RedisSession,
   name: string,
@@ -116,13 +116,13 @@ function logIn(
 ): void {
   const { client, frontEnd } = session;
   const { access } = frontEnd;
-  // EXEC cannot wait, and would let a client try many passwords at once.
+  // EXEC cannot delay a reply, so a client could otherwise try many passwords at once.
   if (session.isInTransaction && access.hasRecentFailure(client.address, name))
     return session.reply(loginMustWait);
   const { user, delayMs } = access.logIn(client.address, name, password);
   if (user === undefined) {
     frontEnd.totals.failedLogins++;
-    // An unknown name may be a password in the wrong place.
+    // Do not log an unknown name: it may be a password that was sent as the name by mistake.
     const subject = access.users.has(name) ? `user ${fromBytewise(name)}` : 'an unknown user';
     frontEnd.report(`a login as ${subject} from ${hostOf(client.address)} failed`);
   }

@@ -64,7 +64,7 @@ export function container(
   return { ...command(name, arity, flags, noKeys, summary, run), subcommands };
 }
 
-/** Lets the front end handle a command of the store's table. */
+/** Returns a command of the store's table with `run` as its handler in the front end. */
 export function withHandler(record: StoreCommand, run: CommandHandler): RedisCommand {
   const { name, arity, flags, group, categories, keys, channels, syntax, summary } = record;
   const info = { name, arity, flags, group, categories, keys, channels, syntax, summary };

@@ -56,7 +56,7 @@ function changing(name: string, kind: TopicKind, isSubscribing: boolean): Comman
     const confirm = (topic: Reply) =>
       session.pushMessage(pushReply([word, topic, integer(countOf(subscriber, kind))]));
     if (topics.length === 0) return confirm(nil);
-    // Later commands depend on whether the connection is a subscriber.
+    // Suspend parsing, because later commands depend on whether the connection is a subscriber.
     const resume = session.suspend();
     pubSub.change(subscriber, topics, isSubscribing, {
       onChanged: (topic) => confirm(nameReplyOf(topic)),

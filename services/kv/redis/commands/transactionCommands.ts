@@ -32,7 +32,7 @@ const nestedMulti = errorReply('ERR MULTI calls can not be nested');
 const watchInsideMulti = errorReply('ERR WATCH inside MULTI is not allowed');
 const tooManyWatched = errorReply('ERR too many keys are watched: UNWATCH, and begin again');
 
-/** The most keys that a connection may watch. Comparing their versions cannot be sliced. */
+/** Limit on a connection's watched keys. Their versions are compared in one uninterrupted step. */
 const watchedKeysMax = 50_000;
 
 /** Commands that run immediately even inside MULTI. */

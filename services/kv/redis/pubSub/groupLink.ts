@@ -37,7 +37,7 @@ export class GroupLink {
   readonly #options: GroupLinkOptions;
   /** The topics whose counts the group may not know. */
   readonly #changed: Set<string>;
-  /** The callbacks of `confirm`, each with the update that it waits for, once that is sent. */
+  /** The callbacks of `confirm`, each with the number of the update it awaits, once sent. */
   readonly #waiting = new Map<OnConfirmed, number | undefined>();
   #sequence = 0;
   /** The position in the feed. Undefined while the link is idle, or not yet registered. */
@@ -66,7 +66,7 @@ export class GroupLink {
     return () => void this.#waiting.delete(onConfirmed);
   }
 
-  /** Sends the changed counts, which also renews the registration. One update is in flight. */
+  /** Sends the changed counts and renews the registration. At most one update is in flight. */
   update(): void {
     if (this.#isUpdating || this.#isStopped) return;
     const { group, id, groupLogs, counts } = this.#options;
@@ -102,7 +102,7 @@ export class GroupLink {
     this.#cancelUpdate?.();
   }
 
-  /** `position` is the one at which the update was sent. */
+  /** Handles an update's outcome. `position` is the feed position when the update was sent. */
   #onUpdated(
     outcome: PortOutcome,
     changes: readonly TopicCount[],
@@ -135,7 +135,7 @@ export class GroupLink {
     const { group, id, groupLogs, clock } = this.#options;
     const unlessSuperseded = (run: () => void) => () => void (this.#position === after && run());
     this.#position = after;
-    // A hosted group may answer at once, and a backlog must not keep the sockets from flushing.
+    // Defer the response: a hosted group may answer at once, and a backlog would starve sockets.
     groupLogs.watch(group, encodePoll({ id, after }), (outcome) =>
       clock.defer(
         unlessSuperseded(() => {

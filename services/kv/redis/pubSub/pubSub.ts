@@ -45,9 +45,9 @@ export interface SubscriberConnection {
   kill(): void;
 }
 
-/** How long a change waits for the groups other than the first, in ms. */
+/** How long a subscription change waits for the groups other than the first, in ms. */
 const otherGroupsTimeoutMs = 1_000;
-/** A connection whose change the first group has not confirmed by then is closed, in ms. */
+/** A connection is closed if the first group takes this many ms to confirm its subscriptions. */
 const confirmTimeoutMs = 10_000;
 const groupCheckMs = 100;
 /** The limits for the distinct topics of one process. Each message is matched with each pattern. */
@@ -67,7 +67,7 @@ export const nameReplyOf = (topic: string): Reply => bulk(latin1Bytes(topic.slic
 export class Subscriber {
   /** The topics that the connection receives, for each kind. */
   readonly active = [new Set<string>(), new Set<string>(), new Set<string>()] as const;
-  /** The topics for which the groups count it. They differ until a change is confirmed. */
+  /** The topics that the groups count it for. Differs from `active` until a change is confirmed. */
   readonly registered = new Set<string>();
   cancelChange: Cancel | undefined;
 
@@ -121,7 +121,7 @@ export class PubSub {
         return callbacks.done(error);
       }
       for (const topic of topics) {
-        // A reply may have closed the connection.
+        // Check `registered` again for each topic, since a reply may have closed the connection.
         this.#activate(subscriber, topic, subscriber.registered.has(topic));
         callbacks.onChanged(topic);
       }

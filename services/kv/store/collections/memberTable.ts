@@ -93,7 +93,7 @@ export class MemberTable {
     for (const cursor = sequence.from(0); cursor.next(); )
       entries.push({ bytes: cursor.bytes, start: cursor.start, end: cursor.end });
     entries.sort(({ bytes, start, end }, other) => compareBytes(bytes, start, end, other));
-    // Removing all entries leaves their buffers unchanged.
+    // `entries` stay valid, because removing all entries leaves their buffers unchanged.
     sequence.remove(0, sequence.size);
     for (const entry of entries) sequence.insert(sequence.size, entry);
   }
@@ -107,7 +107,7 @@ export function findSorted(sequence: Sequence, key: ByteSpan): number {
   return rank < sequence.size && startsWith(sequence.at(rank), key) ? rank : ~rank;
 }
 
-/** `skippedBytes` precede the hash. */
+/** Returns the member of an entry. `skippedBytes` is the number of bytes before the hash. */
 export function memberOfEntry({ bytes, start }: ByteSpan, skippedBytes = 0): ByteSpan {
   const offset = start + skippedBytes + memberHashBytes;
   return { bytes, start: varintEnd(bytes, offset), end: fieldEnd(bytes, offset) };

@@ -43,7 +43,7 @@ export class Sequence {
   readonly lineage: object;
   #root: TreeNode;
   #editor: Editor = { releasedBytes: 0 };
-  /** The memory that this version shared with the previous one when it was created. */
+  /** The bytes that this version shared with the previous version at its own creation. */
   #inheritedBytes = 0;
   #reportedBytes = 0;
 
@@ -81,7 +81,7 @@ export class Sequence {
     return Math.max(0, this.#inheritedBytes - this.#editor.releasedBytes);
   }
 
-  /** Returns the bytes that only older versions have retained since the previous call. */
+  /** Returns how many bytes were released since the previous call, but older versions retain. */
   takeReleasedBytes(): number {
     const bytes = this.#editor.releasedBytes - this.#reportedBytes;
     this.#reportedBytes += bytes;
@@ -98,7 +98,7 @@ export class Sequence {
 
   /** Returns an independent sequence with the same entries. Takes constant time. */
   copy(): Sequence {
-    // Give up the nodes, which the two sequences now share.
+    // Switch to a new editor, so that the nodes that are now shared are copied before a write.
     this.#editor = { releasedBytes: this.#editor.releasedBytes };
     return new Sequence(-1, this.#root);
   }
@@ -207,9 +207,9 @@ export class Cursor implements ByteSpan {
   rank: number;
   readonly #root: TreeNode;
   readonly #step: 1 | -1;
-  /** Forwards: the end of the current block. */
+  /** When moving forwards: the end offset of the current block. */
   #blockEnd = 0;
-  /** Backwards: the offsets of the current block's remaining entries. */
+  /** When moving backwards: the offsets of the current block's remaining entries. */
   #offsets: number[] | undefined;
 
   constructor(root: TreeNode, rank: number, step: 1 | -1) {

@@ -37,7 +37,7 @@ export class SortedSet {
     return this.#isIndexed ? this.sequence.size / 2 : 0;
   }
 
-  /** Returns a cursor over the score entries. The caller must stop after the lowest rank. */
+  /** Returns a cursor over the score entries. Going backwards, the caller must stop at rank 0. */
   from(rank: number, step: 1 | -1 = 1): Cursor {
     return this.sequence.from(this.#indexSize + rank, step);
   }
@@ -75,7 +75,7 @@ export class SortedSet {
     return this.sequence.countBefore(key) - this.#indexSize;
   }
 
-  /** Like `countBelow`, for a set whose members are sorted by their bytes too. */
+  /** Like `countBelow`, but compares members. Their byte order must match their rank order. */
   countBelowMember(member: ByteSpan, includesEqual: boolean): number {
     let low = 0;
     for (let high = this.size; low < high; ) {
@@ -122,7 +122,7 @@ export class SortedSet {
   }
 
   #buildIndex(): void {
-    // Each index entry shifts the score entries by one.
+    // Step by two, because each inserted index entry shifts the score entries by one.
     for (let rank = 0; 2 * rank < this.sequence.size; rank++) {
       const entry = this.sequence.at(2 * rank);
       this.#insert(indexKey(memberOf(entry)).score(scoreOf(entry)));

@@ -52,7 +52,7 @@ export class Stream {
     else this.sequence.replace(0, entry);
   }
 
-  /** The caller must stop a backward cursor after the lowest rank. */
+  /** Returns a cursor over the entries. Going backwards, the caller must stop at rank 0. */
   from(rank: number, step: 1 | -1 = 1): Cursor {
     return this.sequence.from(1 + rank, step);
   }

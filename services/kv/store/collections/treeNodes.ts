@@ -65,7 +65,7 @@ export class Block {
     return rank === this.size ? this.end : skipFields(this.bytes, this.start, rank);
   }
 
-  /** The `prefixOf` the first entry. */
+  /** The prefix of the first entry; see `prefixOf`. */
   get prefix(): number {
     const { bytes, start } = this;
     return prefixOf(bytes, varintEnd(bytes, start), fieldEnd(bytes, start));
@@ -78,7 +78,7 @@ export class Block {
 
   countBefore(key: ByteSpan): number {
     const { bytes } = this;
-    // A binary search that skips to the middle, since skipping costs far less than comparing.
+    // Binary search. Reaching the middle means skipping entries, which is cheaper than comparing.
     let low = 0;
     let lowOffset = this.start;
     for (let high = this.size; low < high; ) {
@@ -141,7 +141,7 @@ export class Block {
     if (this.editor !== editor && this.editor !== undefined) editor.releasedBytes += this.heldBytes;
   }
 
-  /** An entry at either end starts a new block, so that a queue fills its blocks completely. */
+  /** Splits and inserts. An entry at either end starts a new block, so queues fill their blocks. */
   #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
     if (rank === 0 || rank === this.size) {
       // A tree must not keep the buffer of a packed record alive.
@@ -246,7 +246,7 @@ export class Branch {
     return branch.#replaceChild(index, child.append(editor, block));
   }
 
-  /** Removes the entries `[from, to)`, which must not be all. Visits two children at most. */
+  /** Removes the entries `[from, to)`; at least one must remain. Visits at most two children. */
   remove(editor: Editor, from: number, to: number): Branch {
     const branch = this.#writable(editor);
     const { children, sizes } = branch;
@@ -287,7 +287,7 @@ export class Branch {
     else for (const child of this.children) child.release(editor);
   }
 
-  /** Replaces the child at `index`, which is not counted at present, and splits if necessary. */
+  /** Replaces the child at `index`, which the totals currently omit, and splits if necessary. */
   #replaceChild(index: number, replacement: TreeNode | TreeNode[]): TreeNode | TreeNode[] {
     if (!Array.isArray(replacement)) {
       this.#setChild(index, replacement);

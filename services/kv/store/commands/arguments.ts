@@ -26,7 +26,7 @@ export class Arguments implements Request {
     this.ends = ends;
   }
 
-  /** Reads the fields from `offset` on, but for the last few. Throws `MalformedDataError`. */
+  /** Reads the fields from `offset` on, except the last `skippedCount`. Throws if malformed. */
   static fromFields(bytes: Uint8Array, offset: number, skippedCount = 0): Arguments {
     const [starts, ends] = [[0], [0]];
     for (const reader = new FieldReader(bytes, offset); reader.hasMore; ) {

@@ -53,7 +53,7 @@ export const replyTooLong = errorReply(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
 
-/** A command whose work has no small bound returns steps, and owns the keyspace until they end. */
+/** A reply, or steps if the work may be long. The steps have the keyspace to themselves. */
 export type Result = Reply | Steps<Reply>;
 
 /** What a command sees while it runs. All commands of a transaction share one context. */
@@ -88,7 +88,7 @@ export interface ScriptCaller {
   call(words: readonly string[]): Result;
   /** Whether the script's user may run a command. Returns undefined for an unknown command. */
   isPermitted(words: readonly string[]): boolean | undefined;
-  /** Undoes the writes and events of all calls, also of one whose steps have not ended. */
+  /** Undoes the writes and events of all calls, including a call that is still in progress. */
   rollBack(): void;
   readonly hasWritten: boolean;
   readonly isMemoryFull: boolean;
@@ -241,7 +241,7 @@ export function rawArguments(command: Uint8Array): Arguments {
   return Arguments.fromFields(command, commandHeaderBytes, trailingFieldCount(command[1]!));
 }
 
-/** What a command with raw arguments says about its caller. */
+/** The information about its caller that a command with raw arguments carries. */
 export interface CallerFields {
   readonly seed: number | undefined;
   readonly aclRules: string | undefined;

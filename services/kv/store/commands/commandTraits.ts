@@ -117,7 +117,7 @@ export function isNewerCommand(command: Uint8Array): boolean {
   return (operationsByOpcode[opcode]?.level ?? (opcode < firstQueryOpcode ? 2 : 1)) > 1;
 }
 
-/** Returns the kind of request, and of log entry, that keeps releases out that are too old. */
+/** Returns the request and entry kind for a command. Releases that are too old reject that kind. */
 export function requestKindOf(command: Uint8Array): 'command' | 'newerCommand' | 'level4Command' {
   return commandKindOf(featureLevelTests, command);
 }
@@ -135,7 +135,7 @@ const cheapScanCountMax = 1000;
  * evaluate it (`../storeSlicing.ts`). `hasOneLog` says whether one group holds all keys.
  */
 export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
-  // For WATCH, it depends on the keys; see `../../redis/watchPlacement.ts`.
+  // Whether a WATCH may be logged depends on its keys; see `../../redis/watchPlacement.ts`.
   if (query.length > loggedQueryBytesMax || query[0] === operation.versions) return false;
   // With several groups, no single log could order a read of all keys relative to all writes.
   return hasOneLog || slotScopeOf(query[0])?.coversKeyspace !== true;

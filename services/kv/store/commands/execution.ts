@@ -51,7 +51,7 @@ export class Execution implements CommandContext {
   /** The events that the commands have emitted, in order. */
   events: StoreEvent[] | undefined = undefined;
   readonly #options: ExecutionOptions;
-  /** The opcode of the running command, and what the command says about its caller. */
+  /** The opcode of the running command. The next field describes the command's caller. */
   #opcode = 0;
   #caller = noCallerFields;
   #drawCount = 0;
@@ -95,7 +95,7 @@ export class Execution implements CommandContext {
       ...this.#caller,
       isMemoryFull: this.#caller.isMemoryFull && ignoresMemoryLimit !== true,
       discardEvents: () => void this.events?.splice(eventCount),
-      // The replies to a script's calls do not count against the reply of its transaction.
+      // Replies to a script's calls do not count towards the size limit of a transaction's reply.
       context: {
         keyspace: this.keyspace,
         version: this.version,

@@ -16,7 +16,7 @@ export const twoKeys: KeyPositions = [1, 2, 1];
 export const allArgumentsKeys: KeyPositions = [1, -1, 1];
 export const keysAndValues: KeyPositions = [1, -1, 2];
 
-/** Keys that follow their number at `countIndex`, and a destination key if there is one. */
+/** For commands with a key count at `countIndex`, then the keys, and optionally a destination. */
 export function countedKeys(countIndex: number, destinationIndex?: number): Keys {
   return (request) => {
     if (countIndex >= request.count) return [];

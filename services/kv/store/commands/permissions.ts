@@ -55,11 +55,11 @@ export class Permissions {
     return channels === undefined || every(channels, request, isOpen) ? undefined : 'channel';
   }
 
-  /** A pattern could match channels that the user may not see, so it must be granted literally. */
+  /** Whether a pattern is granted literally. Any other could match channels that are forbidden. */
   readonly #isOpenPattern: Filter = (pattern) =>
     this.#channelPatterns.includes('*') || this.#channelPatterns.includes(pattern);
 
-  /** The last rule that names the command, its parent or one of its categories decides. */
+  /** Decided by the last rule that names the command, its parent or one of its categories. */
   #mayRun({ name, categories }: CommandInfo): boolean {
     let verdict = this.#verdicts.get(name);
     if (verdict === undefined) {

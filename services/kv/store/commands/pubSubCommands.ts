@@ -42,7 +42,7 @@ export const pubSubOpcode = {
   patternCount: 113,
 } as const;
 
-/** The subscribers of a process count for this long after its latest update, in ms of log time. */
+/** How long after its latest update a process's subscribers are counted, in ms of log time. */
 const countedMs = 4_000;
 /** A process receives messages for this long after its latest update, in ms of log time. */
 const registeredMs = 30_000;
@@ -60,7 +60,7 @@ export interface RegistrationUpdate {
   readonly changes: readonly TopicCount[];
 }
 
-/** The reply is 1, or 0 if the registration has expired. */
+/** Encodes an update of a registration. Its reply is 1, or 0 if the registration has expired. */
 export function encodeUpdate(update: RegistrationUpdate): Uint8Array {
   const fields = [update.id, update.sequence, update.receivedIndex, ...update.changes.flat()];
   const bytes = fields.map((field) => latin1Bytes(String(field)));
@@ -161,7 +161,7 @@ const topicWork = (_args: Arguments, { groupState }: Keyspace): number =>
     0,
   );
 
-// PUBSUB goes through the log, because a query would not see the log time pass.
+// PUBSUB goes through the log, because log time, which expires subscribers, ignores queries.
 const common = { group: 'pubsub', keys: noKeys, flags: 'may_replicate pubsub stale' } as const;
 
 const publishing = (kind: TopicKind) =>

@@ -54,7 +54,7 @@ export class StoreScriptCaller implements ScriptCaller {
   readonly #options: StoreScriptCallerOptions;
   readonly #caller: Caller;
   readonly #slots: ReadonlySet<number> | undefined;
-  /** The state before the first write. */
+  /** A view of the keyspace from before the script's first write, for a rollback. */
   #checkpoint: Keyspace | undefined;
   readonly #permissions: Permissions | undefined;
 
@@ -123,7 +123,7 @@ export class StoreScriptCaller implements ScriptCaller {
     return this.#isWithinSlots(command, args) ? undefined : undeclaredSlot;
   }
 
-  /** An undeclared slot may be migrating or locked, and reads across groups would miss a change. */
+  /** Whether a call uses only declared slots. Others may be moving, locked or in a group read. */
   #isWithinSlots({ keys, flags }: StoreCommand, args: Arguments): boolean {
     const slots = this.#slots;
     if (slots === undefined) return true;

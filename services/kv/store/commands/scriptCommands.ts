@@ -41,7 +41,7 @@ export const scriptOpcode = {
   load: 104,
   flush: 105,
   exists: 240,
-  /** A query of the routing, which returns the source of a SHA-1 or null. */
+  /** An internal query for the routing. It returns the script source for a SHA-1, or null. */
   source: 241,
 } as const;
 
@@ -50,17 +50,17 @@ export const noScript = errorReply('NOSCRIPT No matching script. Please use EVAL
 
 // Limits and costs are replicated behaviour; see `../../lua/meter.ts`.
 const scriptStepsMax = 20_000_000;
-/** A batch starts no further script after this many steps. A transaction may use the sum. */
+/** After this many steps a batch starts no more scripts. A transaction may use both limits' sum. */
 const batchStepsMax = 2_000_000;
-/** The cost of a run itself, and that of storing a script besides compiling it. */
+/** The fixed steps charged for a run, and for storing a script (not counting its compilation). */
 const runSteps = 200;
 const storeSteps = 2_000;
-/** A command that pauses has visited about 256 elements. */
+/** The steps charged each time that a command pauses, which it does after about 256 elements. */
 const stepsPerPause = 5_000;
-/** The checkpoint before a script's first write, and the copies that it causes. */
+/** The steps charged for the checkpoint before a script's first write, and the resulting copies. */
 const checkpointSteps = 400;
 const rollBackSteps = 500_000;
-/** A script's reply always fits, unless the earlier replies of its entry exceed this. */
+/** A script's reply always fits if the earlier replies of its log entry total at most this size. */
 const earlierRepliesBytesMax = 1024 * 1024;
 
 const tooManyKeys = errorReply("ERR Number of keys can't be greater than number of args");

@@ -1,4 +1,4 @@
-/** What applying an entry tells the local process. Events are not part of the replicated state. */
+/** Events that applying an entry reports to the local process. They are not replicated state. */
 
 export type StoreEvent = Published | RegistrationUpdated | RegistrationExpired;
 

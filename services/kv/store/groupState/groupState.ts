@@ -35,7 +35,7 @@ export function heldBytesOf({ scripts, registrations }: GroupState): number {
   return bytes;
 }
 
-/** A registration's frame follows those of its topics. */
+/** The tags of the frames. A registration's frame comes after the frames of its topics. */
 const tag = { end: 0, transientScript: 1, keptScript: 2, topic: 3, registration: 4 } as const;
 
 function frame(frameTag: number, fields: readonly (string | number)[]): Uint8Array {
@@ -62,7 +62,7 @@ export class GroupStateReader {
   readonly #topics: TopicCount[] = [];
   readonly #registrations = new Map<string, Registration>();
 
-  /** Returns the state after its last frame. Throws `MalformedDataError`. */
+  /** Reads one frame. Returns the state once it is complete. Throws `MalformedDataError`. */
   read(bytes: Uint8Array): GroupState | undefined {
     const reader = new CommandReader(bytes);
     const text = () => latin1(reader.field());

@@ -9,9 +9,9 @@ import type { CompiledScript } from '../../lua/engine.js';
 
 export interface StoredScript {
   readonly sha: string;
-  /** One character for each byte. */
+  /** The script's source, with one character for each byte. */
   readonly source: string;
-  /** A local cache, which is not part of the state. */
+  /** The compiled script. It is a local cache, and not part of the replicated state. */
   code?: CompiledScript;
 }
 
@@ -29,7 +29,7 @@ export class ScriptSources {
   static readonly empty = new ScriptSources(new Map(), new Map(), 0);
 
   private constructor(
-    /** Both in order of arrival. */
+    /** The transient and the kept scripts, each in order of arrival. */
     readonly transient: Scripts,
     readonly kept: Scripts,
     private readonly sourceBytes: number,
@@ -53,7 +53,7 @@ export class ScriptSources {
     return this.kept.get(sha) ?? this.transient.get(sha);
   }
 
-  /** Adds a script, or makes a transient one kept. */
+  /** Adds a script, or promotes a transient script to a kept one. */
   with(script: StoredScript, isKept: boolean): ScriptSources {
     const { sha } = script;
     if (this.kept.has(sha) || (!isKept && this.transient.has(sha))) return this;

@@ -44,7 +44,7 @@ export class TopicCounts {
     return this.buckets[patternBucket] ?? [];
   }
 
-  /** The order depends only on the changes, and `with` restores it. */
+  /** Yields the counts in a deterministic order. Passing them to `with` reproduces that order. */
   *[Symbol.iterator](): Iterator<TopicCount> {
     for (const bucket of this.buckets) yield* bucket ?? [];
   }

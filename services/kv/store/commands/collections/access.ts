@@ -35,7 +35,7 @@ export function defineCommands(
   );
 }
 
-/** An entry must fit into one chunk of a move, also if a script has built it. */
+/** Whether an entry would exceed one chunk of a slot move, as one built by a script might. */
 function isTooLong({ starts, ends, count }: Arguments): boolean {
   if (ends[count - 1]! - starts[1]! <= stringBytesMax) return false;
   let bytes = 0;
@@ -115,7 +115,7 @@ export class Pacer {
 /** The work for an element that is searched or inserted, relative to one that is only visited. */
 export const searchWork = 8;
 
-/** An estimate sees the state before a transaction, whose earlier commands may fill the key. */
+/** Extra work assumed for any key, because earlier commands of a transaction may add elements. */
 const unknownKeyWork = 32;
 
 /** The work of visiting at most `countMax` entries of a key. */
@@ -139,7 +139,7 @@ export function workOnRange(
   const item = keyspace.get(key);
   if (item?.type !== type) return unknownKeyWork;
   const sequence = sequenceOf(item);
-  // Searching the range is worth its cost only if the range can be long.
+  // Only a tree can hold a long range. For a small collection, count all entries instead.
   if (item.tree === undefined) return workOnEntries(sequence, Infinity);
   try {
     const { from, to } = ranksIn(sequence);
@@ -172,7 +172,7 @@ export const perElementOfTree: Work = (args, keyspace) =>
 export const searchPerArgument: Work = ({ count, starts, ends }) =>
   searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWork;
 
-/** The work of a command that handles as many elements as the argument at `index` says. */
+/** The work of a command whose argument at `index` gives the number of elements to handle. */
 export function perCount(index: number, workPerElement: number): Work {
   return (args, keyspace) => {
     if (args.count <= index) return 0;
@@ -191,5 +191,5 @@ export const perElementOfAllKeys: Work = (args, keyspace) => {
   return work;
 };
 
-/** From this much work on, an estimate need not be exact, and must itself be short. */
+/** Estimating may stop at this much work: more precision is useless, and it must be fast. */
 const workEstimateMax = 16_384;

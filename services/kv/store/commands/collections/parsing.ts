@@ -8,7 +8,7 @@ export function fail(reply: Reply): never {
   throw new ReplyError(reply);
 }
 
-/** Beyond 2^53 the result is rounded, which is harmless for an index or a count. */
+/** Reads an integer. Beyond 2^53 it is rounded, which is harmless for an index or a count. */
 export function integerAt(args: Arguments, index: number): number {
   return Number(args.integer(index) ?? fail(notAnInteger));
 }
@@ -28,7 +28,7 @@ const notNegatable = errorReply(
   `ERR value is out of range, value must between ${-integerMax} and ${integerMax}`,
 );
 
-/** Reads an integer whose negation has 64 bits too. */
+/** Reads an integer whose negation also fits in 64 bits. */
 export function negatableAt(args: Arguments, index: number): number {
   return args.integer(index) === integerMin ? fail(notNegatable) : integerAt(args, index);
 }
@@ -63,7 +63,7 @@ export interface MultiPop {
   readonly count: number;
 }
 
-/** Parses LMPOP or ZMPOP from their number of keys on. `sides` name the start and the end. */
+/** Parses LMPOP or ZMPOP, starting at the key count. `sides` are the keywords for the two ends. */
 export function parseMultiPop(args: Arguments, index: number, sides: readonly string[]): MultiPop {
   const keysEnd = index + 1 + integerFrom(1, args, index, noKeysError);
   if (keysEnd >= args.count) fail(syntaxError);

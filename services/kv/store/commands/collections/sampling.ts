@@ -73,10 +73,10 @@ export function* visitSample(
   }
 }
 
-/** Below this fraction of the population, drawing again after a duplicate beats a full pass. */
+/** For a sample below this fraction of all entries, redrawing duplicates beats a full pass. */
 const sparseFraction = 1 / 16;
 
-/** Yields undefined where the caller should pause. */
+/** Yields the sampled ranks, and undefined wherever the caller should pause. */
 function* sampleRanks(
   context: CommandContext,
   size: number,

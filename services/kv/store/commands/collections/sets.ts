@@ -45,7 +45,7 @@ const readSet = (context: CommandContext, key: ByteSpan): MemberTable =>
 const openSet = (context: CommandContext, key: ByteSpan): OpenKey =>
   new OpenKey(context, key, valueType.set);
 
-/** Returns the members of a small set. If all are integers, they ascend, as in Redis. */
+/** Returns the members of a small set. If all are integers, they are sorted, as in Redis. */
 export function membersOfSmallSet({ sequence }: MemberTable): readonly ByteSpan[] {
   const members: ByteSpan[] = [];
   for (const cursor = sequence.from(0); cursor.next(); ) members.push(memberOfEntry(cursor));
@@ -146,7 +146,7 @@ function* readSets(
 /** Passes each member of the result to `visit`, possibly twice, until it returns false. */
 type SetOperation = (sets: MemberTable[], visit: (member: ByteSpan) => boolean) => Steps<void>;
 
-/** Visits the members of `sets[0]` for which `has` of every other set returns `isRequired`. */
+/** Visits the members of `sets[0]` that are in all other sets if `isRequired`, or else in none. */
 function* filterMembers(
   sets: readonly MemberTable[],
   isRequired: boolean,

@@ -161,7 +161,7 @@ function sortEntry(
   return entry.raw(element).uint32(element.end - element.start);
 }
 
-/** Appends a text with the byte 1 after each zero byte, so that two zero bytes can end it. */
+/** Appends a text, escaping each zero byte as 0, 1. Two zero bytes can then mark its end. */
 function appendEscaped(entry: EntryBuilder, { bytes, start: first, end: last }: ByteSpan): void {
   const text = bytes.subarray(first, last);
   let start = 0;
@@ -206,7 +206,7 @@ function* sort(args: Arguments, context: CommandContext, mayStore: boolean): Ste
   const { destination, gets } = options;
   const item = context.keyspace.get(args.span(1));
   if (item !== undefined && !sortableTypes.has(item.type)) return wrongType;
-  // A set has no order, so Redis sorts it before it stores it.
+  // A set has no order to keep, so Redis sorts it alphabetically if the result is stored.
   if (options.keepsOrder && item?.type === valueType.set && destination !== undefined)
     options = { ...options, keepsOrder: false, isAlphabetic: true, by: undefined };
   const keys = destination === undefined ? [args.span(1)] : [args.span(1), destination];

@@ -59,7 +59,7 @@ export function parseBounds(
   };
 }
 
-/** What the name of a command of the ZRANGE family fixes. Without `kind`, options may choose. */
+/** The options that a ZRANGE-like command's name implies. Without `kind`, arguments choose it. */
 export interface RangeForm {
   readonly kind?: RangeKind;
   readonly isReversed?: boolean;

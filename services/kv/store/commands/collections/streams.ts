@@ -93,7 +93,7 @@ function listRange(
   return listEntries(new BoundedReply(context), cursor, to - from, entryFormat);
 }
 
-/** Redis trims approximately by whole nodes, which have this many entries unless those are long. */
+/** Entries in a Redis stream node (fewer if long). An approximate trim removes whole nodes. */
 const entriesPerNode = 100;
 const approximateLimitDefault = 100 * entriesPerNode;
 
@@ -236,7 +236,7 @@ function parseRange(args: Arguments, isReversed: boolean): StreamRange {
   return { count, ranksIn };
 }
 
-/** Formatting an id and nesting the fields takes this much work. */
+/** The work per stream entry, for formatting its id and nesting its fields. */
 const entryWork = 8;
 
 function range(isReversed: boolean): Pick<CollectionDefinition, 'run' | 'work'> {
