@@ -1,4 +1,4 @@
-/** Injectable randomness. Each call names its purpose, so that purposes can be independent. */
+/** Injectable randomness. Each call names its purpose, so other uses cannot affect its result. */
 
 export interface Random {
   /** Returns an integer in [0, `below`). `purpose` names the use, such as `timer.election`. */

@@ -321,7 +321,7 @@ export class ServerActor {
     return { index, term };
   }
 
-  /** Proposes once any pause ends. Returns false if rejected now; `settle` reports it later. */
+  /** Proposes after any pause. Returns false if rejected at once; later, `settle` is called. */
   #proposeAfterPause(proposal: ProposedEntry, settle: SettleCallback): boolean {
     if (!this.pause.isHolding) return 'index' in this.propose(proposal, settle);
     this.pause.hold(() => {

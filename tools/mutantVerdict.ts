@@ -19,7 +19,7 @@ import type { MutantSearchRequest } from './mutantProcess.js';
 
 /** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
-  /** Killed by random search, by `caught` of `seeds` seeds. `runs` and `seconds` are medians. */
+  /** Killed by random search in `caught` out of `seeds` seeds. `runs`, `seconds` are medians. */
   | {
       readonly by: 'search';
       readonly laws: readonly string[];

@@ -137,7 +137,7 @@ function followersOf(
   return Object.fromEntries(followers);
 }
 
-/** Returns the first timestamp after `index`. Entries before the first command have none. */
+/** Returns the next timestamp after `index`. Entries before the log's first command have none. */
 function stampAfter(log: Log, index: number): number | undefined {
   const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
   if (oldest.stampMs > 0) return oldest.stampMs;

@@ -40,7 +40,7 @@ export class KnownServers {
   #retired: ReadonlySet<ServerId> = new Set();
   #isJoining: boolean;
   readonly #listensAtOwnAddress: boolean;
-  /** The addresses in the log at startup, if the whole cluster was started at other ones. */
+  /** The log's addresses at startup. Set only if all servers were started at other addresses. */
   #abandonedAddresses: ReadonlyMap<ServerId, string> | undefined;
 
   constructor(options: TransportOptions) {

@@ -44,7 +44,7 @@ const notRedis = 'it does not speak the Redis protocol';
 /** Parses replies from a stream of chunks. The bytes in a reply are views of the chunks. */
 export class ReplyParser {
   readonly replies: RedisReply[] = [];
-  /** The chunks of an incomplete line or string. The next fields hold current and needed length. */
+  /** The chunks of an incomplete line or string, their total length, and the length needed. */
   #chunks: Uint8Array[] = [];
   #length = 0;
   #neededLength = 0;

@@ -13,7 +13,7 @@ export interface Edge {
   readonly transitions: readonly ChartTransition[];
 }
 
-/** An edge label names up to this many events with one guard. It shows only a count of more. */
+/** An edge label names up to this many events per guard. Beyond that, it shows their count. */
 export const eventsNamedMax = 2;
 
 /** Returns one edge per pair of source and target state, in source order. */

@@ -46,7 +46,7 @@ interface Repetition {
   latest: LogRecord;
 }
 
-/** Writes log lines, and rate-limits similar ones: those that differ only in numbers or IPv4s. */
+/** A rate-limited log. Messages count as similar if only numbers or IPv4 addresses differ. */
 export class Logger {
   readonly #options: LoggerOptions;
   readonly #repetitions = new Map<string, Repetition>();

@@ -9,7 +9,7 @@ import { Histogram } from './histogram.js';
 import type { EventCounts, ServerObservation } from './observation.js';
 import type { MonitoredServer } from './source.js';
 
-/** A server that has not applied an entry this long after learning of its commit is not ready. */
+/** A server is not ready if it takes this long to apply an entry that it knows to be committed. */
 export const applyDelayMsMax = 5_000;
 
 const counterByEvent: Partial<Record<RaftEvent['type'], keyof EventCounts>> = {

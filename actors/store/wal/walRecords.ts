@@ -24,7 +24,7 @@ export const smallRecordBytesMax = 512;
 /** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
 
-/** A log's state without entries. It starts each later segment, so older ones can be deleted. */
+/** The log's state without entries. It starts each new segment, so old ones can be deleted. */
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;

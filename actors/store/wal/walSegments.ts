@@ -46,7 +46,7 @@ export interface WalSegmentsOptions {
 
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
-/** Preallocation is throttled only while the spare is this many times the written length. */
+/** Preallocation may pause once the spare is this many times the current segment's used size. */
 const spareLeadFactor = 1.5;
 
 export class WalSegments {

@@ -57,7 +57,7 @@ async function tryProcesses(
     } catch (error) {
       if (signal.aborted || !(error instanceof CliError)) throw error;
       const isLost = error instanceof ConnectionError;
-      // If the backup did not start, try the next process: it may reach a group that this cannot.
+      // If the backup did not start, try the next process, which may be able to reach all groups.
       if (download.bytes === 0) {
         if (startErrors.push(error) < addresses.length) continue;
         throw startErrors.find((other) => !(other instanceof ConnectionError)) ?? startErrors[0]!;

@@ -45,7 +45,7 @@ export async function restore(file: string, options: RestoreOptions): Promise<vo
   await assertEmpty(options.data);
   await interruptibly(async (signal) => {
     if (!(await isPipe(file))) return restoreFile(file, file, options, signal);
-    // A pipe can be read only once, and the backup must be verified first.
+    // Copy the pipe to a file, since the backup is read twice: to verify it, and to restore it.
     const folder = await mkdtemp(join(tmpdir(), 'raftchart-restore-'));
     try {
       const copy = join(folder, 'backup');

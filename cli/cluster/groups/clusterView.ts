@@ -171,7 +171,7 @@ function reportOf(process: ProcessResult, group: string): KvReport | undefined {
   return process.report!.groups?.[group] ?? process.report;
 }
 
-/** A named process may be known to the cluster under another address, so ids are compared first. */
+/** Finds a server's process. Ids are tried first, as the cluster may know another address. */
 function findProcess(
   processes: readonly ProcessResult[],
   group: string,

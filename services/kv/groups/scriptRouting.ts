@@ -50,7 +50,7 @@ const evalOpcodes: Readonly<Record<number, number>> = {
   [scriptOpcode.evalSha]: scriptOpcode.eval,
   [scriptOpcode.evalShaReadOnly]: scriptOpcode.evalReadOnly,
 };
-/** Running a transaction without its script would apply only its other commands. */
+/** Fails a command whose script is unreachable. A transaction would otherwise apply in part. */
 const unreachable: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
 const none: readonly never[] = [];
 

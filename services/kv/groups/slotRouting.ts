@@ -129,7 +129,7 @@ export class SlotRouting {
     whenRoom(() => this.#reads.run(message, onRead));
   }
 
-  /** Finds a slot's owner by counting the slot's keys, which only the owner does. */
+  /** Finds a slot's owner with a query for the slot's key count, which only the owner answers. */
   #refreshOwner(slot: number, done: () => void): void {
     const { routingTable } = this.#options;
     const range = rangeArguments([{ first: slot, last: slot }]);

@@ -48,7 +48,7 @@ export const thread: {
   objectNumbers?: Map<Value, number>;
 } = { frame: new Frame(undefined), globals: undefined, stringMetatable: undefined };
 
-/** An error that `pcall` catches. It is no subclass of `Error`, whose stack trace is expensive. */
+/** An error that `pcall` catches. It does not extend `Error`, as stack traces are expensive. */
 export class LuaError implements Error {
   readonly name = 'LuaError';
   readonly message = 'a script raised an error';

@@ -323,7 +323,7 @@ class FunctionCompiler extends ExpressionCompiler {
   }
 }
 
-/** Makes a tail call. A library function runs at once, so that its errors name this line. */
+/** Makes a tail call. A library function runs at once, so its errors name the `return` line. */
 function tailCall(callee: Value, args: Value[], frames: number, name?: string) {
   const { frame } = thread;
   if (!(callee instanceof Closure)) {

@@ -46,7 +46,7 @@ export function allocateString(length: number): void {
   allocate(length + 32);
 }
 
-/** Adds frames to the depth. The caller subtracts them on return; `pcall` does after an error. */
+/** Adds to the call depth. The caller undoes that on return, and `pcall` does after an error. */
 export function descend(frames: number): void {
   if ((meter.depth += frames) > depthMax) throw new LimitExceeded('depth');
 }

@@ -125,7 +125,7 @@ class Unpacker {
   }
 }
 
-/** Unpacks `limit` values after the offset of the rest, or everything if both numbers are 0. */
+/** Returns the next offset and up to `limit` values, or just all values if both numbers are 0. */
 function unpack(data: string, limit: number, offset: number): Results {
   const { length } = data;
   if (offset < 0 || limit < 0) {

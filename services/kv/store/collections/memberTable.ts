@@ -117,7 +117,7 @@ export function valueOfEntry({ bytes, start, end }: ByteSpan): ByteSpan {
   return { bytes, start: fieldEnd(bytes, start + memberHashBytes), end };
 }
 
-/** FNV-1a. It is stored, so it must never change. Collisions only cost longer comparisons. */
+/** FNV-1a of a member. It is stored, so it must never change. Collisions only slow comparisons. */
 export function memberHash({ bytes, start, end }: ByteSpan): number {
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)

@@ -161,7 +161,7 @@ const topicWork = (_args: Arguments, { groupState }: Keyspace): number =>
     0,
   );
 
-// PUBSUB goes through the log, because log time, which expires subscribers, ignores queries.
+// PUBSUB goes through the log, because a query would not advance log time to expire subscribers.
 const common = { group: 'pubsub', keys: noKeys, flags: 'may_replicate pubsub stale' } as const;
 
 const publishing = (kind: TopicKind) =>

@@ -123,7 +123,7 @@ export class StoreScriptCaller implements ScriptCaller {
     return this.#isWithinSlots(command, args) ? undefined : undeclaredSlot;
   }
 
-  /** Whether a call uses only declared slots. Others may be moving, locked or in a group read. */
+  /** An undeclared slot may be migrating or locked, and reads across groups would miss a change. */
   #isWithinSlots({ keys, flags }: StoreCommand, args: Arguments): boolean {
     const slots = this.#slots;
     if (slots === undefined) return true;

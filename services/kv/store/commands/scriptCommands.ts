@@ -50,7 +50,7 @@ export const noScript = errorReply('NOSCRIPT No matching script. Please use EVAL
 
 // Limits and costs are replicated behaviour; see `../../lua/meter.ts`.
 const scriptStepsMax = 20_000_000;
-/** After this many steps a batch starts no more scripts. A transaction may use both limits' sum. */
+/** A batch starts no script after this many steps. A transaction gets this plus the limit above. */
 const batchStepsMax = 2_000_000;
 /** The fixed steps charged for a run, and for storing a script (not counting its compilation). */
 const runSteps = 200;

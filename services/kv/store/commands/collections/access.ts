@@ -191,5 +191,5 @@ export const perElementOfAllKeys: Work = (args, keyspace) => {
   return work;
 };
 
-/** Estimating may stop at this much work: more precision is useless, and it must be fast. */
+/** An estimate stops counting at this much work, because estimating must itself be fast. */
 const workEstimateMax = 16_384;
