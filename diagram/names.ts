@@ -75,7 +75,7 @@ function operandText(part: GuardCondition): string {
 /** The placeholder for a value that is known only at run time. */
 const computedPlaceholder = '(computed)';
 
-/** The uninformative names that anonymous functions get from the properties that hold them. */
+/** Names that JavaScript gives anonymous functions after their property. They are not shown. */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',

@@ -5,7 +5,7 @@ import { findState } from './withActive.js';
 
 /**
  * Returns the chart with only `depth` levels of states; 1 keeps the top-level states. A state whose
- * children are hidden says how many there are, and takes over their transitions to other states.
+ * children are hidden shows their count, and inherits their transitions to other states.
  */
 export function withDepth(chart: Chart, depth: number): Chart {
   if (!(Number.isInteger(depth) && depth >= 1))
@@ -38,9 +38,9 @@ export function withDepth(chart: Chart, depth: number): Chart {
 }
 
 /**
- * Returns a chart of one state and its descendants. `name` is the state's id or a suffix of it. The
- * states outside that its transitions lead to appear as final states. Throws a RangeError if the
- * name is unknown or ambiguous.
+ * Returns a chart of one state and its descendants. `name` is the state's id or a suffix of it.
+ * Transition targets outside this subtree appear as final states. Throws a RangeError if the name
+ * is unknown or ambiguous.
  */
 export function subtreeOf(chart: Chart, name: string): Chart {
   const subtree = findState(chart, name);

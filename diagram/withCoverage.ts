@@ -1,7 +1,7 @@
 /** Annotates a chart with transition coverage. Every output format shows the annotations. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
-/** Counts of taken transitions, by a name such as `leader: persisted line 1`. Absent means 0. */
+/** How often each transition was taken, by name (`leader: persisted line 1`). Absent means 0. */
 export type Coverage = Readonly<Record<string, number>>;
 
 /** Returns the chart with a count on each transition. Counts for other charts are ignored. */

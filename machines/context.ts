@@ -70,22 +70,22 @@ export interface ServerContext {
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
 
-  /** The number of the latest disk write. `voteNumber` is the latest to change term or vote. */
+  /** The number of the latest disk write, and of the latest one that changed the term or vote. */
   readonly writeNumber: number;
   readonly voteNumber: number;
   /** The highest index up to which the current log is durable on the local disk. */
   readonly savedIndex: number;
-  /** The first disk write that may advance `savedIndex`. Earlier ones precede a truncation. */
+  /** The first disk write since the log was truncated. Earlier ones do not raise `savedIndex`. */
   readonly savedSince: number;
 
   /** The servers that granted or rejected their vote in this election or pre-vote. */
   readonly votesGranted: readonly ServerId[];
   readonly votesRefused: readonly ServerId[];
-  /** Elections started since this server last heard from a leader or voted for another. */
+  /** Elections started since this server last heard from a leader or voted for another server. */
   readonly campaigns: number;
   /** When the pre-vote in progress, if any, began, in ms on the monotonic clock. */
   readonly askingSinceMs: number | undefined;
-  /** Whether the server has yielded to another pre-candidate since its last leader or campaign. */
+  /** Whether it has delayed campaigning for a rival since it last campaigned or had a leader. */
   readonly hasYielded: boolean;
 
   readonly leadership: Leadership | undefined;

@@ -1,7 +1,7 @@
 /** The leader role: appends entries, replicates them and advances the commit index (§5.3, §5.4). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
-/** The leader steps down without a responsive quorum, since another may exist (thesis §6.2). */
+/** Steps down if no quorum responds, since a newer leader may exist (thesis §6.2). */
 const checkQuorum = {
   guard: 'hasLostQuorum',
   target: '#raft.follower',

@@ -37,7 +37,7 @@ export interface Leadership {
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;
-  /** Whether this leader has sent TimeoutNow in this term, which ends its right to a lease. */
+  /** Whether this leader has sent TimeoutNow in this term. If so, it may not use a lease. */
   readonly hasToldTimeoutNow: boolean;
 }
 

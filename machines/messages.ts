@@ -61,7 +61,7 @@ export interface AppendEntriesResponse extends Envelope {
   readonly type: 'AppendEntriesResponse';
   readonly term: number;
   readonly success: boolean;
-  /** On success, the last durable index that matches. On rejection, the `prevLogIndex` sent. */
+  /** On success, the highest durable matching index. On rejection, the request's `prevLogIndex`. */
   readonly matchIndex: number;
   /** On rejection: the follower's term at `prevLogIndex`, or 0 if its log is shorter (§5.3). */
   readonly conflictTerm: number;

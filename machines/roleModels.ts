@@ -22,9 +22,9 @@ export type RoleModelEvent =
   | { type: 'PreVoteResponse'; isRefused?: boolean }
   | { type: 'RequestVoteRequest'; from?: Peer; term?: RelativeTerm; isLogBehind?: boolean }
   | { type: 'RequestVoteResponse'; term?: RelativeTerm; isRefused?: boolean }
-  /** Carries a new `entry`, the `commit` of the whole log, or a `gap` before its entries. */
+  /** Carries a new `entry`, a `commit` of the whole log, or entries after a `gap` in the log. */
   | { type: 'AppendEntriesRequest'; term?: RelativeTerm; carries?: 'entry' | 'commit' | 'gap' }
-  /** Unless it is refused, it acknowledges the leader's whole log. */
+  /** A response that is not a refusal acknowledges the leader's whole log. */
   | { type: 'AppendEntriesResponse'; term?: RelativeTerm; isRefused?: boolean };
 
 /** The server's state, and what the latest event did to it. */
@@ -50,7 +50,7 @@ export interface RoleModel {
   readonly events: (snapshot: { readonly value: unknown }) => RoleModelEvent[];
 }
 
-/** Every field that some event has. */
+/** The fields of all event types combined. */
 interface EventFields {
   readonly type: RoleModelEvent['type'];
   readonly from?: Peer;
@@ -135,7 +135,7 @@ const rejectAppend = { actions: ['receive', 'reject'] } as const;
 const follow = { target: 'follower', actions: ['receive', 'answerAppend'] } as const;
 const askForPreVotes = { target: 'preCandidate', actions: ['receive', 'forgetLeader'] } as const;
 
-/** What every role does, unless it says otherwise. */
+/** The default transitions of every role. A role may override them. */
 const everyRole = {
   ClientRequest: ignore,
   PreVoteRequest: { actions: ['receive', 'answerPreVote'] },
@@ -187,7 +187,7 @@ const roles = {
       AppendEntriesRequest: [{ guard: 'isNewer', ...follow }, rejectAppend],
       AppendEntriesResponse: [
         stepDown,
-        { guard: 'isGranted', actions: ['receive', 'commit'] }, // with the leader, two of three
+        { guard: 'isGranted', actions: ['receive', 'commit'] }, // with the leader, a majority
         ignore,
       ],
     },

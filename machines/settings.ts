@@ -4,7 +4,7 @@
 export interface Settings {
   /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
-  /** How long a new commit index waits for entries to carry it, before a heartbeat does. */
+  /** How long the leader waits for entries to announce a commit before it sends a heartbeat. */
   readonly commitNoticeMs: number;
   /** Bounds of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;
@@ -27,7 +27,7 @@ export interface Settings {
    * `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
-  /** The limit on uncommitted bytes. A command may exceed it only as the sole uncommitted one. */
+  /** The limit on uncommitted bytes. A larger command is accepted if no other is uncommitted. */
   readonly uncommittedBytesMax: number;
   /**
    * A snapshot is taken once this many bytes have been applied since the last snapshot. If the last

@@ -289,7 +289,7 @@ export function actionsOf(node: AnyStateNode): readonly unknown[] {
   return [node.entry, node.exit, node.initial.actions, ofTransitions].flat();
 }
 
-/** Returns the type of the event that an `after` of this state raises. It is the timer's id. */
+/** Returns the type of the event that a state's `after` raises, which is also the timer's id. */
 export function afterEventType(stateId: string, delay: number | string): string {
   return `xstate.after.${delay}.${stateId}`;
 }
@@ -338,7 +338,7 @@ export interface BoundAction extends ExecutedAction {
   readonly exec: ((info: unknown, params: unknown) => unknown) | undefined;
 }
 
-/** What XState's actors ask of their system. */
+/** The services that XState's actors need from their actor system. */
 export interface SystemHost {
   /** Returns the session id of an actor that is being created. */
   nextSessionId(): string;
@@ -574,7 +574,7 @@ export function selectTransitions(
   return snapshot.machine.getTransitionData(snapshot, event);
 }
 
-/** Returns `snapshot` in the states of `template`. */
+/** Returns a copy of `snapshot` whose active states are those of `template`. */
 export function inStatesOf(
   template: AnyMachineSnapshot,
   { status, context, output, error, children, historyValue: history }: AnyMachineSnapshot,

@@ -94,7 +94,7 @@ function straightEdgeLabel(edge: Edge): readonly TextLine[] {
   return parts.flatMap((part) => wrap(part, straightLabelLengthMax));
 }
 
-/** Wraps the label of a self-transition to its state's width, to stay clear of its neighbours. */
+/** Wraps a self-transition's label to the state's width, so it overlaps no adjacent state. */
 function loopLabel(edge: Edge, width: number): readonly TextLine[] {
   return labelOf(edge).flatMap((line) => wrap(line, charactersIn(width, textFontSize)));
 }

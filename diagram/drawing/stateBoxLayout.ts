@@ -96,7 +96,7 @@ function historyCardOf(state: ChartState, isDeep: boolean): Card {
   };
 }
 
-/** Places the rows downwards from `top`, with a rule above each event and padding at the end. */
+/** Places the rows downwards from `top`, with a line above each event and padding at the end. */
 function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];
@@ -157,7 +157,7 @@ function propertyLines(state: ChartState): readonly TextLine[] {
       ],
     ),
   ];
-  // A blank line of a description wraps to nothing, but must keep its place.
+  // `wrap` returns no lines for a blank line of a description, so keep that line explicitly.
   return lines.flatMap((line) => (line[0]!.text === '' ? [[]] : wrap(line, 2 * cellLengthMax)));
 }
 

@@ -68,7 +68,7 @@ function hasChildren({ kind }: PlacedState): boolean {
   return kind === 'around';
 }
 
-/** Draws a compound state's header. Its translucent background covers the entering edges. */
+/** Draws a compound state's header. Its translucent background dims edges that pass under it. */
 function svgOfHeader({ box, card }: PlacedState, index: number | undefined): readonly string[] {
   const { x, y, width } = box;
   const backgroundRect = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
@@ -87,7 +87,7 @@ function indexAttribute(index: number | undefined): Readonly<Record<string, numb
   return index === undefined ? {} : { 'data-state': index };
 }
 
-/** Draws a state's count of instances on its top right corner, outside the layout. */
+/** Draws a state's instance count on its top right corner. The layout reserves no room for it. */
 function svgOfInstances({ state: { instances }, kind, box }: PlacedState): readonly string[] {
   if (instances === undefined || instances === 0 || kind === 'connector') return [];
   const text = takenText(instances);

@@ -41,7 +41,7 @@ export function toScxml(source: Chart): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** As substates, invoked machines would change the document's behaviour. Their `invoke` stays. */
+/** Drops invoked machines, which SCXML would run as substates. The `invoke` elements remain. */
 function withoutInvokedMachines(state: ChartState): ChartState {
   const children = state.states.filter(({ isInvoked }) => isInvoked !== true);
   return { ...state, states: children.map(withoutInvokedMachines) };

@@ -202,7 +202,7 @@ export function withoutRequests(
   };
 }
 
-/** Removes one in-flight request. Every response does this, so it is a fast `withoutRequests`. */
+/** Removes one in-flight request. Faster than `withoutRequests`, as every response needs it. */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

@@ -72,7 +72,7 @@ export function startElection(
   };
 }
 
-/** Estimates the round-trip time from the pre-vote, with a cap so that outages do not count. */
+/** Estimates the round-trip time from the pre-vote's duration, capped to exclude outages. */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
   return Math.min(nowMs - askingSinceMs, settings.electionTimeoutMinMs);

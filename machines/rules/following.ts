@@ -102,7 +102,7 @@ function appendNewEntries(
   return write;
 }
 
-/** Returns the entries from the first that the log lacks (Figure 2, AppendEntries 3 and 4). */
+/** Drops the leading entries that the log already has (Figure 2, AppendEntries 3 and 4). */
 function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
   const firstNewPosition = entries.findIndex((entry) => {
     if (entry.index <= log.base.index) return false;

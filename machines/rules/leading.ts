@@ -291,8 +291,8 @@ export function appendAndReplicate(
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });
-  // Each heartbeat may start the next phase of a membership change, so a change does not cancel the
-  // early heartbeat that announces a commit.
+  // Any heartbeat may append the next configuration of a membership change. Such an append does not
+  // cancel the early heartbeat that announces a commit.
   const leadership = changesMembers
     ? withProgress
     : cancelCommitNotice(nextContext, withProgress, atMs, effects);

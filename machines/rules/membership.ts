@@ -94,7 +94,7 @@ function isSettledAndCommitted({ configuration: config, commitIndex }: ServerCon
   return changeState(config) === 'settled' && config.index <= commitIndex;
 }
 
-/** Whether the request asks for the current voters while learners catch up, which cancels. */
+/** Whether the request cancels a change: it names the current voters while learners catch up. */
 function isCancellation(
   { configuration: config, commitIndex }: ServerContext,
   wanted: readonly ServerId[],

@@ -47,7 +47,7 @@ export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boo
   return isNext && freeWindowSlots(client) > 0;
 }
 
-/** Whether a response is stale. A pending request's result never is, whatever its attempt. */
+/** Whether a response is stale. A pending request's result is valid from any attempt. */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isForCurrentAttempt(client, event);
 }
@@ -113,7 +113,7 @@ export function restBeforeRetry(
   };
 }
 
-/** Cancels a request. The outcome is `unknown` for a sent command that was not surely rejected. */
+/** Cancels a request. The outcome is `unknown` for a sent command that may have taken effect. */
 export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientRuleResult {
   const isAborted = ({ number }: ClientRequest) => number === event.number;
   const request = client.inFlight.find(isAborted) ?? client.waiting.find(isAborted);
@@ -147,7 +147,7 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   ]);
 }
 
-/** Returns a timeout that quotes the last rejection, or why the session did not open. */
+/** Returns a timeout outcome that quotes why the request, or opening the session, last failed. */
 function timeoutOutcome(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';
   const lastReasonText = reason === '' ? '' : `; the last answer was: ${reason}`;

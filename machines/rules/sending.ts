@@ -13,7 +13,7 @@ import {
 } from '../progress.js';
 import { send } from './persistence.js';
 
-/** Fills the follower's window from `nextIndex`, or sends a snapshot if compacted (§7). */
+/** Fills the follower's window from `nextIndex`. Sends a snapshot if that entry is gone (§7). */
 export function sendEntries(
   context: ServerContext,
   to: ServerId,

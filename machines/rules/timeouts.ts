@@ -55,7 +55,7 @@ export function retryTimer({ settings }: ServerContext): SetTimer {
   return { type: 'setTimer', timer: 'election', minMs, maxMs };
 }
 
-/** Estimates an election: a round trip, plus an fsync and event-loop lag on each side. */
+/** Estimates an election's duration: a round trip, plus fsync and event-loop lag on each side. */
 export function estimatedElectionMs({ pace }: ServerContext): number {
   return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;
 }

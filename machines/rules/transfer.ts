@@ -7,7 +7,7 @@ import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
 import { flushDeferredFollowers } from './thriftyReplication.js';
 
-/** Whether the requested voter, or without a request any responsive voter, can take over. */
+/** Whether the requested voter can take over. If none is named, any responsive voter may. */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
   return transferTarget(context, event) !== undefined;
 }

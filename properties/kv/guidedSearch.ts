@@ -1,7 +1,7 @@
 /**
  * Looks for a serial order of a history under assumptions that usually hold and that shrink the
- * search. The assumptions only rule orders out. So an order that is found proves the history
- * correct, and a failure proves nothing.
+ * search. The assumptions only exclude candidate orders. Any order that is found is therefore valid
+ * and proves the history correct, but finding none proves nothing.
  */
 import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../sim/linearizability/model.js';
@@ -11,9 +11,9 @@ import type { KvOperation } from './kvClients.js';
 export interface GuidedStep {
   readonly keys: readonly string[];
   readonly slots: readonly number[];
-  /** When the step's values first appeared in a log, in ms. Undefined if it has none. */
+  /** When the values that the step writes first appeared in a log, in ms, if they ever did. */
   readonly loggedMs: number | undefined;
-  /** Since when the reply may have been waiting for earlier replies of its connection, in ms. */
+  /** When the reply may first have been ready, in ms. It then waits behind earlier replies. */
   readonly readyMs: number;
   /** When the previous reply of the connection was ready, in ms. */
   readonly turnMs: number;
@@ -26,7 +26,7 @@ type ReplyTimes = Pick<GuidedStep, 'readyMs' | 'turnMs'>;
 /** Estimates the earliest time at which a completed step took effect, in ms. */
 type Estimate = (step: GuidedStep) => number;
 
-/** From bold to cautious. The figures are typical delays of replies in the simulator, in ms. */
+/** Ordered from most to least restrictive. The numbers are typical simulated reply delays (ms). */
 const estimates: readonly Estimate[] = [
   ({ loggedMs, readyMs, turnMs }) => loggedMs ?? Math.max(turnMs - 4, readyMs - 40),
   ({ loggedMs, readyMs }) => loggedMs ?? readyMs - 8,
@@ -37,8 +37,8 @@ const estimates: readonly Estimate[] = [
 type Steps<I, O> = readonly Operation<I, O>[];
 
 /**
- * Returns the indexes of the steps in a valid order, or undefined if it finds none. All assumptions
- * are tried with the first limit on search states, then with the next.
+ * Returns the indexes of the steps in a valid order, or undefined if it finds none. Tries all
+ * assumptions under each of the `stateLimits` (limits on search states) in turn.
  */
 export function findGuidedOrder<S, I extends GuidedStep, O>(
   steps: Steps<I, O>,
@@ -90,12 +90,12 @@ function calledMsOf({ input, called }: Operation<GuidedStep, unknown>): number {
   return Math.max(called, input.loggedMs ?? 0);
 }
 
-/** Returns the completed steps, and the unknown ones whose effects can reach them. */
+/** Returns the completed steps, plus the steps of unknown outcome that could have affected them. */
 function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, O> {
   const unknown = steps.filter(({ outcome }) => outcome !== 'done');
   const observable = new Set<Operation<I, O>>();
   const completed = steps.filter(({ outcome }) => outcome === 'done');
-  // The latest step comes first, so that an unknown step is followed up with its latest deadline.
+  // Go from latest to earliest, so that each unknown step is explored with its latest deadline.
   for (const step of completed.toSorted((a, b) => b.returned! - a.returned!)) {
     const chain = [step];
     observable.add(step);

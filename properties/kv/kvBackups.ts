@@ -1,4 +1,4 @@
-/** The backups of a simulated run: their clients, and the invariant that each is one instant. */
+/** Takes backups during a simulated run, and checks that each shows all groups at one instant. */
 import { restoreSnapshot } from '../../actors/snapshots/restoreSnapshot.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
@@ -19,13 +19,13 @@ import type { GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { encodeRequests } from './respClient.js';
 
-/** The request of a schedule that makes a backup. */
+/** The request with which a schedule starts a backup. */
 export const backupRequest = 'BACKUP';
 
 export class KvBackups {
   readonly law: GroupsLaw;
   readonly #context: WorkloadContext;
-  /** For each group and index, the position of its first application among those of all groups. */
+  /** By group and log index: the entry's rank in the order in which all entries were applied. */
   readonly #moments = new Map<string, Map<number, number>>();
   #lastMoment = 0;
   #lossCount = 0;
@@ -74,7 +74,7 @@ export class KvBackups {
       }
       isEnded = true;
       socket?.destroy();
-      // A group that loses its majority uses its indexes a second time.
+      // Skip the check if a group lost its majority meanwhile, since it then reuses log indexes.
       if (chunk !== undefined && lossCount === this.#lossCount)
         this.#violation ??= this.#check(bytes.finish(), startMoment);
     };
@@ -107,7 +107,7 @@ export class KvBackups {
     }
   }
 
-  /** Checks that no group had gone past its part of the backup while another had not reached it. */
+  /** Checks that the backup lacks no entry that was applied before one that it contains. */
   #checkInstant(groups: readonly BackupGroup[], startMoment: number): string | undefined {
     const momentOf = (name: string, index: number) => this.#moments.get(name)?.get(index);
     for (const { name, index } of groups) {

@@ -21,7 +21,7 @@ export interface KvOperation extends Operation<string, RespValue> {
 export interface PipelineOptions {
   /** The client closes its connection if the pipeline is unanswered after this time, in ms. */
   readonly abortAfterMs?: number | undefined;
-  /** How long the client reads no reply, in ms. */
+  /** How long the client stalls without reading replies, in ms. */
   readonly stallMs?: number | undefined;
   /** Called when every operation has an outcome. */
   readonly done?: (operations: readonly KvOperation[]) => void;
@@ -36,7 +36,7 @@ const scanCount = '3';
 interface Connection {
   readonly number: number;
   readonly socket: SimulatedSocket;
-  /** For each request without a reply, the function that receives it: undefined after a close. */
+  /** The reply callback of each unanswered request. It gets undefined if the connection closes. */
   readonly pending: ((reply: RespValue | undefined) => void)[];
   watches: KvOperation[];
 }
@@ -45,7 +45,7 @@ export class KvClients {
   readonly history: KvOperation[] = [];
   readonly #context: WorkloadContext;
   readonly #connections = new Map<number, Connection>();
-  /** The number of processes that each client has passed over. */
+  /** For each client, how many times it has moved on to the next process. */
   readonly #failovers = new Map<number, number>();
   #connectionCount = 0;
 
@@ -154,7 +154,7 @@ function scanStep(cursor: string): Words {
   return ['SCAN', cursor, 'COUNT', scanCount];
 }
 
-/** Returns the receiver of a SCAN reply. It requests the next step, or reports all found keys. */
+/** Returns the handler of a SCAN reply. It requests the next page, or reports all keys found. */
 function continueScan(
   connection: Connection,
   found: readonly RespValue[],

@@ -11,7 +11,7 @@ export interface ModelStore {
   update(key: string, value: string): void;
   /** Deletes a key with its expiry. Returns whether the key existed. */
   delete(key: string): boolean;
-  /** Lets the key expire after the time that the running command names. */
+  /** Makes the key expire after the time to live that the current command specifies. */
   expire(key: string): void;
   /** Removes the key's expiry. Returns whether it had one. */
   persist(key: string): boolean;

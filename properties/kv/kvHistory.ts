@@ -33,13 +33,13 @@ export interface KvCheckOptions {
   /** For each key whose data may have been lost with a group, the time of that loss. */
   readonly lostKeys: ReadonlyMap<string, number>;
   /**
-   * The tokens in applied entries, each with the time of its first entry if that is known. A
-   * write without a reply or such a token never took effect.
+   * The tokens (unique values) in applied entries, each with the time it first appeared, if known.
+   * A write that has neither a reply nor a token in this map never took effect.
    */
   readonly loggedTokens: ReadonlyMap<string, number | undefined>;
 }
 
-/** The values by key, and the marks of expiries, watches and order, whose names have a space. */
+/** The model's state: values by key, plus marks (named with a space) for TTLs, WATCH and order. */
 type State = ReadonlyMap<string, string>;
 
 interface Step extends GuidedStep {
@@ -58,11 +58,11 @@ interface Step extends GuidedStep {
 
 type StepOperation = Operation<Step, RespValue>;
 
-/** A key may expire this much too early, as a share of its time to live, because clocks drift. */
+/** The fraction of its time to live by which a key may expire early, because clocks drift. */
 const driftShare = 0.1;
-/** A key may expire this many ms too early, because a move only estimates the skew of clocks. */
+/** A key may expire this many ms early, because a shard move only estimates the clock skew. */
 const estimateErrorMs = 20;
-/** An expiry that was due this long before a read of the settled cluster is overdue, in ms. */
+/** Once the cluster has settled, reads must not see a key that expired this many ms earlier. */
 const overdueMs = 1_000;
 /** The limit on search states. A history of this workload normally needs a few hundred. */
 const statesMax = 3_000;
@@ -183,7 +183,7 @@ function verdictOf(steps: readonly StepOperation[], observed: ObservedValues): V
     guidedVerdict([statesMax / 4]) ?? checkLinearizable(steps, prunedModel, { states: statesMax });
   if (verdict.verdict === 'undecided') return guidedVerdict([statesMax, 5 * statesMax]) ?? verdict;
   if (verdict.verdict !== 'violated') return verdict;
-  // Pruning stops at the write that dooms a read. Without it, the explanation names that read.
+  // Search again without pruning, so that the explanation names the impossible read, not a write.
   const plainVerdict = checkLinearizable(steps, model, { states: statesMax / 10 });
   return plainVerdict.verdict === 'violated' ? plainVerdict : verdict;
 }
@@ -217,7 +217,7 @@ class StepBuilder {
   readonly #replyTimes: ReturnType<typeof replyTimesOf>;
   /** The latest completed step of each connection on each slot. */
   readonly #latestSteps = new Map<string, StepOperation>();
-  /** When the expiry that each command has set is due at the latest, in ms. */
+  /** By command id, the latest time at which the expiry that the command set is due, in ms. */
   readonly #dueMs = new Map<string, number>();
   /** The WATCH operations on which a transaction that may have committed depends. */
   readonly #relevantWatches: ReadonlySet<KvOperation>;
@@ -326,7 +326,7 @@ class StepBuilder {
       returned >= (this.#options.lostKeys.get(key) ?? Number.POSITIVE_INFINITY);
     const isKnown = outcome === 'done' && !keys.some(isAfterLoss);
     if (!isKnown && kind === 'query') return undefined;
-    // A later WATCH is less likely to be invalidated, so its place matters.
+    // WATCH does not count as read-only, because its position decides which writes invalidate it.
     const isReadOnly = kind === 'query' && nameOf(operation) !== 'WATCH';
     const loggedMs = this.#loggedMsOf(operation);
     const input = {

@@ -21,7 +21,7 @@ import { redisPortOf } from './simulatedProcess.js';
 const connectionTimeoutMs = 5_000;
 const retryDelayMs = 100;
 
-/** The failures after which a change is pointless, because other changes have overtaken it. */
+/** Matches the errors that mean that other changes have made this change obsolete. */
 const overtaken = /is no group here|joined already|a later change has replaced/u;
 
 export class KvOperator {

@@ -26,7 +26,7 @@ export interface KvScheduleOptions {
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
-/** The keys, by the word that stands for them in a command's form. */
+/** The keys that may replace each placeholder in a command's form. */
 const keyPools: Readonly<Record<string, readonly string[]>> = {
   key: ['a', 'b', '{b}2', 'c', 'd', '{a}2'],
   // WATCH uses none of these, because a watched key may expire between its check and EXEC.
@@ -43,7 +43,7 @@ const forms = Object.entries(kvCommands).flatMap(([name, command]) =>
 );
 const readForms = forms.filter((form) => !kvCommands[form.split(' ')[0]!]!.isWrite);
 
-/** What a request is. `watch` is a pair of requests: WATCH, and later a transaction. */
+/** The kinds of request. `watch` is a pair of requests: WATCH, and later a transaction. */
 const shapes = [
   ...(['pipeline', 'pipeline', 'pipeline', 'pipeline', 'reads', 'transaction', 'watch'] as const),
   ...(['KEYS *', 'SCAN', 'FLUSHALL', 'READONLY'] as const),
@@ -53,7 +53,7 @@ function arbitraryRequest() {
   return fc.record({
     time: draftTime(),
     client: fc.nat(clientCount - 1),
-    /** The source of all further choices. */
+    /** The seed for all further random choices. */
     choices: fc.noBias(fc.integer({ min: 1, max: 2 ** 31 - 2 })),
     length: fc.constantFrom(1, 1, 2, 3, 4, 6),
   });
@@ -68,7 +68,7 @@ function arbitraryWorkload() {
     fillerBytes: fc.constantFrom(0, 0, 0, 0, 0, 5_000, 5_000, 70_000, 300_000),
     buffers: fc.constantFrom({}, { bufferBytes: 16 }, { bufferBytes: 1_024 }),
     slices: fc.constantFrom({}, { sliceKeys: 2 }),
-    /** How many groups share the processes of the first one. The others have their own. */
+    /** How many groups run in the first group's processes. The others have their own processes. */
     together: fc.constantFrom(99, 99, 1, 2),
     requests: fc.array(arbitraryRequest(), { minLength: 20, maxLength: 70, size: 'max' }),
   });
@@ -135,7 +135,7 @@ class LoadWriter {
     ]);
   }
 
-  /** Some requests have a backup beside them, so that backups meet the same faults and moves. */
+  /** Starts a backup along with some requests, so that it meets the same faults and moves. */
   #backupsAt({ time, client }: Workload['requests'][number]): GroupLoadItem<Pipeline>[] {
     if (this.#below(12) > 0) return [];
     const abort = this.#below(5) === 0 && { abortAfterMs: this.#pick([2, 10, 30]) };
@@ -169,7 +169,7 @@ class LoadWriter {
         return [watch, { at: at + this.#pick([0, 10, 40]), client, command: [transaction()] }];
       }
       case 'READONLY':
-        // A cluster-aware connection lists only some keys, so only one client becomes one.
+        // A cluster-aware connection lists only some keys, so a dedicated client sends READONLY.
         return [{ ...item([shape, ...commands(length)]), client: clientCount }];
       default:
         return [item([...commands(this.#below(2)), shape])];

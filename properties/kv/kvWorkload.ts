@@ -42,14 +42,14 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #states = new NewestStates(slotView);
   /**
    * The keys whose data may have been lost with a group, and when. From then on, clients use
-   * another key of the same slot in place of each, and that key is checked without any allowance.
+   * another key of the same slot in place of each. The checks tolerate no loss for that new key.
    */
   readonly #lostKeys = new Map<string, number>();
   readonly #loggedTokens = new Map<string, number | undefined>();
   /** The highest index that each group has applied. */
   readonly #appliedIndexes = new Map<string, number>();
   #settledMs = Number.POSITIVE_INFINITY;
-  /** Why the history fails the check that includes the order of each connection. */
+  /** The violation, if any, found by the check that also enforces each connection's order. */
   #orderViolation: string | undefined;
   /** Why the final reads have not succeeded yet. */
   #finalReadProblem: string | undefined;
@@ -119,7 +119,7 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   #onLoss(loss: GroupLoss): void {
-    // A survivor applies its old entries unobserved, and some may never have been applied before.
+    // Count all writes as logged: a survivor may apply entries that the checks never observed.
     for (const { input = '' } of this.history) {
       for (const token of tokenNamesIn(input))
         if (!this.#loggedTokens.has(token)) this.#loggedTokens.set(token, undefined);

@@ -20,7 +20,7 @@ export class ObservedValues {
   readonly #readerCounts = new Map<string, number>();
   /** For each token that was read, the value that its write must have produced. */
   readonly #valuesByLastToken = new Map<string, string>();
-  /** The values to which a token was appended that was read. */
+  /** The proper prefixes of the values that were read. An append must extend each of them. */
   readonly #extendedValues = new Set<string>();
   readonly #uniqueTokens = new Set<string>();
 
@@ -41,8 +41,8 @@ export class ObservedValues {
   }
 
   /**
-   * Whether the remaining reads may still succeed after a step. Counts the step's own reads in
-   * `after`, under names that contain a space.
+   * Whether the remaining reads may still succeed after a step. Also records the step's own reads
+   * as counters in the state `after`, under keys that contain a space.
    */
   allows(before: State, after: Map<string, string>, output: RespValue | undefined): boolean {
     for (const value of this.#valuesIn(output)) {

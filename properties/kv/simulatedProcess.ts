@@ -64,7 +64,7 @@ export function launchKvProcess(
   });
   server.onGroupRemoval((group) => memberOf(group).markRetired());
   server.onRemoval(() => server.stop(() => {}));
-  // The host of each server checks why a start fails.
+  // Ignore the result: the simulated host of each server checks why a start fails.
   server.start(() => {});
 }
 
@@ -83,7 +83,7 @@ function observeSlicing<C, R>(slicing: Slicing<C, R>, onSliced: (work: SlicedWor
   };
 }
 
-/** Makes a read of a few keys span several ticks, like a read of many, so that writes pass it. */
+/** Stretches a small read over several ticks, like a large read, so that writes overtake it. */
 function* afterIdleSteps<T>(steps: Steps<T>): Steps<T> {
   for (let count = 0; count < idleStepCount; count++) yield;
   return yield* steps;

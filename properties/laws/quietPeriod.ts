@@ -15,7 +15,7 @@ export const lastingMs = 40_000;
 /** The parts of a schedule that determine the cluster's speed. */
 type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
-/** Returns the ms allowed for progress after the faults; 0 if the disks are too slow for any. */
+/** Returns the ms allowed for progress after the faults, or 0 if slow disks prevent progress. */
 export function quietMsOf(schedule: SpeedFactors): number {
   const slowestMs = voteSaveMs(schedule);
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;

@@ -136,7 +136,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(0, 2_600, { kind: 'isolate', server: 'elected' }),
     ],
   },
-  /** A leader crashes before saving its vote. Its voter crashes too; the third campaigns. */
+  /** A leader crashes before saving its vote. Its voter crashes too. A third server campaigns. */
   B2: {
     ...faultFree,
     slowDisksMs: [30],
@@ -227,7 +227,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commandsEvery(1_005, 1_015, 2),
   },
-  /** A slow-disk leader crashes on a commit. The only server with the entry is cut off. */
+  /** A leader with a slow disk crashes on a commit. The only server with the entry is cut off. */
   B24: {
     ...faultFree,
     windows: [

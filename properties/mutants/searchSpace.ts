@@ -13,9 +13,9 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
-  /** For a space whose runs are slow: the least budget for each seed, in ms of processor time. */
+  /** The minimum budget per seed, in ms of processor time. Set for spaces whose runs are slow. */
   readonly msMin?: number;
-  /** For such a space, the limit on runs for shrinking. */
+  /** The maximum number of runs for shrinking. Set for spaces whose runs are slow. */
   readonly shrinkRunsMax?: number;
   /** Plays a case to its end or first violation. Each server runs the chart `machine`. */
   play(testCase: Case, machine?: typeof serverMachine): Run;

@@ -19,7 +19,7 @@ export const actorLawNames = {
   progress: 'Instances Finish Their Work',
 } as const;
 
-/** A timer that is due this much later, in ms, has moved to a group whose clock is behind. */
+/** A timer that is overdue by this many ms counts as moved to a group whose clock is behind. */
 const skewedTimerMs = 1_000;
 
 /** Returns the invariants of one run. The first one feeds the observer. */
@@ -108,7 +108,7 @@ function messageLaw(observer: PeerObserver): GroupsLaw {
   };
 }
 
-/** Returns the timer that its version of the chart gives a peer or its child, if there is one. */
+/** Returns the timer, if any, that a peer or its child should have in the peer's chart version. */
 function timerOf({ state, context, release }: Peer) {
   const { timedState, peerDelayMs, childDelayMs } = peerVersions[release as PeerVersion];
   if (state.value === timedState) return { enteredMs: context.enteredMs, delayMs: peerDelayMs };
@@ -135,13 +135,13 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const owner = peer.state.value === 'working' ? 'a child' : 'an instance';
     sometimes[`an upgrade changed the timer of ${owner}`]++;
   };
-  /** The time from which each timer counts, by key and time of entry. */
+  /** When each timer started, by the peer's key and the time at which its state was entered. */
   const startsMs = new Map<string, number>();
   const deadlineOf = (peer: Peer, upgradeMs = Number.POSITIVE_INFINITY) => {
     const timer = timerOf(peer);
     if (timer === undefined) return undefined;
     const name = `${peer.key} ${timer.enteredMs}`;
-    // After a move to a group whose clock is behind, an upgrade may precede the time of entry.
+    // An upgrade may seem older than the state, after a move to a group whose clock is behind.
     startsMs.set(name, Math.min(startsMs.get(name) ?? timer.enteredMs, upgradeMs));
     return startsMs.get(name)! + timer.delayMs;
   };

@@ -56,7 +56,7 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     client: fc.nat(clientCount - 1),
     key,
     route: fc.array(key, { minLength: 1, maxLength: 3 }),
-    // Ids repeat, so that some events are resent, long after the first copy too.
+    // Ids repeat, so that some events are resent, even long after they were first sent.
     job: fc.nat(11),
   });
   const upgrade = fc.record({
@@ -104,7 +104,7 @@ export function playActors({ schedule, seed }: Case<Requests>): Run {
     stateMachine({ group, id, execute }) {
       const machine = machines.get(group)!(id, { isSimulated: true });
       const isFirst = group === groups[0];
-      // The log begins at version 1, as if the servers had got the later code afterwards.
+      // Start the log at version 1, as if the newer versions had been deployed afterwards.
       const entry = { index: 0, term: 0, at: 0, random: () => 0 };
       if (isFirst) machine.apply({ duty: 'upgrade', release: 1 } as never, entry);
       const inspectable = observer.wrap(machine, chunkBytesMax);

@@ -45,7 +45,7 @@ export class PeerObserver {
   readonly logTimesMs = new Map<string, number>();
   /** The version of the machines in each group's log. */
   readonly releases = new Map<string, number>();
-  /** How many chunks did not complete their move. */
+  /** How many chunks were not the last chunk of their shard move. */
   partialChunks = 0;
   /** The peers that the latest call of `record` found changed, each with its previous state. */
   changes: readonly (readonly [peer: Peer, previous: Peer | undefined])[] = [];

@@ -13,7 +13,7 @@ import {
   targetOf,
 } from '../../sim/faults/fault.js';
 
-/** Generates a fault's start in ms. Half lie just after a multiple of 250, so faults overlap. */
+/** Generates a fault's start in ms. Half fall just after a multiple of 250, to cause overlaps. */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarterSecondAndOffset = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(

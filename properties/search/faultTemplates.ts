@@ -12,12 +12,12 @@ import { targetedSchedules } from './targetedSchedules.js';
 /** Settings with which a leader's lease expires before its next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
-/** Faults for a leader that serves reads. Pauses dominate, since they leave it stale. */
+/** Faults for a leader that serves reads. Most are pauses, which can make a leader stale. */
 const leaderFaultKinds = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
 
-/** A follower receives a snapshot under reads, while the leader pauses or is replaced. */
+/** While clients read, a follower receives a snapshot and the leader pauses or is replaced. */
 function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
   return fc
     .record({

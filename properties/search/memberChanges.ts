@@ -81,7 +81,7 @@ function rejoinWindow(forMs: number): fc.Arbitrary<FaultWindow> {
   });
 }
 
-/** Converts membership changes to fault windows, assuming success. One member always remains. */
+/** Converts membership changes to fault windows, assuming each succeeds. Keeps one member. */
 function changeWindows(
   sketches: readonly ChangeSketch[],
   founders: number,

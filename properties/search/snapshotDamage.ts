@@ -16,7 +16,7 @@ interface DamageSketch {
   readonly server: Target;
   /** Whether leadership moves after the damage, possibly to the damaged server. */
   readonly isTransferred: boolean;
-  /** Whether a second follower crashes for good, so that a quorum may need the first. */
+  /** Whether a second follower crashes permanently, so a quorum may need the lagging one. */
   readonly isFollowerNeeded: boolean;
 }
 

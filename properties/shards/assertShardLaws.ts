@@ -66,7 +66,7 @@ type Requests = readonly unknown[];
 /** The operator adds the groups to the plan at this time, in virtual ms. */
 const joinMs = 500;
 const clientCount = 5;
-/** At most this many shards are the first of a move. */
+/** The number of commands that are sampled to find the busy shards, which moves prefer. */
 const busyShardsMax = 64;
 
 /** Searches for a schedule in which a sharded state machine violates an invariant. */
@@ -172,7 +172,7 @@ function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> 
   const content = query
     ? fc.oneof(commands, commands, fc.record({ query: listOf(query) }))
     : commands;
-  /** A request that follows at once has the time and the client of the one before it. */
+  /** Whether a request is sent at the same time and by the same client as the previous one. */
   const followsAtOnce = fc.constantFrom(false, false, true);
   const client = fc.nat(clientCount - 1);
   const request = fc.record({ time: draftTime(), client, followsAtOnce, content });

@@ -58,7 +58,7 @@ export interface ClusterFaultOptions {
   readonly mayRecover: boolean;
 }
 
-/** A time near one of the moments of a schedule, or anywhere in the run. */
+/** A time near one of the moments around which events cluster, or anywhere in the run. */
 export interface DraftTime {
   readonly moment: number | null;
   readonly ms: number;
@@ -196,7 +196,7 @@ function lossesOf(
   return [{ at, group: pickGroup(groups, loss.group), ...survivor }];
 }
 
-/** Isolates most survivors shortly before their group is lost, so that their logs are stale. */
+/** Usually isolates a group's survivor shortly before the group is lost, so its log is stale. */
 function lagBefore(losses: readonly GroupLoss[]): GroupWindow[] {
   return losses.flatMap(({ at, group, survivor }) => {
     if (survivor === undefined || at % 4 === 0) return [];

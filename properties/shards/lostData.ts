@@ -1,7 +1,7 @@
 /** Determines which data the checks must give up when a group is lost. */
 
 /**
- * Returns the keys or shards of a lost group, and all that writes have tied to them: a transaction
+ * Returns a lost group's keys or shards, plus all that share a write with them, since a transaction
  * with a lost group may stay partial. Each element of `writes` lists the parts of one write.
  */
 export function withTiedParts<T>(lost: readonly T[], writes: readonly (readonly T[])[]): Set<T> {

@@ -75,7 +75,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     const input = command ? { commands: command } : { queries: query as readonly unknown[] };
     const shards = this.#shardsOf(input);
     const lostCount = shards.filter((shard) => this.#lostShards.has(shard)).length;
-    // The outcome of such a request could not be predicted for its other shards either.
+    // Skip a request that mixes lost and intact shards: its effect on the latter is unpredictable.
     if (lostCount > 0 && lostCount < shards.length) return;
     const { clock, tracer } = this.#context;
     const kind = command ? 'command' : 'query';
@@ -168,7 +168,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     return { owners, router };
   }
 
-  /** Whether a request is a one-phase transaction that no client has asked for. */
+  /** Whether a request is a one-phase transaction into which the router batched commands. */
   #isBatch(request: unknown): boolean {
     const order = jsonShardCodec.transactions!.readOrder(request);
     if (order?.order !== 'run' || order.commands.length < 2) return false;

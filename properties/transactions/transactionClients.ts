@@ -51,7 +51,7 @@ export class TransactionClients {
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** Batches transactions while another is in flight. Clients set to crash bypass it. */
+  /** Batches transactions while another is in flight. Not used by clients that will crash. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();

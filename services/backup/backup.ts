@@ -47,7 +47,7 @@ export async function* backup(
   const { signal, timeoutMs, clock = systemClock() } = options;
   const connections = 'execute' in source ? [['', source] as const] : Object.entries(source.groups);
   const groups = () => new Map(connections.map(([name, group]) => [name, portOf(group)]));
-  // A connection of the wrong kind must fail here, and not in a later attempt.
+  // Validate the connections now, so that a wrong kind fails here and not in a later attempt.
   groups();
   const id = randomStoreId(systemRandom());
   const reader = new BackupReader({ id, service: 'program', clock, groups, timeoutMs });

@@ -21,7 +21,7 @@ export interface BackupGroup extends LogBase {
   readonly name: string;
 }
 
-/** What a backup says about itself. */
+/** The metadata at the start of a backup. */
 export interface BackupHeader {
   /** A random name of the backup. */
   readonly id: string;

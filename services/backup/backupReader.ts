@@ -57,7 +57,7 @@ export interface BackupReaderOptions extends Pick<BackupHeader, 'id' | 'service'
   readonly timeoutMs?: number | undefined;
 }
 
-/** Receives the next bytes of a backup. No bytes mean its end. */
+/** Receives the next bytes of a backup. An empty chunk marks the end. */
 export type OnChunk = (chunk: Uint8Array | BackupError) => void;
 
 interface GroupStream {
@@ -69,7 +69,7 @@ interface GroupStream {
 }
 
 const firstPauseMs = 125;
-/** The bytes that one round reads from all groups together, and the least from each. */
+/** The total bytes that one round reads from all groups, and the minimum for each group. */
 const roundBytes = 512 * 1024;
 const chunkBytesMin = 64 * 1024;
 const outputBytesMax = 1024 * 1024;
@@ -139,7 +139,7 @@ export class BackupReader {
       if (this.#state === 'closed' || error!.code === 'BACKUP_FAILED') return done(error);
       if (clock.monotonicMs() >= this.#deadlineMs)
         return done(new BackupError('BACKUP_FAILED', `no backup is possible: ${error!.message}`));
-      // The cluster serves for at least as long as it was paused.
+      // Wait before the retry, so that the cluster serves for at least as long as it was paused.
       this.#cancelRetry = clock.schedule(pauseMs, () => this.#attempt(done));
     };
     captureCut(links, pauseMs, (bases) => {
@@ -177,7 +177,7 @@ export class BackupReader {
     done(problem === undefined ? undefined : new BackupError('BACKUP_INTERRUPTED', problem));
   }
 
-  /** Reads one chunk of each stream. The views of all groups thus stay in use until their end. */
+  /** Reads one chunk of each stream, so that no group's view sits idle before it is fully read. */
   #readRound(streams: readonly GroupStream[], done: (error?: BackupError) => void): void {
     if (streams.length === 0) return done();
     const bytesMax = Math.max(chunkBytesMin, Math.floor(roundBytes / streams.length));

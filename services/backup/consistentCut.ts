@@ -9,10 +9,10 @@ type OnCut = (bases: readonly LogBase[] | BackupError) => void;
 /** How long a server may take to apply the entries that its leader has, in ms. */
 const catchUpMs = 5_000;
 
-/** Makes one attempt, which holds the groups' requests for at most `pauseMs`. */
+/** Makes one attempt at a cut, which pauses the groups' requests for at most `pauseMs`. */
 export function captureCut(links: readonly GroupLink[], pauseMs: number, done: OnCut): void {
-  // A single group needs only a linearizable read. With several, the same round shows that all
-  // of them respond, before any is paused.
+  // A single group needs only a linearizable read. With several groups, this first request instead
+  // checks that all of them respond before any is paused.
   const type = links.length === 1 ? 'freeze' : 'catchUp';
   gather<GroupLink, StepResult>(
     links,

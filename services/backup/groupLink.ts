@@ -47,7 +47,7 @@ export class GroupLink {
     });
   }
 
-  /** Sends one step, and if it succeeds, the step that `next` derives from its index. */
+  /** Sends one step. If it succeeds, sends the step that `next` builds from the returned index. */
   sendBoth(
     step: BackupStep,
     next: (index: number) => BackupStep,

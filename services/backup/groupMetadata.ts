@@ -8,7 +8,7 @@ import { ShardedRestore } from '../shards/shardedSnapshot.js';
 
 /** Parses the start of a group's state, and ignores the rest. */
 export class MetadataParser {
-  /** Undefined for a machine without shards, and for a first group that has never had another. */
+  /** Undefined if the machine has no shards, or if the cluster has only ever had one group. */
   metadata: PackedGroupShards | undefined;
   /** The number of bytes before the state machine's own snapshot. */
   metadataBytes = 0;
@@ -51,8 +51,8 @@ export class MetadataParser {
 export type MetadataByGroup = ReadonlyMap<string, PackedGroupShards | undefined>;
 
 /**
- * Returns why these simultaneous states are not a whole cluster in working order, or undefined if
- * they are. Open moves and transactions are in order: the restored cluster finishes them.
+ * Returns why these simultaneous states do not form a complete, working cluster, or undefined if
+ * they do. Open moves and transactions are allowed: the restored cluster finishes them.
  */
 export function validateGroups(groups: MetadataByGroup): string | undefined {
   if ([...groups.values()].every((metadata) => metadata === undefined)) return undefined;

@@ -77,7 +77,7 @@ interface Output {
   readonly frames: FrameWriter;
   /** The frames that the next write stores. */
   pending: ByteWriter;
-  /** How many bytes of the old metadata are still to come. */
+  /** How many more bytes of the old shard metadata must be skipped. */
   skippedBytes: number;
   isOpen: boolean;
   writer?: SnapshotWriter;

@@ -45,7 +45,7 @@ export function loadRedisUsers(options: RedisAuthOptions): AclUsers {
   );
 }
 
-/** Unlike in Redis, a file without the user `default` lets no client in without a login. */
+/** Unlike in Redis, if the ACL file has no user `default`, every client must log in. */
 function loadAcl(acl: string | (() => string), password: string | undefined): AclUsers {
   const commandNames = new Set(withSubcommands(redisCommands).map(({ name }) => name));
   let users: AclUsers;

@@ -48,7 +48,7 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /** The last fencing token issued before the claim was queued. The claim's will be higher. */
+  /** The latest fencing token when the claim was queued. The claim will get a higher token. */
   readonly lastToken: number;
 }
 
@@ -131,7 +131,7 @@ class Acquisition {
     });
   }
 
-  /** Runs `attempt`. On failure, releases the claim, which may have been applied all the same. */
+  /** Runs `attempt`. If it fails, releases the claim, which may have been applied anyway. */
   async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();

@@ -26,7 +26,7 @@ export interface CronRun extends Claim {
 export interface CronContext {
   /** Every tick (scheduled time) up to this time is claimed, or precedes the job's creation. */
   readonly lastMs: number;
-  /** The token of the last run; 0 before the first. */
+  /** The token of the latest run; 0 if there has been none. */
   readonly lastToken: number;
   readonly run?: CronRun | undefined;
   /** The tick that is waiting to run again, because its run was declined or its lease expired. */

@@ -24,9 +24,9 @@ export interface TakenItem extends QueueItem, Claim {
 }
 
 export interface QueueContext {
-  /** The number of the last item pushed; 0 before the first. */
+  /** The number of the most recently pushed item; 0 if there has been none. */
   readonly lastNumber: number;
-  /** The token of the last delivery; 0 before the first. */
+  /** The token of the latest delivery; 0 if there has been none. */
   readonly lastToken: number;
   /** The items that are waiting for delivery, sorted by `number`. */
   readonly ready: readonly QueueItem[];

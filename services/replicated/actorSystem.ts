@@ -119,14 +119,14 @@ export class ActorSystem implements SystemHost {
   #delivered: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
-  /** The first reason to refuse the step. XState would catch it if it were only thrown. */
+  /** The step's first refusal. It is stored here because XState catches thrown errors. */
   #refusal: Error | undefined;
   /** The actors that the state being packed refers to. */
   readonly #reached = new Set<Member>();
-  /** Where the events go that leader actions send after the step. */
+  /** Receives the events that leader actions send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
-  /** A system runs one step, by `begin`, `deliver` or `invoke`, and another after `recycle`. */
+  /** A system runs one step (`begin`, `deliver` or `invoke`). Call `recycle` before the next. */
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
@@ -400,7 +400,7 @@ export class ActorSystem implements SystemHost {
     return this.#memberOf(actor)!.number || undefined;
   }
 
-  /** Lets XState execute its own actions, and keeps the others for the leader. */
+  /** Lets XState execute its built-in actions, and collects all other actions for the leader. */
   #mapAction(action: BoundAction): BoundAction {
     const { type, exec, info, params } = action;
     if (replicatedActionTypes.has(type)) return action;
@@ -476,7 +476,7 @@ export class ActorSystem implements SystemHost {
   readonly #isRunning = ({ actor }: Activity): boolean =>
     hostedActor.isRunning(this.#members.get(actor!)!.actor);
 
-  /** Whether an error is the one that the delivered event reports, so no `onError` handled it. */
+  /** Whether this is the activity error from the delivered event, left unhandled by `onError`. */
   #isActivityError(error: unknown): boolean {
     const event = this.#delivered as ReportEvent | undefined;
     return parseBuiltInEvent(event?.type ?? '')?.kind === 'error' && event!.error === error;
@@ -610,7 +610,7 @@ const none: readonly never[] = [];
 
 const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
 
-/** The logic with which a stored actor is started, so that its own logic does not start again. */
+/** Placeholder logic for restoring a stored actor without starting its real logic again. */
 const blankLogic: AnyActorLogic = {
   transition: (snapshot) => snapshot,
   getInitialSnapshot: () => blankSnapshot,
@@ -623,7 +623,7 @@ const errorObserver = { error: () => {} };
 const { cancel, emit, raise, sendTo, spawnChild, stopChild } = builtInActionTypes;
 const replicatedActionTypes = new Set<string>([cancel, emit, raise, sendTo, spawnChild, stopChild]);
 
-/** Gives actors to the activities that began under rules 1 and 2, which the state does not list. */
+/** Adds actors for activities begun under rules 1 and 2, whose stored state lists no actors. */
 export function withActivityActors(base: StepBase): StepBase {
   if (base.activities.every(({ actor }) => actor !== undefined)) return base;
   const actors = [...(base.state.actors ?? [])];

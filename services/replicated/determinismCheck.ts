@@ -3,7 +3,7 @@ import { pack } from './packing/pack.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import type { StepResult } from './stepResult.js';
 
-/** Bounds the remembered kinds of step, since clients may send any number of event types. */
+/** How many kinds of step are remembered. Clients could send any number of event types. */
 const checkedKindsMax = 1_000;
 
 type Step = () => StepResult;

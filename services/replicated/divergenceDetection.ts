@@ -56,7 +56,7 @@ export function assertSameDigest(
   );
 }
 
-/** A ring buffer of digests by log index, since the leader's digest arrives entries later. */
+/** A ring buffer of digests by log index. The leader's digest arrives several entries later. */
 export class RecentDigests {
   readonly #indexes: Float64Array;
   readonly #digestHalves: Int32Array;

@@ -54,7 +54,7 @@ export class EventBatcher {
     this.#isNative = 'events$' in connection || Symbol.asyncDispose in connection;
   }
 
-  /** Executes any command in its own entry, after the events that wait. */
+  /** Sends the queued events, and then executes any command in a log entry of its own. */
   executeAlone<R>(command: object, options?: CallOptions): Promise<R> {
     this.flush();
     return this.#connection.execute(command as never, options);
@@ -80,7 +80,7 @@ export class EventBatcher {
     return new Promise((resolve, reject) => this.#calls.push({ command: copy, resolve, reject }));
   }
 
-  /** Sends the events that wait. */
+  /** Sends the queued events. */
   flush(): void {
     if (this.#calls.length === 0) return;
     const calls = this.#calls;
@@ -105,7 +105,7 @@ export class EventBatcher {
       const batch = { duty: 'batch', commands: calls.map(({ command }) => command) };
       ({ results } = await this.#execute<BatchResult>(batch, timeoutMs));
     } catch (error) {
-      // A batch that is rejected as a whole has no effect, so each event can get its own answer.
+      // A rejected batch has no effect, so its events can be resent singly for their own results.
       const { code } = error instanceof RaftError ? error : { code: undefined };
       if (code !== 'RAFT_APPLY_THREW' && code !== 'RAFT_TOO_LARGE') {
         for (const { reject } of calls) reject(error);

@@ -65,7 +65,7 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   }
   let activityNumber = lastNumber;
   const activities = failure.activities.map((activity) => {
-    // The idempotency key stays, and the activity may fail as often as at first.
+    // Keep the idempotency key, but reset the count of failed attempts.
     const { claim: _, failures: _failures, ...unclaimed } = activity;
     return { ...unclaimed, number: ++activityNumber };
   });

@@ -12,7 +12,7 @@ export type HostedLogic =
   | {
       readonly kind: 'machine';
       readonly original: AnyStateMachine;
-      /** The copy that runs. */
+      /** The copy of the user's machine that is actually run. */
       readonly machine: AnyStateMachine;
       /** The logic of an actor that runs `machine`. */
       readonly logic: AnyActorLogic;

@@ -36,8 +36,8 @@ export class HostedMachine {
   readonly name: string;
   readonly chart: HostedChart;
   /**
-   * Whether the machine uses a feature for which releases without rules 4 refuse it. No server of
-   * such a release can host it, so its instances are actor systems under any rules.
+   * Whether the machine uses a feature that releases without rules 4 refuse. No server of such a
+   * release can host the machine, so its instances can be actor systems under any rules.
    */
   readonly needsActorSystem: boolean;
   readonly #input: (key: string) => unknown;
@@ -116,7 +116,7 @@ export class HostedMachine {
   #deliverInSystem(base: StepBase, delivery: Delivery): StepResult {
     const { key } = base;
     const system = this.#lastSystem?.recycle(key) === true ? this.#lastSystem : this.#system(key);
-    // A system whose step throws is in an unknown state.
+    // Do not reuse the actor system if this step throws, because its state is then unknown.
     this.#lastSystem = undefined;
     const result = system.deliver(base, delivery);
     this.#lastSystem = system;
@@ -158,7 +158,7 @@ export class HostedMachine {
     return isSystem ? this.#traps !== false : areTrapsEnabled(this.#traps, isSimulated);
   }
 
-  /** Runs a step. It includes packing, which calls the context's getters, which are user code. */
+  /** Runs a step in the sandbox. That includes packing, since context getters are user code. */
   #inSandbox<T>(context: StepContext, salt: string, isSystem: boolean, step: () => T): T {
     return inSandbox({ context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem }, step);
   }

@@ -75,7 +75,7 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader = new Upgrader({
       releases,
       getStore: () => this.store,
-      // Reads migrate with the seed 0 as well, so they show the state that is stored later.
+      // Reads also migrate with seed 0, so they show the same state that is stored later.
       draftOptions: () => ({
         ...this.#draftOptions(0),
         stepContext: this.stepContext(this.logTimeMs, 0),
@@ -151,7 +151,7 @@ export class InstanceSteps extends InstanceViews {
     return { index, outcomes, ...created, ...this.#presentView(address) };
   }
 
-  /** Does what precedes every event from a client, and returns the address of its instance. */
+  /** Does the work that precedes every client event, and returns the instance's address. */
   #prepare(command: InstanceCommand | SendCommand, logTimeMs: number): string {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
@@ -287,7 +287,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- timers
 
-  /** Fires up to `firedMax` due timers. Newly armed ones wait, so none can starve the rest. */
+  /** Fires up to `firedMax` due timers. Timers armed meanwhile wait, so that none is starved. */
   fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
@@ -411,13 +411,13 @@ export class InstanceSteps extends InstanceViews {
 
   #draftOptions(seed: number): DraftOptions {
     const { rules, lastNumber } = this.store;
-    // Commands that a router has batched share their log index, but not the store's version.
+    // Batched commands share a log index, so use the store's version to vary their seeds.
     const salt = this.store.hasLevel4 ? Math.imul(this.store.version, 0x9e3779b1) : 0;
     const stepContext = this.stepContext(this.logTimeMs, (seed ^ salt) >>> 0);
     return { stepContext, rules, finalKeptMs: this.#finalKeptMs, lastNumber };
   }
 
-  /** Stores a draft if it changes anything, and passes on what the step asks for. */
+  /** Stores a draft if it changes anything, and passes on the effects that the step requested. */
   #store(draft: Draft): void {
     if (draft.isChanged) this.#storeChange(draft);
     if (draft.effects.length + draft.activityEvents.length > 0) this.#listener.onLeaderWork(draft);

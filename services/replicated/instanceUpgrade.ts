@@ -48,11 +48,11 @@ export interface ReleaseChange {
 /** Thrown if the new chart lacks the state of an instance's root. */
 export class MissingState extends Error {}
 
-/** Drafts the instance as the new version continues it. A failed instance stays failed. */
+/** Returns the instance's draft under the new version. A failed instance stays failed. */
 export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
   const { failure, reason } = base;
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
-  // The event on which the instance failed may be that of an `after`, whose type may change.
+  // The instance may have failed on the event of an `after`, and that event's type may change.
   const { event, to } = failure;
   const type = (event as EventObject | undefined)?.type ?? '';
   const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to };
@@ -98,7 +98,7 @@ interface ActorChange {
   readonly number: number;
   readonly before: ActorVersion;
   readonly after: ActorVersion;
-  /** For each active state, the state that it continues. */
+  /** Maps each active state of the new chart to its counterpart in the old chart. */
   readonly matches: ReadonlyMap<AnyStateNode, AnyStateNode>;
 }
 
@@ -152,7 +152,7 @@ class InstanceUpgrade {
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
     this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
     this.#adaptMachine(0);
-    // A parent has a lower number than its children, so it has renamed or stopped them by now.
+    // Parents have lower numbers, so each child was already renamed or stopped by its parent.
     for (const number of this.#actors.keys()) this.#adaptChild(this.#actors.get(number)!);
     const isRunning = (number = 0) => number === 0 || this.#isRunning(number);
     const timers = this.#timers.filter(({ actor }) => isRunning(actor));
@@ -308,7 +308,7 @@ class InstanceUpgrade {
     });
   }
 
-  /** Returns when a timer was armed, if that can be told. */
+  /** Returns when a timer was armed, if that can be determined. */
   #armedMs(timer: Timer | undefined, delay: Delay, number: number, version: ActorVersion) {
     if (timer === undefined || timer.number === 0) return undefined;
     if (timer.armedMs !== undefined) return timer.armedMs;
@@ -357,7 +357,7 @@ class InstanceUpgrade {
     const hadChild = new Set(before.state.childIds?.map(([id]) => id));
     const childOf = ({ definition }: Invocation) =>
       this.#actors.get(children.get(definition.id) ?? 0);
-    // A child that `migrate` has removed is not continued.
+    // Skip the children that `migrate` has removed.
     const oldInvocations = invocationsIn(before.nodes).filter(
       ({ definition: { id } }) => children.has(id) || !hadChild.has(id),
     );
@@ -407,7 +407,7 @@ function replacedError({ id, src }: PackedActor, { node, definition }: Invocatio
   return new Error(`${problem}; wait for its end, or change or remove the child in \`migrate\``);
 }
 
-/** Maps each new invocation to the old one that it continues. */
+/** Maps each invocation of the new chart to its counterpart in the old chart. */
 function pairInvocations(
   oldInvocations: readonly Invocation[],
   newInvocations: readonly Invocation[],
@@ -495,7 +495,7 @@ const absentEvent = new Proxy(
   },
 );
 
-/** Machines and reducers have different states, while any activity's state fits another. */
+/** Classifies logic by the form of its state. All kinds of activity share one form. */
 function classOf({ kind }: HostedLogic): string {
   return kind === 'effect' ? 'activity' : kind;
 }

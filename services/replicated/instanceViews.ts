@@ -50,7 +50,7 @@ export class InstanceViews {
     };
   }
 
-  /** Whether states that this version of the machines produced are migrated before use. */
+  /** Whether states that were produced by machine version `version` need migrating before use. */
   needsMigration(version: number): boolean {
     return version < this.#store.release && this.release().migrate !== undefined;
   }
@@ -71,7 +71,7 @@ export class InstanceViews {
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
-  /** Returns the watchers' state. A failed migration gives an error state, never a throw. */
+  /** Returns the state that watchers see. A failed migration gives an error state, not a throw. */
   stateOf(instance: Instance): PackedState {
     try {
       return this.#migratedState(instance);

@@ -37,7 +37,7 @@ interface Plan {
   readonly target: AnyMachineSnapshot | undefined;
 }
 
-/** For each event type whose candidates are all simple, the plan of each candidate. */
+/** By event type, a plan for each candidate transition. Present only if all are simple. */
 type PlansByType = ReadonlyMap<string, ReadonlyMap<AnyTransitionDefinition, Plan>>;
 
 /** Returns logic that behaves like `machine`, for an actor of a `HostedSystem`. */
@@ -71,7 +71,7 @@ function planState(state: AnyStateNode): PlansByType {
   if (!isPlain(active) || candidates.some(([type]) => type.endsWith('*'))) return plansByType;
   const complexTypes = new Set<string>();
   for (const [type, transitions] of candidates) {
-    // XState treats an error event that no transition takes, and its own events, specially.
+    // XState gives special treatment to its built-in events and to unhandled error events.
     const kind = parseBuiltInEvent(type)?.kind;
     if (type.startsWith('xstate.') && (kind === undefined || kind === 'error')) continue;
     const plans = plansByType.get(type) ?? new Map<AnyTransitionDefinition, Plan>();

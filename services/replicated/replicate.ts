@@ -82,7 +82,7 @@ export interface ActorQuery<Ms extends MachinesByName> {
 }
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
-  /** Each machine's input for an instance that begins without any. Default: `{ key }`. */
+  /** The input of each machine's instances, if they are started without one. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
   /** How long a final instance is retained, in ms of log time. Default: one hour. */
   readonly finalKeptMs?: number;
@@ -91,7 +91,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
    * `fromObservable` as activities, at least once, and plain function actions at most once.
    */
   readonly effects?: 'leader';
-  /** Runs each kind of step twice at first, to detect nondeterminism. Default: true. */
+  /** Runs the first step of each kind twice, to detect nondeterminism. Default: true. */
   readonly traps?: boolean;
   /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
   readonly version?: number;

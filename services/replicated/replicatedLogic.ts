@@ -343,7 +343,7 @@ class InstanceProxy {
     return execute().catch((error) => this.#retryUntilSupported(error, execute, options));
   }
 
-  /** Repeats a command that needs feature level 4 for a while. Rethrows any other error. */
+  /** Retries a command for a while if it lacks only feature level 4. Rethrows other errors. */
   async #retryUntilSupported<R>(error: unknown, execute: () => Promise<R>, options?: CallOptions) {
     const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
     let cause = error;
@@ -355,7 +355,7 @@ class InstanceProxy {
         cause = nextError;
       }
     }
-    // The refusal of a step names its cause. That of a `send` command does not.
+    // A refused step reports why it was refused, but a refused `send` command does not.
     const { message } = Object(cause) as Error;
     if (!isUnsupported(cause) || !/^send: |^there is no such duty/u.test(message)) throw cause;
     const reason = `input and ids need feature level 4: ${level4Missing}`;

@@ -8,7 +8,7 @@ import {
 import { earlierReleaseReason } from './state/instanceCommand.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
 
-/** Why a feature of rules 4 is refused under earlier rules. Clients retry after this text. */
+/** Why a feature of rules 4 is refused under earlier rules. Clients retry if they see this text. */
 export const olderServerReason = `${earlierReleaseReason}, or has not connected yet`;
 
 export interface SandboxOptions {

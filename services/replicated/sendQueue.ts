@@ -60,7 +60,7 @@ export class SendQueue {
     if (!this.#isSending) void this.#drain();
   }
 
-  /** Rejects unsent events, and calls `onIdle` when the rest settle. Must not be idle. */
+  /** Rejects unsent events, and calls `onIdle` when the rest settle. The queue must not be idle. */
   close(reason: Error, onIdle: () => void): void {
     this.#closeReason = reason;
     this.#onIdle = onIdle;

@@ -1,11 +1,11 @@
-/** Finds, for each active state after a migration, the state that it continues. */
+/** Matches each active state after a migration with its counterpart in the old chart. */
 import type { AnyStateNode } from 'xstate';
 
 /**
- * Maps the active states of the new chart to those of the old one. A state continues the one with
- * its id, or else the one with its name. A state that the old chart does not have at all continues
- * the state in whose position it stands: it was renamed. Any other state counts as newly entered.
- * Both lists must be in document order.
+ * Maps the active states of the new chart to those of the old one. States are matched by id, or
+ * else by name. A state that the old chart does not have at all is taken as renamed, and matches
+ * the old state in the same position. Any other state counts as newly entered. Both lists must be
+ * in document order.
  */
 export function matchStates(
   oldNodes: readonly AnyStateNode[],

@@ -19,7 +19,7 @@ export interface UpgradeCheckResult extends Obstacles {
   readonly version: number;
   /** The page at which the next query starts. Absent once the whole table has been scanned. */
   readonly next?: number;
-  /** Set if the log has the version already, and some instances are still to be adapted to it. */
+  /** Set if the log is already at the new version, but some instances are not yet adapted. */
   readonly isAdapting?: true;
 }
 

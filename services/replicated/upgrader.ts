@@ -22,8 +22,8 @@ import { ObstacleList, type UpgradeCheckResult, type UpgradeQuery } from './upgr
 const instancesPerBatch = 256;
 
 /**
- * How many changed instances the upgrade's entry checks fully. Of the others it checks only the
- * state, so that it does not block the servers. If one of those cannot be adapted, it fails.
+ * How many changed instances are checked fully when the upgrade is applied. For the rest, only the
+ * state is checked, so that servers do not block. Any of those that cannot be adapted fails.
  */
 const recheckedMax = 1_000;
 
@@ -83,7 +83,7 @@ export class Upgrader {
   begin(version: number, since: number | undefined): void {
     const store = this.#host.getStore();
     const { rules, table } = store;
-    // Servers of this package's first release make no check, and all must reach the same result.
+    // Skip this under rules 1: the first release has no such check, and all servers must agree.
     if (since !== undefined && rules > 1) {
       const target = this.#host.releases.get(version);
       const changed = [...table.instances()].filter((instance) => instance.version > since);
@@ -141,7 +141,7 @@ export class Upgrader {
     return release < store.release && failure?.refusedBy !== store.release;
   }
 
-  /** Returns the version under which an instance last ran. Its state may be older still. */
+  /** Returns the machine version under which an instance last ran. Its state may be even older. */
   #previousOf(instance: Instance): MachineRelease {
     const { upgradedFrom, release } = this.#host.getStore();
     return this.#host.releases.get(Math.max(instance.release, upgradedFrom || release));

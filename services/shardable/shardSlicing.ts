@@ -3,7 +3,7 @@ import type { Steps } from '../../actors/applying/slicing.js';
 
 /** The hooks through which a sharded machine's long work runs in slices; see `Slicing`. */
 export interface ShardSlicing<C, R> {
-  /** Whether a command, also one of the transaction protocol, is large enough to take long. */
+  /** Whether a command, which may be a transaction command, is large enough to take long. */
   isLarge(command: C): boolean;
   /** Like `Slicing.prepare`, for an entry that advances the time and then applies `commands`. */
   prepare(commands: readonly C[], index: number, at: number): Steps<void> | undefined;

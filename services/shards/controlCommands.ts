@@ -33,7 +33,7 @@ interface MoveIdentity {
  */
 export type ShardOrder =
   | (Shards & { readonly order: 'begin'; readonly to: string })
-  /** Stages a chunk, except the last, until the decision. `place` is its index, from 0. */
+  /** Stores any chunk but the last until the move is decided. `place` is its index, from 0. */
   | (MoveIdentity & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
   /** Carries the last of `pieces` chunks, and asks the destination to accept or reject. */
   | (MoveIdentity &

@@ -203,7 +203,7 @@ export class GroupShards {
     const { status } = this.#table;
     const previous = this.#status;
     const fields = Object.keys(status) as (keyof typeof status)[];
-    // The fields keep the constructor's order, so that all servers encode a status alike.
+    // Keep the constructor's field order, so that all servers encode a status identically.
     if (fields.some((field) => status[field] !== previous[field]))
       this.#status = { ...status, fronts: previous.fronts, leader: previous.leader };
     return verdict === 'followed' ? ({ verdict, status: this.#status } as const) : verdict;
@@ -238,7 +238,7 @@ export class GroupShards {
 
   /**
    * Computes the next plan with `change`, and adopts it. A recovered planner may have forgotten
-   * plans that other groups know. So its first change is a takeover, as if from a lost planner.
+   * plans that other groups know. To supersede those, its first change acts as a planner takeover.
    */
   #changePlan(type: string, change: (plan: ShardConfiguration) => ShardVerdict): ShardVerdict {
     const { plan, recovery } = this.#status;

@@ -14,7 +14,7 @@ import type { Model } from '../../../sim/linearizability/model.js';
 import type { Verdict } from '../../../sim/linearizability/verdict.js';
 import type { Operation } from '../../../sim/run.js';
 
-/** Returns two invariants: histories are linearizable for `model`, and decided within `limits`. */
+/** Returns two invariants: the history is linearizable, and the check ends within `limits`. */
 export function linearizability<S, I, O>(
   model: Model<S, I | undefined, O>,
   limits: Limits = defaultLimits,

@@ -27,7 +27,7 @@ interface LeaderMessage {
 /** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
-  /** The cluster's commit index when the read arrived. `electedTerm` is the last led term then. */
+  /** The cluster's commit index, and the latest term with a leader, when the read arrived. */
   readonly committed: number;
   readonly electedTerm: number;
 }

@@ -1,4 +1,4 @@
-/** TimeoutNow goes only to a server with the leader's whole log, which can win (thesis §3.10). */
+/** TimeoutNow goes only to a server that has the leader's whole log, so can win (thesis §3.10). */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';

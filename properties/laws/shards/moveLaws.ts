@@ -52,7 +52,7 @@ export class NewestStates {
     this.#groups.delete(group);
   }
 
-  /** Whether a group owns a shard, or a move to that group includes the shard. */
+  /** Whether a group owns a shard, or the shard is being moved to that group. */
   isHeldBy(group: string, shard: number): boolean {
     return this.all.some(([name, { owned, open }]) => {
       const held = name === group ? owned : open.filter(({ to }) => to === group);
@@ -85,11 +85,11 @@ class OneOwnerWatch implements GroupsWatch {
   readonly #states: NewestStates;
   /** The shards that each group serves. */
   readonly #serving = new Map<string, readonly Shards[]>();
-  /** The groups that have served each shard. Of a range, only the first shard is tracked. */
+  /** The groups that have served each shard. Only the first shard of each range is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
   /** The groups whose log was rolled back, and whose state machine does not know that yet. */
   readonly #unawareGroups = new Set<string>();
-  /** After a loss, shards may lack an owner until the faults are over. */
+  /** Whether a group was lost. If so, shards may lack an owner until the faults are over. */
   #hasLoss = false;
 
   constructor(view: ShardView) {

@@ -50,7 +50,7 @@ function parseReply(reply: string): KvValue {
   return reply.startsWith('$') ? reply.slice(1) : null;
 }
 
-/** How long a client waits for a read before it reloads the owners, in ms. */
+/** How long a client waits for a read before it refreshes its shard routing table, in ms. */
 const readTimeoutMs = 500;
 
 export class ShardClerks {

@@ -99,7 +99,7 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
-/** The maximum pause between calls grows by this much per client, to keep the total rate. */
+/** Each client adds this much to the maximum pause between calls, so the total rate is constant. */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {

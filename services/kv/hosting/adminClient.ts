@@ -29,7 +29,7 @@ const requestTimeoutMs = 20_000;
 export class AdminClient {
   readonly #send: SendAdminCommand;
   readonly #given: readonly string[];
-  /** The processes to try, starting with the one that sent the last report. */
+  /** The addresses to try, starting with the process that sent the latest report. */
   #addresses: readonly string[];
   #lastReport: ShardsReport | undefined;
 
@@ -39,7 +39,7 @@ export class AdminClient {
     this.#send = send;
   }
 
-  /** Calls `done` with the first report of a working cluster, else any report or an error. */
+  /** Calls `done` with the first report of a working cluster, or else any report, or an error. */
   fetchReport(done: (report: ShardsReport | string) => void): void {
     const [first, ...others] = this.#addresses;
     const replies = new Map<string, ShardsReport | string>();
@@ -63,7 +63,7 @@ export class AdminClient {
     ask(first!);
   }
 
-  /** Sends a command to the process that sent the last report. */
+  /** Sends a command to the process that sent the latest report. */
   request(command: readonly string[], done: (reply: AdminReply) => void): void {
     const [address = ''] = this.#addresses;
     this.#send(address, command, requestTimeoutMs, (reply) =>

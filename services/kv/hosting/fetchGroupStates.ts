@@ -129,7 +129,7 @@ export function fetchGroupState(
   });
 }
 
-/** Returns a callback that calls `done` once: with its first argument, or late with `fallback`. */
+/** Returns a callback that calls `done` once: with its argument, or on timeout with `fallback`. */
 export function withTimeout<T>(
   clock: Clock,
   timeoutMs: number,

@@ -13,7 +13,7 @@ import { VerifiedRoute } from './verifiedRoute.js';
 
 export interface GroupConnectionsOptions {
   readonly platform: KvPlatform;
-  /** Returns the hosted group of this name, if it is the one that the plan means. */
+  /** Returns the hosted group of this name, if its identity matches the plan. */
   readonly hosted: (group: string) => (GroupClient & Pick<RemoteGroup, 'watch'>) | undefined;
   /** Returns the newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
@@ -25,7 +25,7 @@ export interface GroupConnectionsOptions {
 
 /** The limit on concurrent requests to a remote group, for all Redis clients together. */
 const requestsMax = 100_000;
-/** A watch that takes this long is sent again, possibly to another server, in ms. */
+/** The timeout of a watch, in ms. The watch is then resent, possibly to another server. */
 const watchTimeoutMs = 3_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
@@ -96,7 +96,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     for (const remote of remotes) remote.close(() => --openCount === 0 && done());
   }
 
-  /** Like `openAt`, for requests of any kind, which are sent once and without a stamp. */
+  /** Like `openAt`, for requests of any kind. They are sent once, without an identity stamp. */
   connect(group: string, servers: readonly string[]): GroupConnection | undefined {
     const { platform, log } = this.#options;
     if (servers.length === 0) return undefined;

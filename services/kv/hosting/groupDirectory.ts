@@ -36,7 +36,7 @@ export interface DirectoryServer {
   readonly front: string | null;
 }
 
-/** The wait for a group's leader, and then for its individual servers. */
+/** How long to wait for a group's leader, and then for its individual servers, in ms. */
 const timeoutMs = 1_500;
 
 export function fetchGroupDirectory(

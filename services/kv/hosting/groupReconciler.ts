@@ -104,7 +104,7 @@ export class GroupReconciler {
     }
   }
 
-  /** Adds every group that was never in a plan. Only the first hosted group's leader does. */
+  /** Adds every group that was never in a plan. Runs only on the first hosted group's leader. */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;

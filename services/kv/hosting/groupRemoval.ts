@@ -1,8 +1,8 @@
 /**
  * Finds the hosted groups that were removed from the cluster, so that the process can stop their
- * servers. The planner does not notify a removed group. Instead, each process asks the other groups
- * while one of its own is drained or has no leader. So a server also learns of the removal after
- * its peers have stopped.
+ * servers. The planner does not notify a removed group. Instead, each process polls the other
+ * groups while a hosted group is drained or has no leader. A server thus learns of the removal even
+ * if the other servers of its group have already stopped.
  */
 import type { Status } from '../../../actors/observing/status.js';
 import type { Cancel } from '../../../actors/time/clock.js';
@@ -28,7 +28,7 @@ export interface GroupRemovalOptions<G> extends ClusterAccess {
 const checkIntervalMs = 500;
 const surveyTimeoutMs = 1_000;
 
-/** A removed group runs this long, so `shards remove` can finish or `shards add` undo it. */
+/** How long a removed group keeps running, so `shards remove` can end or `shards add` undo it. */
 export const removalGraceMs = 2_000;
 
 export class GroupRemoval<G extends RemovableGroup> {
@@ -103,9 +103,9 @@ function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
 }
 
 /**
- * A new group may reuse the name of a drained one, and has never had a plan. A server that crashed
- * may not know its plan either, as it cannot apply its log without a leader. Such a server differs
- * in that its log has more than the bootstrap entry.
+ * Whether a group has never had a plan. A new group may reuse the name of a drained one. A server
+ * that crashed may not know its plan either, as it cannot apply its log without a leader. Unlike a
+ * new server, it has more than the bootstrap entry in its log.
  */
 function isNew(group: RemovableGroup): boolean {
   if (group.shardStatus().plan.number > 0) return false;

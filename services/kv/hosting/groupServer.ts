@@ -283,7 +283,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
       if (control?.order !== 'plan' || !needsLevel4(control.event))
         return store.apply(command, entry);
-      // Older servers reject this event. The client's retry succeeds if there are none.
+      // Older servers reject this event. If the group has none, the client's retry succeeds.
       platform.clock.defer(() => this.identify(randomId()));
       store.tick?.(entry.at, entry.index);
       return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeAdvice(group) });

@@ -1,6 +1,6 @@
 /**
- * Decides which hosted groups are the groups that the plan means, and whether they may be copies.
- * It also records their ids and sites (`../../shards/identity/groupIdentity.ts`).
+ * Decides which hosted groups match their identity in the plan, and whether they may be copies. It
+ * also records their ids and sites (`../../shards/identity/groupIdentity.ts`).
  */
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
@@ -50,7 +50,7 @@ export interface HostedIdentitiesOptions<G> {
 
 const passIntervalMs = 100;
 
-/** For how many passes a state must last before it is logged or acted on. */
+/** How many passes a condition must persist for before it is logged or acted on. */
 const passesBeforeRelocation = 10;
 const passesBeforeLogging = 30;
 
@@ -59,7 +59,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
   readonly genuineGroups: G[];
   readonly #options: HostedIdentitiesOptions<G>;
   readonly #actionsInFlight = new Set<string>();
-  /** For each lasting state, the number of consecutive passes that have seen it. */
+  /** For each condition that persists, the number of consecutive passes that have seen it. */
   readonly #passCounts = new Map<string, number>();
   /** The latest result of `#isDisplaced` for each group, and the status that it is valid for. */
   readonly #displacements = new Map<G, readonly [ShardStatus, boolean]>();
@@ -83,7 +83,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     this.#cancelNextPass?.();
   }
 
-  /** Updates `genuineGroups`, which always keeps one group. */
+  /** Updates `genuineGroups`, but never leaves it empty. */
   refresh(): void {
     const { groups } = this.#options;
     const genuine = groups.filter((group) => this.isGenuine(group));
@@ -94,7 +94,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     for (const group of kept) current.push(group);
   }
 
-  /** Whether a hosted group is known to be the group that the plan means by its name. */
+  /** Whether a hosted group is known to be the same group as the plan's group of that name. */
   isGenuine(group: G): boolean {
     const [plan, status] = [this.#options.plan(), group.shardStatus()];
     if (!isMember(plan, group.name)) return true;
@@ -217,7 +217,7 @@ function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
   const advertised = startup.servers[server] ?? loggedAddress;
   const { plan } = group.shardStatus();
   const planned = addressesOf(plan, name);
-  // Without a recorded site, as in a folder of release 0.2.0, the plan and the log must do.
+  // If no site is recorded (as in release 0.2.0), rely on the addresses in the plan and the log.
   const isExpected =
     plan.epoch !== undefined ||
     advertised === loggedAddress ||
@@ -226,8 +226,8 @@ function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
 }
 
 /**
- * Returns the address on which a server listens. The advertised host replaces a wildcard, and also
- * counts if it is a name, because the IP address behind a name may change with every start.
+ * Returns a server's site: the address on which it listens. Uses the advertised host instead if the
+ * listen host is a wildcard, or if the advertised host is a name, whose IP address may change.
  */
 export function siteOf(advertised: string, listen: string | undefined): string {
   const [named, bound] = [parseAddress(advertised), parseAddress(listen ?? advertised)];

@@ -54,7 +54,7 @@ function hasForgottenId(group: string, { recovery, plan }: ShardStatus): boolean
   return recovery !== undefined && plannedIdOf(plan, group) === undefined;
 }
 
-/** Whether `status` is that of the group that `plan` means by the name `group`, by their ids. */
+/** Whether the group id in `status` matches the id that `plan` records for `group`. */
 export function hasPlannedId(
   plan: ShardConfiguration,
   group: string,

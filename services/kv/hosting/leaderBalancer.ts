@@ -39,7 +39,7 @@ export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   /** When balancing was last triggered, in monotonic ms. Undefined if no balancing is pending. */
   #triggeredMs: number | undefined;
-  /** The eligible leaders at the last `balance`. Undefined if this process led no group. */
+  /** The followers fit to lead at the latest `balance`. Undefined if this process led no group. */
   #availableFollowers: ReadonlySet<ServerId> | undefined;
 
   constructor(options: LeaderBalancerOptions) {

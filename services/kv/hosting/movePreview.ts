@@ -37,7 +37,7 @@ export interface PreviewedMove {
   /** Null, like `bytes`, if the source is silent or runs a release that cannot measure slots. */
   readonly keys: number | null;
   readonly bytes: number | null;
-  /** Whether the source is given up, so that the slots start empty at the destination. */
+  /** Whether the source group is declared lost, so the slots start empty at the destination. */
   readonly isLost: boolean;
 }
 

@@ -28,7 +28,7 @@ export interface KvPlatform extends RedisPlatform {
   ): Promise<T>;
   /** Overrides limits of the Redis front end. The simulator lowers them to reach backpressure. */
   readonly redisLimits?: Partial<RedisLimits> | undefined;
-  /** Overrides the amount of work from which the store works in slices. */
+  /** Overrides the threshold at which the store splits long work into slices. */
   readonly longWorkMin?: number | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;

@@ -18,7 +18,7 @@ export interface ProcessBackupsOptions {
   /** Returns the newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
   readonly hosted: (group: string) => { readonly requests: RequestPort } | undefined;
-  /** Opens a connection of its own, so that other requests cannot make it switch servers. */
+  /** Opens a dedicated connection, so that other requests cannot make it switch servers. */
   readonly connect: (group: string, servers: readonly string[]) => GroupConnection | undefined;
   /** Returns why this process must not contact other groups, if there is a reason. */
   readonly obstacle: () => string | undefined;
@@ -41,7 +41,7 @@ interface RunningBackup {
 
 /** How often the process looks for backups whose clients are gone, in ms. */
 const sweepIntervalMs = 500;
-/** The time for the requests that release the views to leave a connection, in ms. */
+/** How long a connection stays open to send the requests that release the views, in ms. */
 const lingerMs = 100;
 
 export class ProcessBackups {

@@ -18,7 +18,7 @@ import { checkShards, type ShardsCheckOptions } from './shardsCheck.js';
 export interface ProcessPortOptions {
   /** The hosted groups, starting with the process's first one. */
   readonly groups: readonly KvGroupServer[];
-  /** The hosted groups that receive commands. They are the groups that the plan means. */
+  /** The hosted groups that receive commands: those whose identity matches the plan. */
   readonly routed: readonly KvGroupServer[];
   /** How checks, repairs and relocations reach the groups. */
   readonly access: ShardsCheckOptions;

@@ -26,7 +26,7 @@ import { kvGroupPeers } from './kvGroupPeers.js';
 
 /** How a process reaches groups without the plan's routes. */
 export interface DirectAccess extends ClusterAccess {
-  /** Returns the hosted group of this name, if it is the one that the plan means. */
+  /** Returns the hosted group of this name, if its identity matches the plan. */
   readonly hosted: (group: string) => GroupClient | undefined;
   /** Returns the name of a hosted group that may be a copy. */
   readonly displacedGroup: () => string | undefined;
@@ -43,7 +43,7 @@ interface FoundGroup {
 
 const responseTimeoutMs = 3_000;
 
-/** The time that a group has to answer at addresses that it is supposed to have left, in ms. */
+/** How long to wait for a group to answer at its supposedly former addresses, in ms. */
 export const probeTimeoutMs = 1_500;
 
 /** Fetches the status of whichever group of this name runs at the addresses. */
@@ -214,8 +214,8 @@ class Relocation {
   }
 
   /**
-   * Looks for a group that has stayed in place, while a group that is said to have moved still runs
-   * where the first one knows it. The request then mixes a copy with its original.
+   * Detects a request that mixes a copy with its original. The sign is that a supposedly moved
+   * group still runs at the addresses that an unmoved group has for it.
    */
   #findOriginal(done: (error: string | undefined) => void): void {
     const suspicions = new Map<string, { stayed: string; plan: ShardConfiguration }>();
@@ -275,7 +275,7 @@ class Relocation {
   }
 }
 
-/** Whether `status` is that of the plan's group `name`. Without an id, it must have joined. */
+/** Whether `status` belongs to the plan's group `name`. A group with no id must have joined. */
 export function isSameGroup(plan: ShardConfiguration, name: string, status: ShardStatus): boolean {
   if (plannedIdOf(plan, name) !== undefined) return hasPlannedId(plan, name, status);
   return status.plan.number > 0 || status.recovery !== undefined;

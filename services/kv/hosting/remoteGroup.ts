@@ -76,7 +76,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     whenRoom(() => this.#enqueue('query', bytes, done));
   }
 
-  /** Rejected requests wait for a pending watch, so watches need an instance of their own. */
+  /** Use a separate `RemoteGroup` for watches, because a pending watch delays all retries. */
   watch(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
     this.#enqueue('watch', bytes, done);
   }

@@ -189,7 +189,7 @@ export class ShardsAdmin {
     const isActive = Object.hasOwn(plan.groups, name);
     const plannedServers = addressesOf(plan, name);
     const isListed = (address: string) => servers.some((other) => isSameAddress(other, address));
-    // The planner rejects these groups with a better error.
+    // Let these groups pass, because the planner rejects them with a better error message.
     if (isGroupLost(plan, name) || (isActive && plannedServers.some(isListed)))
       return done(undefined);
     const { openAt, clock } = this.#options;

@@ -25,7 +25,7 @@ export interface CheckReport {
   /** The id of each group. Null until the group and the planner run release 0.3.0 or later. */
   readonly ids: Readonly<Record<string, string | null>>;
   readonly problems: readonly ShardsProblem[];
-  /** What the latest reconciliation has lost, in sentences. */
+  /** Sentences that describe the data lost in the latest reconciliation. */
   readonly losses: readonly string[];
 }
 
@@ -151,8 +151,8 @@ function describe(
     const repair = silence?.repair ?? `raftchart shards repair ${name}`;
     return { type: 'recovering', groups: [name], slots: [], text, repair };
   });
-  // A repaired group yields every disputed slot. So every repair names the same groups while slots
-  // are disputed; otherwise the repair of another problem could favour the outdated owner.
+  // A repaired group gives up every disputed slot. While slots are disputed, all suggested repairs
+  // therefore name the same groups. Otherwise one of them could favour the outdated owner.
   const outdated = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
   const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
     const suspects = [...new Set(outdated.length > 0 ? outdated : [suspect])].join(' ');

@@ -44,7 +44,7 @@ export const procedureTimeoutsMs = {
 
 /** Errors of RAFTCHART PLAN that an election or a handover of the plan can cause. */
 const transientErrorPattern = /^cannot reach |has the plan: ask there|knows no plan/u;
-/** A new group needs a moment to notice that all its servers are of this release. */
+/** How long a new group may take to notice that all its servers run this release, in ms. */
 const upgradeWaitMs = 3_000;
 
 const repeatAdvice = 'see "raftchart shards status", or repeat the command';
@@ -58,7 +58,7 @@ export class ShardsProcedure {
   #firstSubmissionMs = 0;
   /** Whether a submission is in flight or has an unknown outcome. */
   #mayBeAccepted = false;
-  /** The error with which to end, unless the next report shows the change in the plan. */
+  /** The error to fail with, unless the next report shows that the plan contains the change. */
   #finalError: string | undefined;
   /** The number of a plan that contains the change, once it is accepted. */
   #planNumber: number | undefined;
@@ -127,7 +127,7 @@ export class ShardsProcedure {
     const command = ['RAFTCHART', 'PLAN', JSON.stringify(this.#request)];
     this.#options.client.request(command, (reply) => {
       if (this.#isFinished) return;
-      // The cluster has this very group, under other spellings of its addresses.
+      // The group has already joined, with its addresses spelled differently.
       const hasJoined = reply.type === 'error' && reply.text.endsWith('has joined already');
       if (reply.type === 'json' || hasJoined) {
         this.#planNumber = hasJoined ? report.plan : JSON.parse(reply.text).number;

@@ -13,13 +13,13 @@ export interface ShardsReport {
   readonly groups: readonly ShardGroupReport[];
   /** The names of the groups that have left the cluster and hold no slots. */
   readonly left: readonly string[];
-  /** Those of `left` that were given up as lost. Release 0.2.0 lacks this and the next fields. */
+  /** The groups in `left` that were declared lost. Release 0.2.0 omits this and later fields. */
   readonly lost?: readonly string[];
   /** Whether the groups are still reporting their slots after a loss. No slot moves meanwhile. */
   readonly isRecovering?: boolean;
   /** The rate limit for moves, or null. */
   readonly bytesPerSecond?: number | null;
-  /** The number of the last plan that cancelled moves, or null. */
+  /** The number of the latest plan that cancelled moves, or null. */
   readonly cancelled?: number | null;
 }
 

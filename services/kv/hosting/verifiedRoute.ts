@@ -17,7 +17,7 @@ export interface VerifiedRouteOptions {
   readonly log: (line: string) => void;
 }
 
-/** After a mismatch, requests fail for this long without being sent, in ms. */
+/** After a request reaches the wrong group, further ones fail unsent for this many ms. */
 const mismatchBackoffMs = 500;
 
 export class VerifiedRoute {

@@ -74,7 +74,7 @@ class MessageFeed {
   readonly #polls = new Map<Poll, (reply: Reply) => void>();
   /** The index of the entry that is being applied. */
   #index = 0;
-  /** The feed lacks the entries up to this index. Undefined until the first one after a restore. */
+  /** The feed starts after this index. Undefined from a restore until the next entry is applied. */
   #baseIndex: number | undefined = 0;
   #isNotifying = false;
 
@@ -139,7 +139,7 @@ class MessageFeed {
   #notify(): void {
     this.#isNotifying = false;
     const server = this.#options.server();
-    // A read sends heartbeats at once, so the followers learn of the commit without a delay.
+    // Start a read to trigger heartbeats, so that the followers learn of the commit at once.
     if (server.isLeader) server.read(() => {});
     for (const [poll, answer] of this.#polls) {
       const reply = this.respond(poll);

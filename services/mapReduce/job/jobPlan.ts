@@ -21,7 +21,7 @@ export interface InputFile {
 
 /** An input file that one map task reads in full. */
 export interface InputPart extends InputFile {
-  /** Whether the file must be decoded from its start: compressed, not UTF-8, or CR line ends. */
+  /** Whether the file needs decoding from its start: it is compressed, not UTF-8, or uses CR. */
   readonly isEncoded?: boolean | undefined;
 }
 

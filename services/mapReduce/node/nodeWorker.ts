@@ -103,12 +103,12 @@ async function workOnNextJob(
   return false;
 }
 
-/** Whether a queued job has ended. Jobs are queued with a plan, so one without ended long ago. */
+/** Whether a queued job has ended. A queued job lacks a plan only if it ended long ago. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
-/** Runs one task of a job, or keeps running its tasks while it is first in the job queue. */
+/** Runs one task of a job, or keeps running its tasks while the job is first in the queue. */
 async function runTasks(
   jobName: string,
   isFirst: boolean,
@@ -131,7 +131,7 @@ async function runTasks(
   }
 }
 
-/** Removes a finished job from the queue, and its folder if the publish task has left it. */
+/** Removes a finished job from the queue. Also removes its folder, if that still exists. */
 async function cleanUpJob(
   connection: ActorConnection,
   name: string,

@@ -37,7 +37,7 @@ export class CurrentRecord {
     this.#listener?.(undefined);
   }
 
-  /** Attributes failures to the current record, if there is one, again after `suspend`. */
+  /** Undoes `suspend`: failures are again attributed to the current record, if there is one. */
   resume(): void {
     if (this.#to > 0) this.set(this.#from, this.#to);
   }

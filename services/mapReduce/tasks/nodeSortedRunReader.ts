@@ -1,4 +1,4 @@
-/** Reads sorted runs through small buffers. The values of a longer line are read on demand. */
+/** Reads sorted runs through small buffers. Values that exceed the buffer are read on demand. */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { collectAfterReading, retainForJit } from './nodeGarbageCollection.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
@@ -31,7 +31,7 @@ export function readRun(path: string): Generator<KeyValues> {
   });
 }
 
-/** Yields entries whose values are valid until the next one. Throws for an unterminated line. */
+/** Yields entries, each valid until the next is requested. Throws for an unterminated line. */
 export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   const buffer = retainForJit(new ReadBuffer(open()));
   try {

@@ -25,7 +25,7 @@ interface Chunk {
   readonly bytes: Uint8Array;
 }
 
-/** Reusing chunks keeps memory low, since the collector frees them late, in the background. */
+/** Chunks for reuse. Reuse saves memory, because the garbage collector frees chunks late. */
 const freeChunks: Chunk[] = [];
 
 export class ValueChains {

@@ -30,7 +30,7 @@ const valueOverheadBytes = 48;
 
 export class PairBuffer {
   readonly #options: PairBufferOptions;
-  /** Maps each key to its combined value, or without a combiner to its address in `#chains`. */
+  /** Maps each key to its combined value or, if there is no combiner, its address in `#chains`. */
   #values = new Map<string, Json>();
   readonly #chains = new ValueChains();
   /** The estimated size of the keys and combined values. */

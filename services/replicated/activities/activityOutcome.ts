@@ -14,7 +14,7 @@ export function packBounded(value: unknown, path: string, extension?: Extension)
 }
 
 /**
- * Packs a thrown value as far as it is data. An `Error` keeps its name, message, cause and own
+ * Packs the serializable parts of a thrown value. An `Error` keeps its name, message, cause and own
  * fields; it becomes a plain object unless `keepsErrors` is set. Fields that are not data, such as
  * sockets, are left out.
  */

@@ -40,7 +40,7 @@ export interface RunOptions {
 
 export const proposalRetryMs = 100;
 
-/** An activity fails if this many of its reports wait for the log. */
+/** An activity fails if this many of its reports are waiting to be written to the log. */
 const waitingReportsMax = 10_000;
 const reportsPerCommandMax = 64;
 const reportsLengthMax = 1024 * 1024;
@@ -54,7 +54,7 @@ export class ActivityRun {
   /** Set while an attempt executes. */
   #abort: AbortController | undefined;
   #cancelTimer: Cancel | undefined;
-  /** Failed attempts that the log does not know, because it is below feature level 4. */
+  /** Failed attempts that are not recorded in the log, because it is below feature level 4. */
   #localFailures = 0;
   #sendToLogic: ((event: EventObject) => void) | undefined;
   readonly #reports: ActivityReport[] = [];
@@ -86,7 +86,7 @@ export class ActivityRun {
     if (abort) this.#options.leaderContext.clock.defer(() => abort.abort(new Error(reason)));
   }
 
-  /** Whether this is XState's own logic. Only a machine that 0.2.0 refuses can have it. */
+  /** Whether this is plain XState logic. Release 0.2.0 refuses machines that use such logic. */
   get #isPlainLogic(): boolean {
     return this.#logic !== undefined && this.#definition === undefined;
   }
@@ -213,7 +213,7 @@ export class ActivityRun {
     this.#isProposing = true;
     leaderContext.propose(command, () => {
       if (this.#isStopped) return;
-      // The store tells what has taken effect. A command has none while its shard is being moved.
+      // Check the store for success: a command has no effect while its shard is being moved.
       const pending = findPendingActivity(getStore(), this.#pending.activity.number);
       const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReports;
       const resume = () => {

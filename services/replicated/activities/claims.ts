@@ -30,7 +30,7 @@ export function findClaimedActivity(
   return store.isServed(pending.instance.address) ? pending : undefined;
 }
 
-/** Claims and returns activities, except those ended, moving or already claimed in this term. */
+/** Claims activities and returns them. Skips ended and moving ones, and those claimed this term. */
 export function claimActivities(
   store: InstanceStore,
   activityNumbers: readonly number[],
@@ -64,9 +64,9 @@ export function replaceActivity(
 }
 
 /**
- * Returns an activity's idempotency key. The numbers that an address sees only rise, also across
- * moves, so address and number identify an invocation. From feature level 4 on, the first claim
- * stores the key with the log time appended, so that two clusters do not share keys either.
+ * Returns an activity's idempotency key. An instance's activity numbers only rise, even across
+ * shard moves, so address and number identify an invocation. From feature level 4 on, the first
+ * claim stores the key with the log time appended, so that keys also differ between clusters.
  */
 export function idOf({ uid, number }: Activity, { address }: Pick<Instance, 'address'>): string {
   return uid ?? `${formatDigest(digestOf(address, ''))}-${number.toString(36)}`;

@@ -32,7 +32,7 @@ interface ParentArgs {
 
 const parentsByLogic = new WeakMap<AnyActorLogic, AnyStateMachine>();
 
-/** Starts the logic, and stops it when the signal aborts. Returns a function that sends to it. */
+/** Starts the logic, and stops it when the signal aborts. Returns a function to send it events. */
 export function runLogic(
   logic: AnyActorLogic,
   { input, signal }: ActivityCall,

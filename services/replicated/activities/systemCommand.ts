@@ -62,7 +62,7 @@ export interface SettleCommand {
   readonly output?: Packed;
   /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
-  /** Set instead of both if the attempt failed, and another one follows after this many ms. */
+  /** Replaces `output` and `error` if the attempt failed and is retried after this many ms. */
   readonly retryInMs?: number;
 }
 
@@ -71,7 +71,7 @@ export interface ReportCommand {
   readonly duty: 'report';
   readonly number: number;
   readonly token: number;
-  /** How many reports of this run precede these. It makes the command idempotent. */
+  /** The number of earlier reports of this run. It makes the command idempotent. */
   readonly after: number;
   readonly reports: readonly ActivityReport[];
 }

@@ -48,7 +48,7 @@ export interface Arrival {
 }
 
 export class ChangeRing {
-  /** In order of version. An arrival is dropped with the changes that followed it. */
+  /** Sorted by version. An arrival is dropped together with the changes that followed it. */
   #arrivals: Arrival[] = [];
   #changes: StoredChange[] = [];
   #oldestIndex = 0;
@@ -100,7 +100,7 @@ export class ChangeRing {
     for (let index = this.#indexOfFirstAfter(version); index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
-      // The dropped changes belong to other instances if this one follows what the watcher has.
+      // If this change directly follows the watcher's version, no dropped change concerned it.
       isComplete ||= stored.previous !== undefined && stored.previous <= version;
       if (!isComplete) return undefined;
       if (length > limits.responseLengthMax) return { changes, isTruncated: true };

@@ -134,7 +134,7 @@ async function scanAllShards(
   }
 }
 
-/** Release 0.2.0 takes a scan for the read of one instance, and complains about its address. */
+/** Clarifies the address error of release 0.2.0, which mistakes a scan for a single read. */
 function explained(cause: unknown): unknown {
   const { message = '' } = Object(cause) as Partial<Error>;
   if (!/^(?:a key is a text|there is no machine undefined)/u.test(message)) return cause;

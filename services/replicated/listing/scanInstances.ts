@@ -47,7 +47,7 @@ export interface ScanResult extends ReleaseTag {
 export interface ScanSource {
   readonly store: InstanceStore;
   readonly releaseTag: ReleaseTag;
-  /** Whether states that this version of the machines produced are migrated before use. */
+  /** Whether states that were produced by machine version `release` need migrating before use. */
   needsMigration(release: number): boolean;
   /** Returns the migrated state. Does not throw. */
   stateOf(instance: Instance): PackedState;
@@ -55,7 +55,7 @@ export interface ScanSource {
 
 export const listLimitMax = 1_000;
 
-/** The work of one query. Examining an instance costs 1, and migrating it `migrationCost`. */
+/** The work budget of a query. Examining an instance costs 1, migrating it `migrationCost`. */
 const workMax = 10_000;
 const migrationCost = 10;
 const responseLengthMax = 1024 * 1024;

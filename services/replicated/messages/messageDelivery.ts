@@ -109,7 +109,7 @@ export class MessageDelivery {
     this.#deliveredCount++;
     const parse = () => JSON.parse(json) as Packed;
     if (isBounce === true) {
-      // A bounce does not begin an instance, and is not bounced itself.
+      // A bounce (notice of non-delivery) never creates an instance, and is not bounced itself.
       if (receivers.store.get(to) === undefined) return;
       const { event, reason } = parse() as { readonly event: Packed; readonly reason: string };
       receivers.reportRejection(to, event, new Error(`${from} rejected a message: ${reason}`));

@@ -17,8 +17,8 @@ export interface PackedMachineState {
   /** For each history state, the ids of the states to return to. */
   readonly history?: { readonly [id: string]: readonly string[] };
   /**
-   * The ids of the active states in the order of their entry, in which XState tries the eventless
-   * transitions of parallel regions. Absent unless the order matters and `value` does not imply it.
+   * The ids of the active states in the order in which they were entered. XState tries eventless
+   * transitions in this order. Absent unless the order matters and `value` does not imply it.
    */
   readonly order?: readonly string[];
   /** The id and the actor number of each child, in the order of `snapshot.children`. */

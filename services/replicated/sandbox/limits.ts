@@ -26,8 +26,8 @@ export const limits = {
    */
   changesMax: 10_000,
   changesLengthMax: 16 * 1024 * 1024,
-  /** In characters, with emitted events. A longer change is not kept for remote watchers. */
+  /** The longest change kept for remote watchers, in characters, including emitted events. */
   changeLengthMax: 4 * 1024 * 1024,
-  /** In characters, approximately. Changes that do not fit go into the next watch response. */
+  /** The approximate length of a watch response, in characters. Further changes go in the next. */
   responseLengthMax: 1024 * 1024,
 } as const;

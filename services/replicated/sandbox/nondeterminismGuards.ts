@@ -237,7 +237,7 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
     isUtc,
     undoUtc: undefined,
   };
-  // Each property is named in the code, because a loop over names would cost as much as the step.
+  // Name each property explicitly, because a loop over the names would cost as much as the step.
   const { Date: date } = platform;
   const { random } = Math;
   const { DateTimeFormat } = Intl;
@@ -282,12 +282,12 @@ const performanceObject = optionalGlobal('performance');
 const cryptoObject = optionalGlobal('crypto');
 const processObject = optionalGlobal('process');
 
-/** Returns the object that has a method: adding and deleting an own property would be slow. */
+/** Returns the object or prototype that defines a method, since shadowing it would be slow. */
 function holderOf(object: GlobalObject, name: string): GlobalObject {
   return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);
 }
 
-/** Makes the local methods of dates use UTC. It is called late, as most steps have no date. */
+/** Makes Date's local-time methods use UTC. Called lazily, since most steps use no date. */
 function switchToUtc(): void {
   if (current?.isUtc === true) current.undoUtc ??= replace(utcDateMethods);
 }

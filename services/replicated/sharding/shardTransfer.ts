@@ -21,7 +21,7 @@ interface ChunkHeader {
   readonly version: number;
   readonly lastNumber: number;
   readonly lastMessage: number;
-  /** No fencing token of the source is higher. */
+  /** An upper bound on the fencing tokens that the source group has issued. */
   readonly token: number;
   readonly release: number;
   readonly rules: number;

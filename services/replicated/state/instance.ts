@@ -24,7 +24,7 @@ export interface Activity {
   readonly id: string;
   readonly source: string;
   readonly input?: Packed;
-  /** The actor's number, unique in the instance unlike `id`. Absent under rules 1 and 2. */
+  /** The actor's number. Unlike `id`, it is unique in the instance. Absent under rules 1 and 2. */
   readonly actor?: number;
   /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
@@ -41,7 +41,7 @@ export interface Activity {
 
 /** The data that `retry` needs to resume a failed instance. */
 export interface InstanceFailure {
-  /** The version of the machines that could not take the instance over, if that is the failure. */
+  /** If the instance failed in an upgrade, the machine version that could not adapt it. */
   readonly refusedBy?: number | undefined;
   /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
@@ -63,7 +63,7 @@ export interface Instance {
   readonly activities: readonly Activity[];
   /** The data that `retry` needs. Set only while the instance is failed. */
   readonly failure?: InstanceFailure | undefined;
-  /** Why the instance failed. Not digested, since messages differ between engines. */
+  /** Why the instance failed. Not part of the digest, since messages differ between engines. */
   readonly reason?: Packed | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;

@@ -41,7 +41,7 @@ export interface BatchCommand {
 export interface BatchResult {
   readonly index: number;
   readonly at: number;
-  /** In the order of the commands. Those without a result were not applied, to bound the size. */
+  /** One result per command, in order. To bound the size, later commands may be left unapplied. */
   readonly results: readonly (InstanceResult | { readonly error: string })[];
 }
 

@@ -245,7 +245,7 @@ export class InstanceStore {
   readonly outbox = new Outbox();
   /** The shards that this group does not own, or is moving away. They must not change. */
   readonly #unservedShards = new Set<number>();
-  /** While instances are adapted to an upgrade: the previous version of the machines. Else 0. */
+  /** The previous machine version while instances are being adapted to an upgrade, else 0. */
   upgradedFrom: number;
   /** Added to a claim's log index to get its token, so that tokens keep rising after a move. */
   tokenOffset: number;

@@ -74,7 +74,7 @@ export class Outbox {
     return this.#channels.get(to)?.has(from) === true;
   }
 
-  /** Stores a message. Its number follows log time, so it still rises after data loss. */
+  /** Stores a message. Its number derives from log time, so numbers rise even after data loss. */
   add(message: Message, logTimeMs: number): void {
     this.lastNumber = Math.max(this.lastNumber + 1, logTimeMs * 1_000);
     this.restore({ ...message, number: this.lastNumber });

@@ -41,7 +41,7 @@ export class Receipts {
   /** Drops expired receipts. Throws if there is no capacity for another one. */
   reserve(logTimeMs: number): void {
     const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = receiptLimits;
-    // Bound the work of one entry. Each command adds one receipt, so the queue still shrinks.
+    // Bound the work per entry. A command adds only one receipt, so the queue can still shrink.
     for (let dropped = 0; dropped < 64 && this.#head < this.#queue.length; dropped++) {
       const oldest = this.#queue[this.#head]!;
       if (logTimeMs - oldest.at < (this.#bytes > usualBytesMax ? keptMsMin : keptMsMax)) break;

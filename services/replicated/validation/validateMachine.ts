@@ -35,7 +35,7 @@ export function validateMachine(
   return new MachineValidator({ name, effects, visited: new Set() }, machine).findings;
 }
 
-/** Whether a machine has a feature for which the releases without rules 4 refuse it. */
+/** Whether a machine uses a feature that releases without rules 4 refuse. */
 export function needsActorSystem(machine: AnyStateMachine): boolean {
   const options = { name: '', effects: undefined, visited: new Set<AnyStateMachine>() };
   return new MachineValidator(options, machine).needsActorSystem;

@@ -88,7 +88,7 @@ export function withId(identity: GroupIdentity, id: string | undefined): GroupId
   return { id, ...rest };
 }
 
-/** Applies a server's report. A server at its recorded site confirms those that have moved. */
+/** Applies a site report. A server at its recorded site confirms the new sites of the others. */
 export function withSite(identity: GroupIdentity, report: SiteReport): GroupIdentity {
   const { server, site, isExpected } = report;
   const { sites = {}, displaced = {} } = identity;

@@ -20,7 +20,7 @@ export interface GroupRecovery {
   readonly plan: number;
   /** Whether the transactions that the rollback has interrupted are finished. */
   readonly isSettled?: boolean;
-  /** Whether this group, as the planner, has begun a new line of plans. */
+  /** Whether this group, as the planner, has superseded the plans that it may have lost. */
   readonly hasTakenOver?: boolean;
   /** The incoming moves that the surviving log has accepted, by source group. */
   readonly taken: Readonly<Record<string, readonly number[]>>;

@@ -25,7 +25,7 @@ export interface OrphansOptions {
   readonly plan: ShardConfiguration;
   /** The status of every group. */
   readonly statuses: ReadonlyMap<string, ShardStatus>;
-  /** Locks that were seen before `statuses` was read, so their records were written before, too. */
+  /** Locks seen before `statuses` was read. Their transactions were therefore recorded by then. */
   readonly earlierLocks: readonly PlacedLock[];
   readonly log: (line: string) => void;
 }
@@ -42,7 +42,7 @@ export function locksInvolving(
   );
 }
 
-/** Whether a group has locks of a transaction. The first participant has them until the end. */
+/** Whether a group holds locks of a transaction. The first participant releases its locks last. */
 export function holdsLocksOf(
   status: ShardStatus | undefined,
   { from, transaction }: Omit<PlacedLock, 'holder'>,

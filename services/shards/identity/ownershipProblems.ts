@@ -19,8 +19,8 @@ export interface OwnershipProblem {
   readonly type: 'noOwner' | 'twoOwners' | 'stuckMove' | 'stuckTransaction';
   readonly shards: readonly Shards[];
   /**
-   * The planned owner; the two owners, the planned one first; the source and the destination; or
-   * the first participant and the group with the locks.
+   * The groups involved. Depending on the problem: the planned owner; both owners, the planned one
+   * first; the source and destination; or the first participant and the group with the locks.
    */
   readonly groups: readonly string[];
   /** The group whose log seems to be rolled back. */
@@ -29,7 +29,7 @@ export interface OwnershipProblem {
   readonly waitsFor?: string | undefined;
 }
 
-/** A move or transaction between groups that answer is stuck after this long, in ms. */
+/** After this many ms, a move or transaction counts as stuck if its groups are responding. */
 const stuckMs = 10_000;
 
 /**

@@ -36,8 +36,8 @@ const pollIntervalMs = 1_000;
 const recoveryIntervalMs = 100;
 
 /**
- * How long a recovered group that knows no other group waits to be polled by one, in ms. The other
- * groups may have joined in the lost entries.
+ * How long a recovered group that knows no other group waits to be polled by one, in ms. Other
+ * groups may exist even so, because the entries in which they joined may have been lost.
  */
 const discoveryMs = 2_500;
 

@@ -58,7 +58,7 @@ export function reconcileOwners(
   planned: readonly ShardRange[],
   reports: Readonly<Record<string, OwnershipReport>>,
 ): { readonly ranges: readonly ShardRange[]; readonly reconciled: Reconciliation } {
-  // Of two claims of the same age, the planned owner's comes first: the sort is stable.
+  // The sort is stable, so the planned owner's claim wins among claims of the same age.
   const allClaims = Object.keys(reports).flatMap((group) => claimsOf(group, reports));
   const partsOf = (isPlanned: boolean) =>
     allClaims.flatMap((claim) =>

@@ -69,7 +69,7 @@ export class Destinations {
 
   /**
    * Calls `done` with how far the group's clock is ahead, in ms, or with undefined if the group
-   * does not answer. An offset other than 0 is never too low.
+   * does not answer. A non-zero result never underestimates the true offset.
    */
   clockOffset(group: string, done: (offsetMs: number | undefined) => void): void {
     if (this.#probe === undefined) return done(0);

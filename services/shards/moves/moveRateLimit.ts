@@ -1,6 +1,6 @@
 /**
  * Limits the rate at which a group sends shard data. It is a leaky bucket: a move starts only when
- * the bytes of the earlier ones have drained, so shards wait before they freeze.
+ * the bytes of earlier moves have drained. Shards thus stay available during the wait.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 

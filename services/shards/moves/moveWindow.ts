@@ -26,7 +26,7 @@ interface SizeLimits {
   readonly max: number;
 }
 
-/** Just under one chunk: a second would cost a round trip, and less would save little time. */
+/** Just under one chunk: a second chunk costs a round trip, and a smaller move saves little. */
 const moveBytes = chunkBytesMax * (7 / 8);
 const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
 const countLimits: SizeLimits = { initial: 16, min: 1, max: 1_024 };
@@ -65,7 +65,7 @@ export class MoveWindow {
 
   /**
    * Returns the prefix of the range that fits into one move, and into `bytesMax` if sizes are
-   * known. The prefix has at least one shard, and only one if a limit cannot be measured.
+   * known. The prefix has at least one shard; exactly one if there is a limit but no sizes.
    */
   nextRange({ first, last }: Shards, bytesMax = Number.POSITIVE_INFINITY): Shards {
     const max = Math.floor(Math.min(this.#window, this.#limits.max));
@@ -80,7 +80,7 @@ export class MoveWindow {
     this.#minResponseMs = Math.min(this.#minResponseMs, ms);
   }
 
-  /** Adapts the window to the time of the destination's decision and of a source's commit. */
+  /** Adapts the window to the latencies of the destination's decision and the source's commit. */
   recordMove(decisionMs: number, commitMs: number): void {
     this.recordResponse(decisionMs);
     this.#minCommitMs = Math.min(this.#minCommitMs, commitMs);

@@ -94,8 +94,8 @@ export class Rebalancer<C> {
   }
 
   /**
-   * Returns this group's share of the cluster's rate limit. Every group to which this one sends
-   * nothing may be a source too.
+   * Returns this group's share of the cluster's rate limit. It is shared with all groups that are
+   * not destinations of this group, since they may be sending too.
    */
   #bytesPerSecond(): number | undefined {
     const { moveBytesPerSecond, groups, leaving } = this.#options.status().plan;
@@ -183,7 +183,7 @@ class MoveStream<C> {
     this.#finishMove(inFlight, !owned.some((ownedRange) => overlap(ownedRange, inFlight.shards)));
   }
 
-  /** Receives the decision, so the next move can start while this one's end commits. */
+  /** Handles the destination's decision. The next move may start before this one's end commits. */
   onDecided(shards: Shards, isTaken: boolean): void {
     const inFlight = this.#moveInFlight;
     if (inFlight === undefined || !overlap(inFlight.shards, shards)) return;

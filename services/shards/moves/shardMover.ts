@@ -40,7 +40,7 @@ const retryDelayMs = 100;
 const lockPollMs = 2;
 const lockTimeoutMs = 500;
 
-/** Attempts are numbered from `term * attemptsPerTerm`, so a later leader's are higher. */
+/** Attempts are numbered from `term * attemptsPerTerm`, so a later leader uses higher numbers. */
 const attemptsPerTerm = 2 ** 20;
 
 const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) as Transfer<any>;
