@@ -217,7 +217,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
-  /** Simulates a power loss, which drops random unsynced sectors. Returns the restart. */
+  /** Simulates a power loss, dropping random unsynced sectors. The result restarts the server. */
   crash(mattered: OnFaultEffect): Heal {
     if (!this.#endProcess(true)) return nothingToHeal;
     mattered();
@@ -360,7 +360,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.actor = actor;
     this.#subscribe(actor, isAlive, () => {});
     const start = actor.start.bind(actor);
-    // The process may die while it starts an earlier server, and must then leave this disk alone.
+    // The process may die while starting another server. If so, it must not touch this disk.
     actor.start = (done) => {
       if (!isAlive()) return;
       start((error) => {

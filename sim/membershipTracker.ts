@@ -1,4 +1,4 @@
-/** Tracks the possible quorums, to decide which faults are survivable and when progress is due. */
+/** Tracks the possible quorums, to tell which faults are survivable and when to expect progress. */
 import { activeConfigurations } from '../actors/membership/peers.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
 import type { ServerContext } from '../machines/context.js';

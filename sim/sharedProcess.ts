@@ -140,7 +140,7 @@ export class SharedProcess {
     });
   }
 
-  /** Returns a function that runs work in the current process, and drops it after its end. */
+  /** Returns a function that runs work in the current process, or drops it once that has died. */
   #dispatcher(kind: 'inputs' | 'timers'): (run: () => void) => void {
     const incarnation = this.#incarnation;
     return (run) => this.scheduler.dispatch(kind, () => this.#incarnation === incarnation && run());

@@ -79,7 +79,7 @@ class DiagramBuilder {
     this.#addLine(event.at, caption, event.from, event.server, event.role === 'leader' ? '◆' : '●');
   }
 
-  /** Adds a line for a lost message, except AppendEntries: heartbeats would flood it. */
+  /** Adds a line for a lost message. Skips AppendEntries, as heartbeats would flood the diagram. */
   #addLoss({ at, from, to, event }: LossEvent): void {
     if (event.startsWith('AppendEntries')) return;
     this.#addLine(at, `${event} is lost`, from, to, '×');

@@ -100,7 +100,7 @@ export class ActorTreeModel implements Model {
     return this.#replay([...deliveries, { target, event }], clockAtNextTimer(clock));
   }
 
-  /** Builds the state after `deliveries`. `clock` is the clock before the last of them. */
+  /** Builds the state after `deliveries`. `clock` is the model clock before the final delivery. */
   #replay(deliveries: readonly Delivery[], clock: ModelClock): TreeState {
     const tree = new ActorTree(this.#machine, this.#input, this.#names);
     for (const delivery of deliveries) tree.deliver(delivery, clock);

@@ -101,7 +101,7 @@ function possibleMoves(
   return clock.timers.length === 0 ? moves : [...moves, fireTimerMove];
 }
 
-/** How often `repeatUntilNewState` repeats a move, at most, until another timer is next due. */
+/** The maximum number of times that `repeatUntilNewState` repeats a move. */
 const repeatsMax = 10_000;
 
 /**

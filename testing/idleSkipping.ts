@@ -8,9 +8,9 @@ import type { SimulatedServer } from '../sim/simulatedServer.js';
 
 /** A cluster is idle after this long without a change. It exceeds several election timeouts. */
 const idleAfterMs = 2_000;
-/** Only a wait that has more than this left is shortened. */
+/** Time is skipped only if more than this many ms of the wait remain. */
 const remainingMinMs = 10_000;
-/** One jump covers at most this share of the idle time, so a condition on time ends promptly. */
+/** A jump skips at most this fraction of the idle time, so time conditions are seen promptly. */
 const jumpShare = 0.01;
 
 export class IdleSkipping {
@@ -49,7 +49,7 @@ export class IdleSkipping {
     for (const resume of resumers) resume();
   }
 
-  /** Like `Clock.schedule`, but a callback that is due in a suspension waits for its end. */
+  /** Like `Clock.schedule`, but a callback that falls due during a suspension runs after it. */
   scheduleWhileAwake(ms: number, run: () => void): Cancel {
     let isCancelled = false;
     let cancel = this.#clock.schedule(ms, () => {

@@ -26,7 +26,7 @@ export interface ModelTimer {
   readonly id: string | undefined;
   readonly dueMs: number;
   readonly delayMs: number;
-  /** The numbers of the actors that armed the timer and that get its event, with children. */
+  /** If children run: the numbers of the actor that armed the timer and of its event's receiver. */
   readonly owner?: number;
   readonly target?: number;
 }

@@ -60,7 +60,7 @@ export function hasTimers(states: readonly ModelState[]): boolean {
   return states.some(({ clock }) => clock.timers.length > 0);
 }
 
-/** Returns the moves that repeat a path slowly. Its last event comes at the last moment. */
+/** Returns the moves that repeat a path slowly. Its final event is sent as late as possible. */
 export function slowMoves(
   steps: readonly PathStep[],
   keyOf: (state: ModelState) => string,
@@ -145,7 +145,7 @@ class TimedReplay {
   /** Lets time pass, and checks that nothing has changed. */
   async #wait(ms: number): Promise<void> {
     if (ms <= 0) return;
-    // A wait of 0 ms finds the systems that reject the event, or take it for one of their timers.
+    // A wait of 0 ms detects systems that reject the event or mistake it for one of their timers.
     const isAccepted = await succeeds(() => this.#send(waitEvent, 0));
     this.#hasNoClock = !(await succeeds(() => this.#check()));
     if (this.#hasNoClock) return;
@@ -160,7 +160,7 @@ class TimedReplay {
 
   /**
    * Whether a timer failed to fire only because the system ignores `afterMs` on all other events.
-   * Such a system does not react to another wait, but catches up if the timer brings the lost time.
+   * Such a system ignores a further wait, but catches up if the timer's event carries that time.
    */
   async #ignoredWaits(timerEvent: EventObject): Promise<boolean> {
     const catchesUpOn = (event: EventObject) =>

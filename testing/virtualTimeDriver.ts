@@ -9,7 +9,7 @@ import { LawBrokenInTest } from './invariantError.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
 
-/** A real resource that takes more event-loop ticks than this is reported as pending. */
+/** A real timer or socket that outlasts this many event-loop ticks is reported as pending. */
 const ticksMax = 20;
 
 /** Stops the leak detector of a cluster that is garbage-collected without being stopped. */

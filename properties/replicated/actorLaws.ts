@@ -19,7 +19,7 @@ export const actorLawNames = {
   progress: 'Instances Finish Their Work',
 } as const;
 
-/** A timer that is overdue by this many ms counts as moved to a group whose clock is behind. */
+/** A timer that is due over this many ms from now has moved to a group whose clock is behind. */
 const skewedTimerMs = 1_000;
 
 /** Returns the invariants of one run. The first one feeds the observer. */

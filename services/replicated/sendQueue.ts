@@ -33,7 +33,7 @@ const batchLengthMax = 256 * 1024;
 export class SendQueue {
   readonly #options: SendQueueOptions;
   #waiting: QueuedEvent[] = [];
-  /** Goes with every batch until one succeeds, so that no event begins the instance without it. */
+  /** The input. Every batch carries it until one succeeds, so the instance cannot miss it. */
   #start: { readonly input: Packed } | undefined;
   #isSending = false;
   #onIdle: (() => void) | undefined;

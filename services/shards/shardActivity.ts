@@ -2,7 +2,7 @@
 import type { LockHolder } from '../transactions/lockTable.js';
 import type { BlockedMoves } from './shardStatus.js';
 
-/** How many moves or transactions ended. Only a leader counts, so a sum over servers is right. */
+/** How many moves or transactions ended. Only leaders count them, so servers can be summed. */
 export interface OutcomeCounts {
   readonly committed: number;
   readonly aborted: number;

@@ -26,7 +26,7 @@ export interface ShardConfiguration {
    */
   readonly seeking?: number;
   /**
-   * The result of the last recovery from lost groups: the new owners of their shards, as of
+   * The result of the latest recovery from lost groups: the new owners of their shards, as of
    * configuration `number`. A shard in flight to a lost group returns to its source. If no
    * surviving group has a shard, that shard restarts empty.
    */
@@ -46,13 +46,13 @@ export interface ShardConfiguration {
    * element is the number of the last configuration that is known from that planner.
    */
   readonly takeovers?: readonly number[];
-  /** The most that all groups together send per second when shards move. Absent: no limit. */
+  /** The rate limit on the moves of all groups together. Absent if there is no limit. */
   readonly moveBytesPerSecond?: number;
-  /** The number of the last configuration that cancelled moves. */
+  /** The number of the latest configuration that cancelled moves. */
   readonly cancelled?: number;
   /** The id of each group, and the incarnation to which it belongs (`groupIdentity.ts`). */
   readonly identities?: Readonly<Record<string, { readonly id: string; readonly life: number }>>;
-  /** A random name of the last relocation. Absent if the groups have never been relocated. */
+  /** A random id of the latest relocation. Absent if the groups have never been relocated. */
   readonly epoch?: string;
 }
 

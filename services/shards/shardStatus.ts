@@ -36,6 +36,6 @@ export interface ShardStatus {
 
 export interface BlockedMoves {
   readonly to: string;
-  /** A clause for the operator. */
+  /** The reason, worded as a clause of a message to the operator. */
   readonly reason: string;
 }

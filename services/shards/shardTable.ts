@@ -77,7 +77,7 @@ export class ShardTable {
   #nextMove: number;
   #plan: ShardConfiguration;
   #isExcluded: boolean;
-  /** The configuration number of the last lost-group recovery that was applied here. */
+  /** The configuration number of the latest lost-group recovery that was applied here. */
   #recoveryNumber: number;
   #identity: GroupIdentity | undefined;
   #recovery: GroupRecovery | undefined;
@@ -123,7 +123,7 @@ export class ShardTable {
     return this.#ownedRanges;
   }
 
-  /** The moves to carry out. Those of a recovering group may have ended in the lost entries. */
+  /** The moves to carry out. None during a recovery, as they may have ended in lost entries. */
   get open(): readonly OpenMove[] {
     return this.#isRecovering ? [] : this.#openMoves;
   }
@@ -215,13 +215,13 @@ export class ShardTable {
         group,
         decided.filter(([, verdict]) => verdict === 'taken').map(([move]) => move),
       ]);
-    // The data of a group that is already recovering is as old as it was at the first recovery.
+    // If the group is already recovering, keep the data's age from the earlier recovery.
     const age = this.#isRecovering ? this.#recovery! : { asOfMs, plan: this.#plan.number };
     this.#recovery = { id, asOfMs: age.asOfMs, plan: age.plan, taken: Object.fromEntries(taken) };
     this.#identity ??= {};
   }
 
-  /** Adopts a plan if it supersedes the current one, or refutes a provisional one. */
+  /** Adopts a plan if it supersedes the current one, or shows a provisional one to be invalid. */
   adoptPlanIfNewer(plan: ShardConfiguration): void {
     if (!adopts(this.#group, { plan: this.#plan, recovery: this.#recovery }, plan)) return;
     const previousPlan = this.#plan;
@@ -248,7 +248,7 @@ export class ShardTable {
     if (identity === undefined) return;
     if (this.#plan.epoch !== previousPlan.epoch) this.#identity = { id: identity.id };
     if (this.#recovery === undefined) return;
-    // The lost entries may include the one that chose the id.
+    // Take the group's id from the plan, because the entry that chose it may have been lost.
     this.#identity = withId(this.#identity!, plannedIdOf(this.#plan, this.#group) ?? identity.id);
     if (previousPlan.number === 0) this.updateRecovery({ isSettled: false });
   }
@@ -286,7 +286,7 @@ export class ShardTable {
     if (reconciled !== undefined) this.#fenceOldMoves(reconciled, wasRecovering);
   }
 
-  /** Ensures that a delayed command of a move that the reconciliation has ended is stale. */
+  /** Makes the group ignore delayed commands of the moves that the reconciliation has ended. */
   #fenceOldMoves({ groups, floors }: Reconciliation, wasRecovering: boolean): void {
     const sources = new Map(this.#arrivals.pack().map((source) => [source.group, source]));
     for (const group of Object.keys(wasRecovering ? { ...groups, ...floors } : groups)) {

@@ -88,7 +88,7 @@ export interface ShardLeaderOptions<C> {
   readonly isLocked: (shards: Shards) => boolean;
 }
 
-/** A new leader has a group confirm the plan, since its own may have been declared lost. */
+/** A new leader checks the plan with another group, since its own group may be declared lost. */
 function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;
   exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
@@ -131,7 +131,7 @@ export class ShardLeader<C> {
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
-  /** Matches moves and broadcasts to the state. Call after a control command or snapshot. */
+  /** Updates moves and broadcasts from the state. Call after a control command or snapshot. */
   reconcile(): void {
     this.#mover.reconcile();
     this.#broadcaster.reconcile();
@@ -234,7 +234,7 @@ class Sharded<C, R, Q, A> {
 
   readonly #serves = (shard: number): boolean => this.#ownershipRedirect(shard) === undefined;
 
-  /** Returns the sharded machine. Members that sharding does not affect are the inner one's. */
+  /** Returns the sharded machine. Members that sharding does not affect come from the inner one. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
     return {

@@ -181,7 +181,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   }
 }
 
-/** Whether a group has failed in a way that a removed group would. */
+/** Whether the error suggests that the group was removed, so that its shards may have moved. */
 function mayHaveMoved(error: unknown): boolean {
   const code = (error as Partial<RaftError> | null | undefined)?.code;
   return code === 'RAFT_TIMEOUT' || code === 'RAFT_STOPPED';

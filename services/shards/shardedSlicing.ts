@@ -23,7 +23,7 @@ export interface ShardedSlicingOptions<C, R> {
 
 export class ShardedSlicing<C, R> implements Slicing<C, R> {
   readonly #options: ShardedSlicingOptions<C, R>;
-  /** Whether a large transaction may be prepared here. A short entry then commits it. */
+  /** Whether a large transaction may be prepared here. If so, a short entry may do long work. */
   #mayHoldLargeTransaction = false;
 
   constructor(options: ShardedSlicingOptions<C, R>) {
@@ -43,7 +43,7 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
     if (committed !== undefined) return machine.prepare(committed, index, at);
     const steps = machine.prepare(machine.isLongRead(command) ? [] : [command], index, at);
     if (steps === undefined || codec.transactions?.readOrder(command) !== undefined) return steps;
-    // A redirected command does not even advance the time.
+    // Prepare nothing for a redirected command, which does not even advance the time.
     return isRedirected(command, false) ? undefined : steps;
   }
 

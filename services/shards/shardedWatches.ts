@@ -55,8 +55,8 @@ export class ShardedWatches<Q, A> {
   }
 
   /**
-   * Runs `change`, which may move shards, and then redirects the watches of the shards that are not
-   * served any more. Answers wait until then: a machine that drops a shard reports it as empty.
+   * Runs `change`, which may move shards, and then redirects the watches of shards that are no
+   * longer served. Answers are held until then, since a machine reports a dropped shard as empty.
    */
   changeOwnership<T>(change: () => T): T {
     if (this.#pending.size === 0) return change();
@@ -66,7 +66,7 @@ export class ShardedWatches<Q, A> {
       return change();
     } finally {
       this.#deferredAnswers = undefined;
-      // A callback may add watches, which this change does not concern.
+      // Iterate over a copy, because a callback may add watches that this change does not affect.
       const affected = [...this.#pending];
       for (const watch of affected) this.#settle(watch, answers);
     }

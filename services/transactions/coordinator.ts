@@ -32,7 +32,7 @@ export interface CoordinatorResult<R> {
 
 export interface CoordinatorOptions<C, R> {
   readonly transaction: TransactionRecord<C>;
-  /** Returns the low watermark: the first participant's lower ids have all finished. */
+  /** Returns the low watermark: the first participant has finished all lower transaction ids. */
   readonly lowWatermark: () => number;
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
@@ -175,7 +175,7 @@ export class Coordinator<C, R> {
     if (this.#isStopped) return;
     const backoffCount = this.#backoffCount;
     this.#actor.send(event);
-    // XState would rethrow an exception of an action from a timer of its own.
+    // Call this outside the statechart's actions, whose exceptions XState rethrows from a timer.
     if (this.#backoffCount > backoffCount) this.#options.onBlocked?.();
     if (this.#actor.getSnapshot().status !== 'done') return;
     this.stop();

@@ -8,7 +8,7 @@
 import { assign, setup } from 'xstate';
 
 export interface CoordinatorContext {
-  /** The participants to prepare, in locking order, without the first and the last. */
+  /** The participants to prepare, in locking order, except the first and the last participant. */
   readonly toPrepare: readonly string[];
   /** True once a participant has voted no, or the wait for a lock has timed out. */
   readonly mustAbort: boolean;

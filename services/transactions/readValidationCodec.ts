@@ -11,7 +11,7 @@ export interface ReadingsCodec<Q, A> {
   answer(unchanged: readonly boolean[]): A;
   /** Decodes a validation result. Returns undefined for other results, e.g. from older releases. */
   readAnswer(result: unknown): readonly boolean[] | undefined;
-  /** Without it, a client that does not see log indexes cannot read across groups. */
+  /** Encodes indexed reads. Clients that see no log indexes need it to read across groups. */
   readonly indexed?: IndexedReadCodec<Q, A> | undefined;
 }
 
@@ -43,7 +43,7 @@ const wrap = (values: readonly unknown[]): Wrapped => values.map((value) => ({ v
 const unwrap = (values: Wrapped) => values.map(({ value }) => value);
 
 const jsonIndexedReadCodec: IndexedReadCodec<unknown, unknown> = {
-  // A server of 0.2.0 takes this for an empty validation, and keeps it from its state machine.
+  // Release 0.2.0 treats this as an empty validation, so its state machine never sees the query.
   query: (queries) => ({ '@readings': [], '@read': wrap(queries) }),
   readQuery(query) {
     const queries = (query as ReadingsEnvelope | null | undefined)?.['@read'];

@@ -42,7 +42,7 @@ interface WatchedTransaction {
   isRecovering: boolean;
 }
 
-/** The responses that stand in for those of a lost group, as if that group had applied nothing. */
+/** The responses to assume for a lost group, as if that group had applied nothing. */
 const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', ParticipantResponse<never>>> =
   {
     hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },

@@ -42,7 +42,7 @@ interface BatchQueue<C, R> {
   /** The moving average of the number of transactions per batch. */
   averageLength: number;
   lastDurationMs: number;
-  /** Cancels the timer with which this queue waits to start its batch together with others. */
+  /** Cancels this queue's wait for other queues, with which it would start its next batch. */
   cancelWait: Cancel | undefined;
 }
 

@@ -56,7 +56,7 @@ export type TransactionCommand<C, R> =
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
-      /** The others' results, stored by a recovery coordinator for the original one. */
+      /** The other groups' results, which a recovery coordinator stores for the original one. */
       readonly answers?: ResultsByGroup<R> | undefined;
     };
 
@@ -85,7 +85,7 @@ export type ParticipantResult<R> =
   /** The command had no effect, because its shards are locked or migrating. */
   | { readonly verdict: 'busy'; readonly objection: ShardObjection }
   | { readonly verdict: 'refused'; readonly why: AbortReason<R> }
-  /** The commit decision. The first is final, and repeated requests return it. */
+  /** The commit decision. The earliest decision is final, and repeated requests return it. */
   | {
       readonly verdict: 'decided';
       readonly isDone: boolean;

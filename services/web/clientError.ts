@@ -14,9 +14,9 @@ export function badRequest(message: string): Refusal {
 }
 
 /**
- * Converts a thrown value to the error that a client receives. Messages of the cluster name its
- * servers, and messages of the app may contain anything, so both are replaced. Errors that are not
- * an outage go to `onError`.
+ * Converts a thrown value to the error that a client receives. The cluster's error messages name
+ * its servers, and the app's may contain anything, so both are replaced by generic text. Errors
+ * other than outages also go to `onError`.
  */
 export function toWireError(thrown: unknown, onError: (error: unknown) => void): WireError {
   if (thrown instanceof RaftError && thrown.code !== 'RAFT_APPLY_THREW') {

@@ -79,7 +79,7 @@ export class Clients<C, R> {
     this.#sessions.stopAll();
   }
 
-  /** The incomplete operations and shutdowns, except those that wait on a paused server. */
+  /** The incomplete operations and shutdowns, except those that are waiting for a paused server. */
   get unsettled(): readonly Operation[] {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),

@@ -160,7 +160,7 @@ export class SectorDisk implements Disk {
   #writeCount = 0;
   /** The token of the process that holds the folder lock. */
   #lockToken: object | undefined;
-  /** Counts crashes and kills. An operation issued before the latest never completes. */
+  /** Counts crashes and kills. An operation issued before the latest one never completes. */
   #incarnation = 0;
 
   constructor(

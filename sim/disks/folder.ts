@@ -9,7 +9,7 @@ import type { DiskImage } from './diskPolicies.js';
 export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
-  /** The damaged snapshot's last index, if only it is damaged: a new snapshot repairs that. */
+  /** If only a snapshot is damaged, its last index. A newer snapshot repairs the damage. */
   readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
@@ -90,7 +90,7 @@ export class DataFolder {
     return this.#damage !== undefined || this.#bootstrappedFor !== this.#owner;
   }
 
-  /** The error with which the server must refuse to start, unless the folder is its own. */
+  /** The error with which the server must refuse to start if the folder is not its own. */
   get expectedRefusal(): RaftErrorCode | undefined {
     if (this.#bootstrappedFor === undefined) return 'RAFT_NOT_FOUNDED';
     return this.#bootstrappedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';

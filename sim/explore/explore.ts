@@ -158,7 +158,7 @@ export interface Exploration {
   /** The number of distinct server states and messages. */
   readonly serverStates: number;
   readonly messages: number;
-  /** The bytes used by the visited states, and the peak used by those still to be expanded. */
+  /** The memory of the visited states, and the peak memory of the unexpanded ones, in bytes. */
   readonly tableBytes: number;
   readonly frontierBytes: number;
   /** How often each key event occurred. A search in which none occurred proves little. */

@@ -15,7 +15,7 @@ export const noState = -1;
  * up to twice that.
  */
 export class StateTable {
-  /** Four integers per state: its fingerprint's halves, its parent, and the action between. */
+  /** Four integers per state: two fingerprint halves, the parent, and the incoming action. */
   #states: Int32Array = new Int32Array(4 * 1_024);
   /** The hash index, at most half full. Each slot holds a state id plus one, or 0 if it is free. */
   #slots: Int32Array = new Int32Array(4 * 1_024);

@@ -1,4 +1,4 @@
-/** The faults known from other simulators, each with how this one injects it or why not. */
+/** Faults known from other simulators, and how this simulator injects each or why it does not. */
 import type { FaultKind } from './fault.js';
 
 export interface CatalogueRow {

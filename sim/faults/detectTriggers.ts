@@ -34,7 +34,7 @@ export function triggersOf({ before, after, event, effects }: ServerStep): reado
   return triggers;
 }
 
-/** Returns `quorum` if the step made an entry durable on a quorum; `brink` if one short. */
+/** Returns `quorum` if the step made an entry durable on a quorum, `brink` if on one fewer. */
 export function durabilityTriggersOf(
   { actor }: SimulatedServer,
   { event }: ServerStep,

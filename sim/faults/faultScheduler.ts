@@ -49,7 +49,7 @@ export class FaultScheduler<C, R> {
     this.#options = options;
   }
 
-  /** Starts no further faults. Returns the latest end of those that end by `limitMs`. */
+  /** Stops starting faults. Returns the latest end time among the faults that end by `limitMs`. */
   stop(limitMs: number): number {
     this.#isStopped = true;
     return maxOf([0, ...this.#endTimesMs.filter((at) => at <= limitMs)]);

@@ -72,7 +72,7 @@ export function withGroups(base: Schema): Schema {
   return { ...base, title, required: ['servers', 'groups'], properties };
 }
 
-/** Checks that a schedule refers only to its own groups, and places each of them once. */
+/** Checks that a schedule refers only to its own groups, and assigns each to exactly one site. */
 export function validateGroups(schedule: GroupsSchedule): ValidationError | undefined {
   const { groups } = schedule;
   const expected = groups.map((_, n) => (n === 0 ? 'main' : `main/${n + 1}`));

@@ -1,4 +1,4 @@
-/** Each model's schema of a history line. `historyFormat.ts` enforces the rules in prose. */
+/** Each model's schema of a history line. `historyFormat.ts` checks what schemas cannot express. */
 import type { Schema } from './schema.js';
 
 /** The models that a history file can be checked against. */

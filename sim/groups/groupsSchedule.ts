@@ -28,7 +28,7 @@ export interface GroupLoss {
 /** A client request. It follows redirects, unless `group` names its only destination. */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
-  /** For a client with a socket: how long it reads no reply after this request, in ms. */
+  /** For a client with a socket: how long it stops reading replies after this request, in ms. */
   readonly stallMs?: number;
 }
 
@@ -49,7 +49,7 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly sites?: readonly (readonly string[])[];
   /** For a run of whole processes: the limit on each buffer of a connection, in bytes. */
   readonly bufferBytes?: number;
-  /** For a run of whole processes: the number of keys from which the store works in slices. */
+  /** For a run of whole processes: the key count at which the store splits work into slices. */
   readonly sliceKeys?: number;
 }
 

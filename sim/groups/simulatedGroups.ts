@@ -88,7 +88,7 @@ export class SimulatedGroups<C = any, R = any> {
   readonly #tracer: Tracer;
   /** The state machine of each server, by group and id. */
   readonly #machines = new Map<string, StateMachine<any, any, any, any>>();
-  /** For each group that has lost its majority, the last index that belongs to its old life. */
+  /** For each group that has lost its majority, its last log index from before the loss. */
   readonly #lostUpTo = new Map<string, number>();
   #faultCount = 0;
   #seedSalt = 0;
@@ -313,7 +313,7 @@ export class SimulatedGroups<C = any, R = any> {
 
   /** Traces the start of a fault. Returns the function that traces its end. */
   #traceFault(fault: GroupFault): () => void {
-    // A group numbers its own faults upwards from 1.
+    // Use negative numbers, because each group numbers its own faults upwards from 1.
     const [tracer, count] = [this.#tracerOf(fault.group), -++this.#faultCount];
     tracer.fault('fault', count, fault, undefined);
     return () => tracer.fault('healed', count, fault, undefined);

@@ -1,4 +1,4 @@
-/** The interface through which a multi-group run gets clients and processes of its own kind. */
+/** The interface through which a multi-group run gets custom clients and processes. */
 import type { Operation } from '../run.js';
 import type { SharedProcess } from '../sharedProcess.js';
 import type { Simulation } from '../simulation.js';

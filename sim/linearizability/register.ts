@@ -16,7 +16,7 @@ export type RegisterInput =
       readonly value: RegisterValue;
     };
 
-/** A read returns the value, a compare-and-set whether it wrote, and a write nothing. */
+/** A read returns the value, a compare-and-set returns whether it wrote, and a write nothing. */
 export type RegisterOutput = RegisterValue | boolean;
 
 /** The register model. */

@@ -232,7 +232,7 @@ function shouldCheckResult(ordinal: number): boolean {
 /** A point where the search backtracks, because no remaining operation can be linearized next. */
 export interface DeadEnd<S> {
   readonly state: S;
-  /** The operations that cannot return their results here. The first alone proves the dead end. */
+  /** The operations whose results are impossible here. The first one suffices as proof. */
   readonly stuck: readonly number[];
 }
 
@@ -253,7 +253,7 @@ export type SearchResult<S> =
 
 const deadEndsMax = 8;
 
-/** The position from which no alternative is left to try. */
+/** The position that means that no alternative is left to try. */
 const exhausted = -1;
 
 export class LinearizationSearch<S, I, O> {

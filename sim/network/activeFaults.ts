@@ -4,7 +4,7 @@
 export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
-  /** The directed link. It and the message's sequence number key the random draws. */
+  /** The directed link. With the message's sequence number, it is the key for random draws. */
   readonly link: number;
   readonly number: number;
   /** The message type, such as `AppendEntriesRequest`. */
@@ -25,7 +25,7 @@ export interface Duplicate {
   readonly arrived: () => void;
 }
 
-/** A message on a TCP-like connection. Faults can delay it or break the connection only. */
+/** A message on a TCP-like connection. Faults can only delay it or break the connection. */
 export interface ConnectionMessage {
   readonly from: number;
   readonly to: number;

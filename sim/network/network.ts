@@ -81,7 +81,7 @@ export class Handshakes {
     return isAccepted;
   }
 
-  /** Performs one handshake between `from` and `to`, which is about to be added. */
+  /** Performs one handshake between `from` and the server `to`, which is about to join. */
   meet(from: number, to: number, done: (error?: Error, newcomer?: Newcomer) => void): void {
     const { clock, activeFaults, endpoints } = this.#options;
     const local = endpoints[from]!;
@@ -137,7 +137,7 @@ const latencyMs = 1;
 export interface MessageTransit {
   readonly from: number;
   readonly to: number;
-  /** The message's sequence number on its link, as a `Deviation` names it. */
+  /** The message's sequence number on its link, by which a `Deviation` refers to it. */
   readonly number: number;
   readonly message: Message;
   readonly sentAt: number;

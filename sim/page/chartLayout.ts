@@ -1,4 +1,4 @@
-/** Positions for a small picture of a statechart, and those of the server's statechart. */
+/** The layout format for small statechart pictures, and the layout of the server's statechart. */
 
 export interface StateBox {
   /** The state's dotted path, such as `leader.serving`. */

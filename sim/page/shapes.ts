@@ -115,7 +115,7 @@ export interface HeadlineBounds {
 }
 
 const lineHeight = 18;
-/** Limits a violation's detail, which may contain user values of any length. */
+/** The line limit for a violation's detail, which may contain user values of any length. */
 const detailLinesMax = 2;
 
 /** Summarizes the result of a run. */

@@ -180,7 +180,7 @@ const unreliableOneKey = scenario('K19', 'UnreliableOneKey', unreliableStore, (l
   clerks.checkHistory(true);
 });
 
-/** A partition's majority makes progress, and requests to its minority wait until it heals. */
+/** In a partition, the majority makes progress. Requests to the minority wait until it heals. */
 const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
   const clerks = new Clerks(lab);
   clerks.perform(clerks.clerk().put('1', '13'));

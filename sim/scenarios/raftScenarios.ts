@@ -286,7 +286,7 @@ const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.agreeOn(16, 3, true);
 });
 
-/** Committed entries survive two successive running majorities that share only one server. */
+/** Committed entries survive when two majorities that share only one server run in turn. */
 const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   let command = 10;
   for (let round = 0; round < 5; round++) {

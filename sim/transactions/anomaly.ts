@@ -28,7 +28,7 @@ export type AnomalyName =
    * write of the next transaction in the cycle.
    */
   | 'anti-dependency cycle'
-  /** Serializable, but a transaction missed a write of one that had already completed. */
+  /** The history is serializable, but a transaction missed a write of one that had completed. */
   | 'stale read'
   /** The history is serializable, but only in an order that contradicts real time. */
   | 'order against time';

@@ -135,7 +135,7 @@ class PathSearch {
   readonly #graph: Graph;
   readonly #component: Int32Array;
   readonly #kinds: number;
-  /** For each node, the last search that reached it, and by which edge and predecessor. */
+  /** For each node, the latest search that reached it, and by which edge and predecessor. */
   readonly #reachedIn: Int32Array;
   readonly #incomingEdges: Int32Array;
   readonly #predecessors: Int32Array;

@@ -1,4 +1,4 @@
-/** A running server's term only grows (§5.1), and never falls below a term in which it led. */
+/** A running server's term only grows (§5.1). It never restarts below a term in which it led. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';
 

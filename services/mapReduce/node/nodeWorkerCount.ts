@@ -11,7 +11,7 @@ export function defaultWorkerCount(): number {
   return Math.max(1, Math.min(workersMax, availableParallelism(), count));
 }
 
-/** The processors that this process's cgroups allow, if limited. `root` is the file system's. */
+/** The CPU quota of this process's cgroups, in processors. `root` is the file system's root. */
 export function processorQuota(root?: string): number | undefined {
   return lowestCgroupLimit('cpu', readCpuQuota, root);
 }

@@ -31,7 +31,7 @@ export type ShardsEvent =
   | { readonly type: 'locate'; readonly groups: ShardGroups }
   /**
    * Declares groups permanently lost. Shards with no surviving copy restart empty in other groups.
-   * The leaving groups in `reinstate` stay after all, because no other group would be left.
+   * The leaving groups in `reinstate` become active again, since no other group would be left.
    */
   | {
       readonly type: 'lose';
@@ -255,7 +255,7 @@ function applyCancel(
 /** The error of a `cancel` event that was made for an earlier configuration. */
 export const planChangedMessage = 'cancel: the plan has changed meanwhile';
 
-/** Returns the plan's groups after those leaving groups that are in `names` have become active. */
+/** Returns the plan's active groups, plus the leaving groups that `names` lists. */
 function reinstated({ groups, leaving = {} }: ShardConfiguration, names: readonly string[]) {
   const returning = Object.entries(leaving).filter(([name]) => names.includes(name));
   return {
@@ -363,8 +363,8 @@ function recoverOwners(
     for (const { first, last, at } of movesToLost) sentToLost.push({ first, last, group, at });
   }
   const recovered: ShardRange[] = [];
-  // Several groups may have sent the same shard to a lost group. The one that sent it last has the
-  // newest data.
+  // Several groups may have sent the same shard to a lost group. The one that sent it most recently
+  // has the newest data.
   for (const { at: _, ...range } of sentToLost.sort((a, b) => b.at - a.at)) {
     pushAll(
       recovered,

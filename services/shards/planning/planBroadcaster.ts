@@ -185,7 +185,7 @@ function dueChange(
   }
   if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
     return { order: 'plan', event: recoveryEvent(statuses, seeking) };
-  // Moves between intact groups end on their own. Only level 4 can end the others by a plan.
+  // Moves between intact groups end on their own. A plan can end other moves only at level 4.
   const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
   const isReady = ({ recovery, identity, open }: ShardStatus) =>
     recovery === undefined
@@ -205,7 +205,7 @@ function recoveryEvent(statuses: ReadonlyMap<string, ShardStatus>, seeking: numb
   return { type: 'found', seeking, has: Object.fromEntries(shardsByGroup) };
 }
 
-/** Returns an `emptied` event for the leaving groups that no shard, move or transaction needs. */
+/** Returns an `emptied` event for the leaving groups without shards, moves or transactions. */
 function drainedEvent(
   statuses: ReadonlyMap<string, ShardStatus>,
   leaving: ShardConfiguration['groups'],

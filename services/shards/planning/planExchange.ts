@@ -17,7 +17,7 @@ export interface PlanExchangeOptions<C> {
   readonly neighbours: ShardNeighbours<C>;
   /** Returns the newest plan that this group knows. */
   readonly plan: () => ShardConfiguration;
-  /** Whether that plan must not be sent yet (`../identity/provisionalPlan.ts`). */
+  /** Whether the plan is provisional, and must not be sent (`../identity/provisionalPlan.ts`). */
   readonly isProvisional: () => boolean;
 }
 

@@ -35,7 +35,7 @@ export function leaderRouter<C>(
       const target = to === group ? redirectTargetOf(shards[0]!) : to;
       if (target === '') return done({ error: new Error('no other group is known to own it') });
       const onError = (error: unknown) => {
-        // A group that does not answer may be gone. Start from this group's knowledge next time.
+        // A silent group may be gone. Next time, try the owner that this group knows for the shard.
         if (parseRedirect(error ?? {}) === undefined) routingTable.learnOwner(shards[0]!, group);
         done({ error });
       };

@@ -1,7 +1,7 @@
 /**
- * The shard router for any `Shardable` whose groups throw their redirects: commands in per-shard
- * order, queries, watches, transactions, and consistent reads across groups. It uses callbacks, so
- * it also runs in the simulator. `ShardedClient` wraps it in promises.
+ * The shard router for any `Shardable` whose groups throw redirects as errors. It routes commands
+ * (in per-shard order), queries, watches, transactions, and consistent reads across groups. It uses
+ * callbacks, so it also runs in the simulator. `ShardedClient` wraps it in promises.
  *
  * A batch is a one-phase transaction (`run`), which every release can apply. A group checks all of
  * its commands before it runs any, so a rejected batch has no effect.

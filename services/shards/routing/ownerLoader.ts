@@ -39,7 +39,7 @@ export class OwnerLoader {
     });
   }
 
-  /** Calls `done` after the first load, in call order: with false if no group has answered. */
+  /** Calls `done` once the first load has ended, in call order. Passes false if none answered. */
   whenLoaded(done: (isLoaded: boolean) => void): void {
     if (this.#hasStatus && this.#waiters.length === 0) return done(true);
     if (this.#waiters.push(done) === 1) this.reload();

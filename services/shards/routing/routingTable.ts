@@ -90,7 +90,7 @@ export class RoutingTable {
     return this.#version;
   }
 
-  /** Whether any of the shards has got another owner since the table had this `version`. */
+  /** Whether the owner of any of the shards has changed since the table had this `version`. */
   hasChangedSince(version: number, shards: readonly number[]): boolean {
     if (version === this.#version) return false;
     for (const shard of shards) if (this.#changeVersions[shard]! > version) return true;
@@ -130,7 +130,7 @@ export class RoutingTable {
     for (const { first, last } of retainedRanges) {
       for (let shard = first; shard <= last; shard++) this.#learnedOwners.set(shard, group);
     }
-    // The destination may have reported a migrating shard already.
+    // Keep the destination as the owner if it has already reported a migrating shard.
     for (const { first, last, to } of open) {
       for (let shard = first; shard <= last; shard++) {
         if (this.#learnedOwners.get(shard) !== to) this.#learnedOwners.set(shard, group);

@@ -16,7 +16,7 @@ export interface ShardRequest<M, O> {
    * redirect.
    */
   readonly onRedirect?: ((redirect?: ShardObjection) => void) | undefined;
-  /** Limits `onRedirect` to the redirects that it accepts. The router retries after the others. */
+  /** Selects the redirects that go to `onRedirect`. The router retries after all others. */
   readonly shouldSplit?: ((redirect: ShardObjection) => boolean) | undefined;
   /** Overrides the router's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;

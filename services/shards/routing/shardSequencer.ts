@@ -18,7 +18,7 @@ import type { ShardRequest } from './shardRequest.js';
 const batchBytesMax = 256 * 1024;
 /** Maximum number of commands in a batch. */
 const batchLengthMax = 1000;
-/** A longer command does not share a batch with other shards: copying it would cost more. */
+/** A longer command is not batched with other shards, since copying it would outweigh the gain. */
 const shortCommandBytesMax = 4 * 1024;
 
 /** Describes how several commands become one. Only commands on a single shard are batched. */
@@ -113,7 +113,7 @@ export class ShardSequencer<M, O> {
     this.#options.flush?.();
   };
 
-  /** Sends commands that head all their queues. Those behind them may join the batch. */
+  /** Sends commands that are first in all their queues. Those behind them may join the batch. */
   #sendHeads(heads: readonly QueuedCommand<M, O>[]): void {
     this.#isSending = true;
     const batches = new Map<string | undefined, Batch<M, O>>();
@@ -196,7 +196,7 @@ export class ShardSequencer<M, O> {
     this.#options.route({ kind: 'execute', message, shards, done, onRedirect });
   }
 
-  /** Dequeues an entry's commands and sends the next. Callbacks' commands are queued by now. */
+  /** Dequeues a finished entry's commands. Sends the next, including any from its callbacks. */
   #advance(shards: readonly number[]): void {
     const nextHeads: QueuedCommand<M, O>[] = [];
     for (const shard of shards) {

@@ -25,7 +25,7 @@ export interface ChannelOptions {
   readonly random: Random;
 }
 
-/** How long a server may take beyond the wait of a poll, in ms. It exceeds a server's timeout. */
+/** How long a response may take beyond a poll's wait, in ms. Exceeds the server's own timeout. */
 const responseTimeoutMs = 8_000;
 const backoffMsMin = 100;
 const backoffMsMax = 3_000;
@@ -88,7 +88,7 @@ export class HttpChannel {
     const controller = new AbortController();
     const unlink = forwardAbort(signal, controller);
     const cancelTimer = this.clock.schedule(timeoutMs, () => controller.abort(timedOut));
-    // Timers stand still while a device sleeps, but the cluster forgets ids by its own time.
+    // Use the wall clock: timers stop while a device sleeps, but the cluster still expires ids.
     const deadlineMs = this.clock.wallMs() + timeoutMs;
     this.#calls.add(controller);
     let isInDoubt = false;
@@ -185,7 +185,7 @@ export class HttpChannel {
 
 const timedOut = Symbol('the call timed out');
 
-/** Corrects the outcome of a refusal that followed an attempt which may have been applied. */
+/** Marks a refusal's outcome as unknown, because an earlier attempt may have been applied. */
 export function inDoubt(error: RaftError): RaftError {
   return error.outcome === 'notDone' ? new RaftError(error.code, 'unknown', error.message) : error;
 }

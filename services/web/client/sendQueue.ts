@@ -34,7 +34,7 @@ interface Batch {
 interface Queue {
   /** Resolves when all queued requests have completed. */
   tail: Promise<unknown>;
-  /** The last request, while further events may join it. */
+  /** The newest queued request, as long as further events may be added to it. */
   openBatch?: Batch | undefined;
   size: number;
 }
@@ -104,7 +104,7 @@ export class SendQueue {
     };
     const awaitTurn = async () => {
       await previous;
-      // An actor that has just started must not miss what its own event emits.
+      // Wait for the subscription, so that a new actor does not miss what its own event emits.
       await this.#subscriptions.ready(address);
       closeBatch();
     };

@@ -44,7 +44,7 @@ interface Subscription {
 /** How long a poll waits at the server, in ms. */
 const waitMs = 10_000;
 
-/** The interval between polls that may not wait, in ms. */
+/** The interval between polls, in ms, when long polling is not allowed. */
 const shortPollMs = 1_000;
 
 export class Subscriptions {
@@ -72,7 +72,7 @@ export class Subscriptions {
     return this.#status;
   }
 
-  /** The last change that a running actor has received for this instance. */
+  /** The latest change that a running actor has received for this instance. */
   latest(address: Address): VisibleChange | undefined {
     return this.#all.get(idOf(address))?.latest;
   }
@@ -170,7 +170,7 @@ export class Subscriptions {
     this.#cancel = () => controller.abort();
     const { epoch, url } = this.#channel;
     const cursors = polled.map(({ address, after }) => ({ ...address, after }));
-    // After a failure the poll returns at once, which shows that the server is back.
+    // After a failure, poll without waiting, to learn at once whether the server is back.
     const isRetry = this.#failures > 0 || polled.some(({ failures }) => failures > 0);
     const poll = async (mayWait: boolean) => {
       signal.throwIfAborted();
@@ -194,7 +194,7 @@ export class Subscriptions {
   /** Handles a poll that failed as a whole. */
   #recover(polled: readonly Subscription[], error: RaftError, epoch: number): void {
     if (isPermanent(error)) {
-      // If the poll is too large, the latest subscription gives way, and the others continue.
+      // If the poll is too large, only the newest subscription fails, and the others continue.
       const isTooLarge = error.code === 'RAFT_TOO_LARGE';
       const latest = polled.findLast(({ after }) => after === undefined) ?? polled.at(-1)!;
       for (const subscription of isTooLarge ? [latest] : polled) this.#fail(subscription, error);
@@ -235,13 +235,13 @@ export class Subscriptions {
     subscription.failures = 0;
     subscription.markReady();
     if (result.changes.length === 0) return;
-    // A response has a size limit, so a busy instance moves behind the others.
+    // Responses have a size limit, so move a busy instance to the end, lest it starve others.
     const id = idOf(subscription.address);
     this.#all.delete(id);
     this.#all.set(id, subscription);
     for (const change of result.changes) {
       subscription.latest = { state: change.state };
-      // The copy excludes listeners that are added meanwhile: they have received `latest`.
+      // Iterate over a copy: listeners that are added meanwhile have already received `latest`.
       for (const listener of Array.from(subscription.listeners)) {
         listener.onChange(change, isCompacted);
       }

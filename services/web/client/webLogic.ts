@@ -211,7 +211,7 @@ export class WebProxy {
     };
     if (input === undefined) subscribe(fail);
     else {
-      // The app may allow reading only once the instance exists, so a refusal is retried then.
+      // The app may allow reading only once the instance exists, so retry after it has started.
       subscribe(() => void started.then(() => subscribe(fail), fail));
       const started = this.#start({ input, timeoutMs: timeoutMsMax });
       started.catch(fail);

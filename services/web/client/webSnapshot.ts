@@ -64,7 +64,7 @@ export function stateOf(snapshot: AnyWebSnapshot): VisibleState | undefined {
   const { exists, status, value, tags, context, output } = snapshot;
   if (exists !== true) return undefined;
   return {
-    // An actor that is restored from a stopped one continues.
+    // An actor that is restored from a stopped actor's snapshot becomes active again.
     status: status === 'stopped' ? 'active' : status,
     value: value as StateValue,
     tags: [...tags],
@@ -85,7 +85,7 @@ export function placeholderSnapshot(
     const { value, context } = getInitialSnapshot(chart, input) as AnyMachineSnapshot;
     return { ...chart.resolveState({ value, context }), status: 'active', exists } as never;
   } catch {
-    // The chart needs input that only the starter of the instance has.
+    // The chart needs input, which only the client that starts the instance has.
     return { ...chart.resolveState(empty as never), status: 'active', exists } as never;
   }
 }

@@ -108,7 +108,7 @@ export class ActorService {
     if (start === undefined && events.length === 0) {
       return { created: false, outcomes: refusals as Outcome[] };
     }
-    // The prefix keeps a client from using up an id of another user or of the app's server code.
+    // The prefix keeps a client's ids from colliding with those of other users or of server code.
     const scope = encodeURIComponent(caller.userId ?? '').slice(-(250 - idLengthMax));
     const id = `web/${scope}/${request.id}`;
     const release = this.#machines.version;
@@ -148,7 +148,7 @@ export class ActorService {
     try {
       return this.#machines.actor(this.connection, machine, key);
     } catch {
-      // The original message lists all machines.
+      // Replace the original message, because it would reveal the names of all machines.
       throw badRequest(`there is no machine ${machine}`);
     }
   }
@@ -199,7 +199,7 @@ function mergeOutcomes(
   return refusals.map(() => ({ error: { code: 'RAFT_FORBIDDEN', outcome: 'unknown', message } }));
 }
 
-/** Rethrows an error that occurred after the events were applied, so it cannot say `notDone`. */
+/** Rethrows an error with an unknown outcome, because the events have already been applied. */
 function markUnknown(error: unknown): never {
   throw error instanceof RaftError ? new RaftError(error.code, 'unknown', error.message) : error;
 }

@@ -69,7 +69,7 @@ export class ChangePoll {
     const read = (index: number) =>
       this.#deliver(caller, index, async ({ access }) => {
         await access.assertAllowed({ action: 'read' });
-        // The first state is read linearizably, so that a reloaded page never shows an older one.
+        // Read the initial state linearizably, so that a reloaded page never shows an older state.
         return this.#query(index, this.#cursors[index]!.after === undefined);
       });
     const indexes = [...this.#cursors.keys()];

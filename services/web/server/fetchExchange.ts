@@ -2,7 +2,7 @@
 import { BodyBuffer } from './bodyBuffer.js';
 import type { HttpExchange } from './httpEndpoint.js';
 
-/** A response is handed over in chunks of this size, so that a slow reader holds it back. */
+/** A response is sent in chunks of this size, so that a slow reader causes backpressure. */
 const chunkBytes = 64 * 1024;
 
 export function fetchExchange(

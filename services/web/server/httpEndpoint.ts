@@ -17,7 +17,7 @@ export interface WebLimits {
   readonly requestsPerUserMax: number;
   /** Maximum number of instances that one client follows (default 1,000). */
   readonly actorsMax: number;
-  /** The size at which a poll leaves further instances to the next poll (default 1 MiB). */
+  /** The response size from which further instances wait for the next poll (default 1 MiB). */
   readonly responseBytesMax: number;
   /** Maximum total size of the responses that clients have not read yet (default 64 MiB). */
   readonly bufferedBytesMax: number;
@@ -198,7 +198,7 @@ export class HttpEndpoint {
     let { status } = reply;
     let body = encoder.encode(reply.json);
     const { bufferedBytesMax } = this.#options.limits;
-    // A single response is always sent, or a state above the limit could never be read.
+    // Ignore the limit if nothing is buffered. Otherwise a larger state could never be read.
     const isOverLimit =
       this.#bufferedBytes > 0 && this.#bufferedBytes + body.length > bufferedBytesMax;
     if (status === 200 && isOverLimit) {

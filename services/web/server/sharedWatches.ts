@@ -1,6 +1,6 @@
 /**
- * Shares the cluster's watches among polls. A watch cannot be withdrawn from a server, so one for
- * each poll and instance would pile up there. Instead a watch outlives its poll and serves the next
+ * Shares the cluster's watches among polls. A watch cannot be cancelled on a server, so watches
+ * would pile up if each poll made its own. Instead a watch outlives its poll and serves later
  * polls, of any client, until the instance changes or the server's wait ends.
  */
 import type { Cancel } from '../../../actors/time/clock.js';
@@ -26,7 +26,7 @@ interface Watch {
 
 export class SharedWatches {
   readonly #connection: ActorConnection;
-  /** The pending watch of each instance that has the earliest position. */
+  /** For each instance, the pending watch with the earliest position. */
   readonly #watches = new Map<string, Watch>();
 
   constructor(connection: ActorConnection) {
@@ -65,7 +65,7 @@ export class SharedWatches {
     return watch;
   }
 
-  /** Passes on the part of a response that is new to the waiter, or else lets it wait on. */
+  /** Passes on the part of a response that is new to the waiter. If none is, it keeps waiting. */
   #notify(waiter: Waiter, watch: Watch, response: InstanceChanges): void {
     const { after } = waiter.position;
     if ('changes' in response) {
@@ -73,8 +73,8 @@ export class SharedWatches {
       if (changes.length > 0) return waiter.done({ changes: { ...response, changes } });
       waiter.position = { ...waiter.position, after: Math.max(after, response.version) };
     } else if (after === watch.after) return waiter.done({ changes: response });
-    // If the server has dropped the changes after the watch's position, it may still have those
-    // after the waiter's later one.
+    // The server may have dropped the changes after the watch's position but still have those after
+    // the waiter's position, which is later.
     this.#join(waiter);
   }
 }
