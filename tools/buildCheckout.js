@@ -50,6 +50,10 @@ function build() {
     return reportFailure('the sources do not compile: nothing was built');
   }
   dropDefaultTypeArguments();
+  // A pass of their own keeps the comments in the declarations, but out of the JavaScript.
+  if (!runScript(compiler, '-p', 'tsconfig.declarations.json')) {
+    return reportFailure('the declarations do not compile: nothing was built');
+  }
   if (!runScript('dist/tools/pageParts.js')) {
     return reportFailure('bundling the run page failed: nothing was built');
   }
