@@ -25,6 +25,8 @@ const compilerOptions = {
   tsBuildInfoFile: 'dist/.tsbuildinfo',
 };
 
+const declarationOptions = { declaration: true, emitDeclarationOnly: true, noCheck: true };
+
 let workplace: TempWorkspace;
 const pathOf = (name: string) => path.join(workplace.folder, name);
 const writeWord = (word: string) =>
@@ -50,6 +52,14 @@ beforeEach(() => {
     pathOf('tsconfig.build.json'),
     JSON.stringify({ compilerOptions, include: ['cli', 'tools', 'sim', 'diagram'] }),
   );
+  writeFileSync(
+    pathOf('tsconfig.declarations.json'),
+    JSON.stringify({
+      compilerOptions: { ...declarationOptions, types: [], rootDir: '.', outDir: 'dist' },
+      include: ['sim'],
+    }),
+  );
+  writeFileSync(pathOf('tools/writeBundles.ts'), 'export {};\n');
   writeFileSync(
     pathOf('cli/main.ts'),
     [
