@@ -1,6 +1,6 @@
 /** Membership requests and reports. They are rare and small, so they use readable JSON. */
 import type { ServerId } from '../machines/entry.js';
-import type { MemberStatus } from './observing/status.js';
+import type { MemberStatus, Status } from './observing/status.js';
 
 /** Additions, removals and address changes that are applied together to the current members. */
 export interface MembersChange {
@@ -32,7 +32,12 @@ export interface MembersReport {
   readonly retired: readonly ServerId[];
   /** Maps the reporting server's id to its Redis address, if any. Absent in release 0.2.0. */
   readonly fronts?: Readonly<Record<ServerId, string>>;
+  /** Set by a leader if the request has {@link withFollowersPayload}. Release 0.2.0 omits it. */
+  readonly followers?: Status['followers'];
 }
+
+/** The payload of a `members` request that asks a leader for the state of its followers too. */
+export const withFollowersPayload: Uint8Array = Uint8Array.of(1);
 
 export function encodeReport(report: MembersReport): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(report));

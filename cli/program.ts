@@ -15,6 +15,7 @@ import {
   assertServerTls,
   type ProtectionOptions,
 } from './cluster/securityOptions.js';
+import { addLiveViewOptions } from './cluster/serve/liveViewOptions.js';
 import type { ServeOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
@@ -118,13 +119,15 @@ function addStart(raftchart: Command, actions: Actions): void {
     .addOption(httpOption('the next servers use the next ports; default: off'))
     .addOption(logFormatOption('print log lines in this format instead of the table'))
     .addOption(logLevelOption());
+  addLiveViewOptions(start);
   addRedisProtection(start).action((options: StartOptions) => actions.start(options));
 }
 
 const httpOption = (details: string) =>
-  new Option('--http <address>', `address for /metrics, /live and /ready; ${details}`).argParser(
-    addressValue,
-  );
+  new Option(
+    '--http <address>',
+    `address for the live view, /metrics, /live and /ready; ${details}`,
+  ).argParser(addressValue);
 
 const logFormatOption = (description: string) =>
   new Option('--log-format <format>', description).choices(logFormats);
@@ -215,6 +218,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(logLevelOption())
     .addOption(new Option('--supervised').hideHelp())
     .addHelpText('after', `\n${environmentHelp}`);
+  addLiveViewOptions(serve);
   serve.options.find((option) => option.name() === 'id')!.makeOptionMandatory(false);
   addServerProtection(addRedisProtection(addFirstStartOptions(serve))).action(
     (options: ServeOptions, command: Command) => {

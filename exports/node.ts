@@ -16,6 +16,7 @@ export { tcpTransport } from '../actors/transport/tcp/nodeTcpTransport.js';
 export { type TlsOptions, type TlsSource, tlsFiles } from '../actors/transport/tcp/nodeTls.js';
 export type { ListenerTlsOptions } from '../actors/transport/tcp/nodeTlsFiles.js';
 export { type BackupFileOptions, backupToFile } from '../services/backup/nodeBackupFile.js';
+export type { LiveViewOptions } from '../services/monitoring/live/nodeLiveRoutes.js';
 export type { LogFormat, LogLevel, LogRecord } from '../services/monitoring/logger.js';
 export { type LogOptions, logEvents } from '../services/monitoring/nodeLogging.js';
 export {

@@ -14,24 +14,29 @@ export function launchChromium(): Promise<Browser> {
   return chromium.launch({ executablePath, args: ['--no-sandbox'] });
 }
 
-/** Opens a page for the current test. The page may load only from the origin or file of `url`. */
+/**
+ * Opens a page for the current test. The page may load only from the origin or file of `url`, and
+ * from the origins in `peers`, which may be down.
+ */
 export async function openPage(
   browser: Browser,
   url: string,
-  options: BrowserContextOptions = {},
+  { peers = [], ...options }: BrowserContextOptions & { readonly peers?: readonly string[] } = {},
 ): Promise<Page> {
   const context = await browser.newContext({ viewport: { width: 1_440, height: 900 }, ...options });
   context.setDefaultTimeout(hangTimeoutMs);
   const page = await context.newPage();
   const problems: string[] = [];
   const own = url.startsWith('file:') ? url.split('#', 1)[0]! : `${new URL(url).origin}/`;
+  const isPeer = (target: string) => peers.some((peer) => target.startsWith(`${peer}/`));
   page.on('console', (message) => {
-    if (message.type() === 'error') problems.push(message.text());
+    const isPeerDown = isPeer(message.location().url) && message.text().includes('ERR_CONNECTION_');
+    if (message.type() === 'error' && !isPeerDown) problems.push(message.text());
   });
   page.on('pageerror', (error) => problems.push(error.stack ?? error.message));
   context.on('request', (request) => {
     const isOwn = [own, 'blob:', 'data:'].some((prefix) => request.url().startsWith(prefix));
-    if (!isOwn) problems.push(`request to ${request.url()}`);
+    if (!isOwn && !isPeer(request.url())) problems.push(`request to ${request.url()}`);
   });
   onTestFinished(async () => {
     await context.close();

@@ -3,12 +3,14 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { livePage } from './livePage.js';
 import { playgroundPage } from './playgroundPage.js';
 
 const dist = fileURLToPath(new URL('..', import.meta.url));
 
 /** For each path in `dist`, the function that produces the file from the project's folder. */
 const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {
+  'services/monitoring/live/page.html.gz': async (project) => gzipSync(await livePage(project)),
   'sim/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
 };
 

@@ -8,7 +8,7 @@ import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
-import { decodeChange, encodeReport } from '../membersFormat.js';
+import { decodeChange, encodeReport, withFollowersPayload } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Applied, ServerActor } from '../serverActor.js';
@@ -158,7 +158,7 @@ export class RequestHandler {
     const { kind } = request;
     const { pause } = this.#options.actor;
     if (kind === 'watch') this.#watches.add(request.bytes, respond);
-    else if (kind === 'members') this.#reportMembers(request.sequence, respond);
+    else if (kind === 'members') this.#reportMembers(request, respond);
     else if (kind === 'backup' || kind === 'pause') this.#backups.handle(request, respond);
     else if (pause.isHolding) pause.hold(() => this.#handleAsLeader(kind, request, respond));
     else this.#handleAsLeader(kind, request, respond);
@@ -200,18 +200,22 @@ export class RequestHandler {
     const cancel =
       request.kind === 'watch'
         ? this.#watches.add(request.bytes, respond)
-        : this.#reportMembers(request.sequence, respond);
+        : this.#reportMembers(request, respond);
     request.whenGone(cancel);
   }
 
   /** Responds with a membership report once the configuration's index differs from `knownIndex`. */
-  #reportMembers(knownIndex: number, respond: Respond): Cancel {
+  #reportMembers({ sequence: knownIndex, bytes }: ForwardRequest, respond: Respond): Cancel {
     const { actor } = this.#options;
     const sendReport = (rejection?: string) => {
       const report = actor.members();
       if (rejection !== undefined || report === undefined)
         respond({ type: 'notDone', reason: rejection ?? `server ${actor.id} does not run` });
-      else respond({ type: 'done', index: report.index, bytes: encodeReport(report) });
+      else {
+        const hasFollowers = bytes[0] === withFollowersPayload[0] && actor.leaderId === actor.id;
+        const full = hasFollowers ? { ...report, followers: actor.status().followers } : report;
+        respond({ type: 'done', index: report.index, bytes: encodeReport(full) });
+      }
     };
     if (knownIndex > 0 && actor.members()?.index === knownIndex)
       return actor.whenMembersChange(knownIndex, sendReport);

@@ -24,6 +24,7 @@ import type { RedisProtectionOptions } from './redisOptions.js';
 import { loadRedisProtection } from './redisProtection.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOptions.js';
 import { HttpPort } from './serve/httpPort.js';
+import { type LiveViewFlags, liveViewOptionsOf } from './serve/liveViewOptions.js';
 import { waitForInit } from './serve/waitForInit.js';
 import {
   ipcSupervisor,
@@ -44,6 +45,7 @@ export interface ResolvedServeOptions
   extends Omit<InitOptions, 'servers'>,
     ProtectionOptions,
     RedisProtectionOptions,
+    LiveViewFlags,
     ServeLogOptions {
   /** The addresses of all servers, as for `init`. Default: those stored in the data folder. */
   readonly servers?: InitOptions['servers'];
@@ -71,7 +73,7 @@ export interface ResolvedServeOptions
   readonly address?: Address;
   /** Whether `raftchart start` spawned this process and expects reports over IPC. */
   readonly supervised?: boolean;
-  /** The address for metrics and probes. Default: none. */
+  /** The address for the live view, metrics and probes. Default: none. */
   readonly http?: Address;
   /** Whether to wait while the data folder is empty. */
   readonly waitForInit?: boolean;
@@ -148,7 +150,8 @@ async function serveFolder(
   const server = createServer(groups);
   if (http !== undefined) {
     const monitoring = await import('../../services/monitoring/nodeMonitoringHandler.js');
-    http.handler = monitoring.createMonitoringHandler(server);
+    const liveView = liveViewOptionsOf(options.http!, options);
+    http.handler = monitoring.createMonitoringHandler(server, { liveView });
   }
   server.onGroupRemoval((name) => {
     const folder = groups.find((group) => group.cluster === name)?.folder ?? options.data;

@@ -11,6 +11,7 @@ import {
   type PlannedServer,
   raftAddresses,
 } from './localClusterLayout.js';
+import { type LiveViewFlags, liveViewArguments } from './serve/liveViewOptions.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** A server that has not exited this long after the stop command is killed. */
@@ -26,6 +27,7 @@ const drainMs = 2_000;
 
 /** Settings that all servers share. */
 export interface ServerSettings {
+  readonly liveView?: LiveViewFlags;
   /** The password for Redis clients, if any. */
   readonly password: string | undefined;
   /** The arguments for the users and the TLS of the Redis port. */
@@ -70,7 +72,7 @@ export class ServerProcess {
   constructor(
     plan: ClusterPlan,
     planned: PlannedServer,
-    { password, protection = [], redisCluster, maxmemory }: ServerSettings,
+    { password, protection = [], redisCluster, maxmemory, liveView }: ServerSettings,
     listener: ServerListener,
   ) {
     this.planned = planned;
@@ -78,12 +80,15 @@ export class ServerProcess {
     const args = [...commandLine(plan, planned), ...protection, `--maxmemory=${maxmemory}`];
     if (redisCluster) args.push('--redis-cluster');
     if (planned.http !== undefined) args.push(`--http=${addressText(planned.http)}`);
+    const httpPeers = plan.servers.flatMap(({ http }) => http ?? []);
+    for (const flag of liveViewArguments({ ...liveView, httpPeers })) args.push(flag);
     this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...args], {
       ipc: true,
       outputCharsMax: stderrCharsMax,
       env: {
         ...process.env,
         NODE_ENV: 'production',
+        RAFTCHART_HTTP_TOKEN: liveView?.httpToken ?? '',
         // The password goes in the environment, because any user of the machine can read a
         // process's command line.
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),

@@ -40,10 +40,15 @@ import {
 import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
 import { loadRedisProtection } from './redisProtection.js';
 import { ClusterLog, type ClusterLogOptions } from './serve/clusterLog.js';
+import type { LiveViewFlags } from './serve/liveViewOptions.js';
 import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
 
-export interface StartOptions extends PlanOptions, ClusterLogOptions, RedisProtectionOptions {
-  /** The first server's address for metrics and probes. Default: none. */
+export interface StartOptions
+  extends PlanOptions,
+    LiveViewFlags,
+    ClusterLogOptions,
+    RedisProtectionOptions {
+  /** The first server's address for the live view, metrics and probes. Default: none. */
   readonly http?: Address;
   /** The password for Redis clients, if any. */
   readonly password?: string;
@@ -98,7 +103,7 @@ export async function startCluster(options: StartOptions): Promise<void> {
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
   cluster = new LocalCluster(
     { ...plan, groups },
-    { password, protection, redisCluster, maxmemory },
+    { password, protection, redisCluster, maxmemory, liveView: options },
     display,
   );
   await cluster.ended;
@@ -129,7 +134,7 @@ function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
     ...servers.flatMap(({ id, http }) =>
       http === undefined
         ? []
-        : `  http://${addressText(http)}/metrics      ${id}; also /live and /ready`,
+        : `  http://${addressText(http)}/      ${id}'s live view; also /metrics, /live and /ready`,
     ),
     '  Ctrl-C stops all servers',
   ];

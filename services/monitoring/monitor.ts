@@ -11,6 +11,7 @@
  * - `serverMonitor.ts`: the counters of one Raft server, and the rules of readiness.
  * - `metrics.ts`: the table of metrics. `prometheusText.ts` writes the text format.
  * - `routes.ts`: the HTTP routes. `nodeMonitoringHandler.ts` serves them in any framework.
+ * - `live/`: the live view.
  * - `logger.ts`, `eventLogging.ts`, `nodeLogging.ts`: log lines.
  *
  * Invariants:
@@ -28,7 +29,13 @@ import type { Clock } from '../../actors/time/clock.js';
 import { Histogram } from './histogram.js';
 import type { CommandObservation, Observation, ServerObservation } from './observation.js';
 import { ServerMonitor } from './serverMonitor.js';
-import { type Monitorable, type MonitoredSource, serversOf, sourceOf } from './source.js';
+import {
+  type Monitorable,
+  type MonitoredServer,
+  type MonitoredSource,
+  serversOf,
+  sourceOf,
+} from './source.js';
 
 /** How long an observation waits for the free space of a disk, in ms. */
 export const diskTimeoutMs = 500;
@@ -62,6 +69,10 @@ export class Monitor {
       commands: monitors.map((monitor) => monitor.observeCommands()),
       services: monitors.flatMap(({ source }) => source.keyValue?.() ?? []),
     };
+  }
+
+  servers(): readonly MonitoredServer[] {
+    return this.#currentMonitors().flatMap(({ source }) => source.servers());
   }
 
   /** Measures the free space of the disks. Calls `done` after `diskTimeoutMs` at the latest. */

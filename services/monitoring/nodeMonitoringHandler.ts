@@ -1,20 +1,24 @@
 /** Serves a monitor's routes in the HTTP frameworks of Node. */
+import type { ServerResponse } from 'node:http';
 import process from 'node:process';
+import { pipeline, Readable } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryBytes } from '../nodeMemory.js';
 import { fetchExchange } from '../web/server/fetchExchange.js';
-import type { HttpExchange } from '../web/server/httpEndpoint.js';
 import { type NodeRequest, type NodeResponse, nodeExchange } from '../web/server/nodeExchange.js';
+import { type LiveViewOptions, liveView } from './live/nodeLiveRoutes.js';
 import { metricFamilies, type ProcessObservation } from './metrics.js';
 import { Monitor } from './monitor.js';
 import { prometheusText } from './prometheusText.js';
-import { monitoringRoutes, type Routes, serveRoute } from './routes.js';
+import { monitoringRoutes, type RouteRequest, type Routes, serveRoute } from './routes.js';
 import type { Monitorable } from './source.js';
 
 export interface MonitoringOptions {
   /** The path before `/metrics`, such as `/raft`, unless the framework removes it. */
   readonly prefix?: string | undefined;
+  /** Serves the live view at `/`, and its stream at `/events`. Default: false. */
+  readonly liveView?: boolean | LiveViewOptions | undefined;
 }
 
 /** `/metrics`, `/live` and `/ready`, in the forms that frameworks expect. */
@@ -33,7 +37,7 @@ export interface MonitoringHandler {
   readonly metrics: () => Promise<string>;
   /** Makes `/ready` fail from now on. Call it when the app begins to shut down. */
   readonly drain: () => void;
-  /** Stops monitoring. Both probes fail from then on. */
+  /** Stops monitoring, and ends the live view's streams. Both probes fail from then on. */
   readonly close: () => void;
 }
 
@@ -47,55 +51,86 @@ export interface MonitoringHandler {
  */
 export function createMonitoringHandler(
   servers: Monitorable,
-  { prefix = '' }: MonitoringOptions = {},
+  { prefix = '', liveView: viewOptions = false }: MonitoringOptions = {},
 ): MonitoringHandler {
   if (!/^(?:\/[^/?#]+)*$/u.test(prefix))
     throw new RangeError(`prefix: ${prefix} is not a path such as /raft`);
-  const monitor = new Monitor(servers, systemClock());
+  const clock = systemClock();
+  const monitor = new Monitor(servers, clock);
+  const view = viewOptions
+    ? liveView(monitor, clock, viewOptions === true ? {} : viewOptions)
+    : undefined;
+  const endStreams = () => view?.close();
   const memoryBytesMax = memoryBytes();
   const metrics = async () => {
     await new Promise<void>((resolve) => monitor.measureDisks(resolve));
     return prometheusText(metricFamilies(monitor.observe(), [observeProcess(memoryBytesMax)]));
   };
   return {
-    ...adapters(monitoringRoutes(monitor, metrics), prefix),
+    ...adapters(
+      new Map([...monitoringRoutes(monitor, metrics), ...(view?.routes ?? [])]),
+      prefix,
+      endStreams,
+    ),
     metrics,
     drain: () => monitor.drain(),
-    close: () => monitor.stop(),
+    close() {
+      endStreams();
+      monitor.stop();
+    },
   };
 }
 
 function adapters(
   ownRoutes: Routes,
   prefix: string,
+  endStreams: () => void,
 ): Pick<MonitoringHandler, 'node' | 'fastify' | 'fetch'> {
   const routes = new Map([...ownRoutes].map(([path, route]) => [prefix + path, route]));
-  const serve = (path: string, url: string, exchange: HttpExchange) =>
+  const serve = (path: string, url: string, responder: Responder) =>
     void serveRoute(routes, path, {
       query: new URLSearchParams(/\?.*/su.exec(url)?.[0]),
-      exchange,
+      ...responder,
     });
   return {
     node(request, response, next) {
       const { url = '' } = request;
       const [path = ''] = url.split('?', 1);
       if (next !== undefined && !routes.has(path)) next();
-      else serve(path, url, nodeExchange(request, response));
+      else serve(path, url, nodeResponder(request, response));
     },
     async fastify(app) {
+      app.addHook('preClose', async () => endStreams());
       for (const path of routes.keys()) {
         app.get(path, (request: any, reply: any) => {
           reply.hijack();
-          serve(path, request.raw.url, nodeExchange(request.raw, reply.raw));
+          serve(path, request.raw.url, nodeResponder(request.raw, reply.raw));
         });
       }
     },
     fetch: (request) =>
       new Promise((resolve) => {
         const { pathname, search } = new URL(request.url);
-        serve(pathname, search, fetchExchange(request, resolve));
+        serve(pathname, search, {
+          exchange: fetchExchange(request, resolve),
+          stream: (headers, body) => resolve(new Response(body, { headers })),
+        });
       }),
   };
+}
+
+type Responder = Omit<RouteRequest, 'query'>;
+
+function nodeResponder(request: NodeRequest, response: NodeResponse): Responder {
+  const stream: Responder['stream'] = (headers, body) => {
+    const output = response as ServerResponse;
+    const isHttp1 = request.headers[':method'] === undefined;
+    // Without chunks, a browser takes the death of this process for the stream's normal end.
+    if (isHttp1) output.removeHeader('transfer-encoding');
+    output.writeHead(200, { ...headers, ...(isHttp1 && { connection: 'close' }) });
+    pipeline(Readable.fromWeb(body), output, () => {});
+  };
+  return { exchange: nodeExchange(request, response), stream };
 }
 
 function observeProcess(memoryBytesMax: number): ProcessObservation {

@@ -8,13 +8,16 @@ export interface RouteRequest {
   readonly query: URLSearchParams;
   /** For headers, and for noticing that the client has disconnected. */
   readonly exchange: HttpExchange;
+  /** Sends a response whose body is read only as fast as the client takes it. */
+  readonly stream: (headers: ResponseHeaders, body: ReadableStream<Uint8Array>) => void;
 }
 
 export interface RouteResponse {
   readonly status: number;
   /** By default the body is plain text, and may not be cached. */
   readonly headers?: ResponseHeaders;
-  readonly body: string | Uint8Array;
+  /** A stream needs the status 200. */
+  readonly body: string | Uint8Array | ReadableStream<Uint8Array>;
 }
 
 /** Answers GET and HEAD requests for one path. */
@@ -62,18 +65,18 @@ export async function serveRoute(
   const { status, headers, body } = await responseOf(routes, path, request).catch(
     (error: unknown): RouteResponse => ({ status: 500, body: `${String(error)}\n` }),
   );
-  const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : body;
   const allHeaders = {
     'content-type': 'text/plain; charset=utf-8',
-    'content-length': String(bytes.length),
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
     ...headers,
   };
   try {
+    if (body instanceof ReadableStream) return request.stream(allHeaders, body);
+    const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : body;
     await exchange.respond(
       status,
-      allHeaders,
+      { ...allHeaders, 'content-length': String(bytes.length) },
       exchange.method === 'HEAD' ? new Uint8Array() : bytes,
     );
   } catch {

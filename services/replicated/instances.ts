@@ -36,6 +36,8 @@ import { describeFailure, listFailures } from './failure.js';
 import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
+import { describeMachines } from './listing/describeMachines.js';
+import type { HasMachineOverviews, MachineOverview } from './listing/machineOverview.js';
 import { type ScanQuery, scanInstances } from './listing/scanInstances.js';
 import { OutboxSender, type RouteCommand } from './messages/outboxSender.js';
 import { limits } from './sandbox/limits.js';
@@ -90,7 +92,7 @@ type InstancesStateMachine = Shardable<
   InstanceView | InstanceChanges | undefined
 >;
 
-export class Instances implements InstancesStateMachine, Watchable {
+export class Instances implements InstancesStateMachine, Watchable, HasMachineOverviews {
   readonly shardCount = shardCount;
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
@@ -201,6 +203,10 @@ export class Instances implements InstancesStateMachine, Watchable {
 
   failures(): Failures {
     return listFailures(this.#steps.store);
+  }
+
+  machineOverviews(): readonly MachineOverview[] {
+    return describeMachines(this.#steps, this.#steps.release());
   }
 
   whenFailed(listener: (failed: FailedInstance) => void): void {

@@ -74,7 +74,7 @@ export async function countInstances(
   return summarize(counts);
 }
 
-function summarize(counts: readonly StateCount[]): InstanceCounts {
+export function summarize(counts: readonly StateCount[]): InstanceCounts {
   const sumBy = (namesOf: (count: StateCount) => readonly string[]) => {
     const sums = new Map<string, number>();
     for (const count of counts) {

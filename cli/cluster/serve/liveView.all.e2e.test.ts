@@ -1,0 +1,142 @@
+import { once } from 'node:events';
+import { get, type OutgoingHttpHeaders } from 'node:http';
+import process from 'node:process';
+import { Redis } from 'ioredis';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../../properties/support/eventually.js';
+import { triesAll } from '../../../properties/support/sampling.js';
+import {
+  axeFindings,
+  hasChromium,
+  launchChromium,
+  openPage,
+} from '../../../sim/browser.fixture.js';
+import { TempWorkspace } from '../../commandRun.fixture.js';
+import { freeBasePort, freePorts } from '../../freePorts.js';
+
+const token = 'a-token-of-the-tests';
+let workspace: TempWorkspace;
+let browser: Browser | undefined;
+beforeEach(() => void (workspace = new TempWorkspace()));
+afterEach(() => workspace.remove());
+afterAll(() => browser?.close());
+
+async function open(url: string, peers: readonly string[] = []): Promise<Page> {
+  browser ??= await launchChromium();
+  return openPage(browser, url, { peers });
+}
+
+const shows = (page: Page, selector: string, pattern: RegExp) =>
+  eventually(async () => expect(await page.locator(selector).innerText()).toMatch(pattern));
+
+/** Checks both themes and widths. Keeps pictures if `SCREENSHOTS` names a folder. */
+async function expectAccessible(page: Page, name: string): Promise<void> {
+  for (const [colorScheme, width] of [
+    ['dark', 390],
+    ['light', 1_440],
+  ] as const) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 900 });
+    await page.waitForSelector(`[data-theme=${colorScheme}]`);
+    expect(await axeFindings(page)).toEqual([]);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
+    const folder = process.env['SCREENSHOTS'];
+    if (folder) await page.screenshot({ path: `${folder}/${name}-${width}.png`, fullPage: true });
+  }
+}
+
+async function statusOf(port: number, path: string, headers: OutgoingHttpHeaders = {}) {
+  const [response] = await once(get({ host: '127.0.0.1', port, path, headers }), 'response');
+  response.destroy();
+  return response.statusCode as number;
+}
+
+describe.runIf(triesAll)('the live view', () => {
+  it.runIf(hasChromium)('shows the next leader after kill -9 of the one it came from', async () => {
+    const ports = await freePorts(9);
+    const addresses = ports.map((port) => `127.0.0.1:${port}`);
+    const servers = [0, 1, 2].map((n) => `s${n + 1}=${addresses[n]}`).join();
+    const runs = [0, 1, 2].map((n) =>
+      workspace.run(
+        'serve',
+        '--bootstrap',
+        `--id=s${n + 1}`,
+        `--data=s${n + 1}`,
+        `--servers=${servers}`,
+        '--groups=2',
+        `--redis=${addresses[3 + n]}`,
+        `--http=${addresses[6 + n]}`,
+        `--http-peers=${addresses.slice(6).join()}`,
+      ),
+    );
+    const origins = addresses.slice(6).map((address) => `http://${address}`);
+    let leader = -1;
+    await eventually(async () => {
+      const metrics = origins.map(async (it) => (await fetch(`${it}/metrics`)).text());
+      leader = (await Promise.all(metrics)).findIndex((it) => /is_leader.*"main"\} 1/u.test(it));
+      expect(leader).not.toBe(-1);
+    });
+    const page = await open(`${origins[leader]}/`, origins);
+    await shows(page, 'h1', /^Serving\. Can lose 1 more server\.$/u);
+    await shows(page, 'header p', new RegExp(`^The view of s${leader + 1} at`, 'u'));
+    await shows(page, 'table[aria-label=Groups]', /main\/2\s+serving\s+s\d\s+1\s+8,192/u);
+    const redis = new Redis(ports[3 + leader]!).on('error', () => {});
+    onTestFinished(() => redis.disconnect());
+    await eventually(async () => {
+      await redis.set('secret-key', 'secret-value');
+      expect(await page.locator('.graph').first().innerText()).toMatch(/writes\s+[1-9]/u);
+    });
+    expect(await page.content()).not.toContain('secret-');
+
+    await runs[leader]!.kill('SIGKILL');
+    await shows(page, 'h1', /^Serving\. Can lose no more servers\.$/u);
+    await shows(page, '.servers', new RegExp(`s${leader + 1}\\s+silent for`, 'u'));
+    await shows(page, '.servers', new RegExp(`s[^${leader + 1}]\\s+leader`, 'u'));
+    await page.getByRole('button', { name: 'main/2' }).press('Enter');
+    await shows(page, '.ring h2', /main\/2, term/u);
+    await expectAccessible(page, 'cluster');
+
+    const viewer = Number(/view of s(\d)/u.exec(await page.locator('header p').innerText())![1]);
+    await runs.find((_, n) => n !== leader && n !== viewer - 1)!.kill('SIGKILL');
+    await shows(page, 'h1', new RegExp(`^Not serving: s${viewer}`, 'u'));
+    await page.close();
+  });
+
+  it.runIf(hasChromium)('shows the charts of replicated actors, and a silent server', async () => {
+    const [port] = await freePorts(1);
+    const run = workspace.runScript(
+      new URL('../../../fixtures/liveViewApp.fixture.js', import.meta.url).pathname,
+      `${port}`,
+    );
+    await run.printed(/listening/u);
+    const page = await open(`http://127.0.0.1:${port}/raft/`);
+    await page
+      .getByRole('img', { name: /order: 30 in cart, 12 in paying, 12 in paying\.card/u })
+      .waitFor();
+    await shows(page, 'table[aria-label="Failed instances"]', /fuse\s+<b>key<\/b>\s+.*exploded/u);
+    await shows(page, 'h1', /Can lose 2 more servers/u);
+    await expectAccessible(page, 'actors');
+    run.signal('SIGSTOP');
+    await shows(page, 'h1', /s5 are silent/u);
+    await expectAccessible(page, 'silent');
+    run.signal('SIGCONT');
+    await shows(page, 'h1', /^Serving/u);
+    await page.close();
+  });
+
+  it('takes its token and hosts from start, and leaves the probes open', async () => {
+    const port = await freeBasePort([0, 100, 200]);
+    const http = port + 200;
+    const args = ['start', '--servers=1', `--port=${port}`, `--http=127.0.0.1:${http}`];
+    const weak = workspace.run(...args, '--http-token=guessable');
+    expect(await weak.ended).not.toBe(0);
+    expect(weak.stderr).toMatch(/--http-token needs at least 16/u);
+    workspace.run(...args, `--http-token=${token}`, '--http-hosts=db.example');
+    await eventually(async () => expect(await statusOf(http, '/ready')).toBe(200));
+    expect(await statusOf(http, '/')).toBe(401);
+    expect(await statusOf(http, `/?token=${token}`, { host: 'db.example' })).toBe(200);
+    expect(await statusOf(http, `/?token=${token}`, { host: 'other.example' })).toBe(403);
+    expect(await statusOf(http, '/metrics', { host: 'other.example' })).toBe(200);
+  });
+});

@@ -1,0 +1,50 @@
+/** The options of the live view, which `--http` serves. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { Address } from '../../../actors/transport/address.js';
+import type { LiveViewOptions } from '../../../services/monitoring/live/nodeLiveRoutes.js';
+import { addressesValue, addressText } from '../../optionValues.js';
+
+export interface LiveViewFlags {
+  readonly httpToken?: string | undefined;
+  readonly httpHosts?: readonly string[] | undefined;
+  readonly httpPeers?: readonly Address[] | undefined;
+}
+
+export function addLiveViewOptions(command: Command): void {
+  const description = 'secret for the live view, which needs one beyond loopback';
+  command
+    .addOption(new Option('--http-token <token>', description).env('RAFTCHART_HTTP_TOKEN'))
+    .option('--http-hosts <names>', 'host names under which viewers reach it', hostsValue)
+    .hook('preAction', () => {
+      // A parser's message would repeat the token.
+      const { httpToken } = command.opts<LiveViewFlags>();
+      if (httpToken && !/^[\w.~-]{16,}$/u.test(httpToken))
+        command.error('error: --http-token needs at least 16 letters, digits or any of . _ ~ -');
+    });
+  if (command.name() === 'start') return;
+  const peers = "the other servers' --http addresses, which the live view falls back to";
+  command.option('--http-peers <addresses>', peers, addressesValue);
+}
+
+function hostsValue(text: string): readonly string[] {
+  const names = text.split(',').map((name) => name.trim());
+  if (names.every((name) => /^[\w.-]+(?::\d+)?$/u.test(name))) return names;
+  throw new InvalidArgumentError('Write host names with commas, such as db1.example,db2.example.');
+}
+
+export function liveViewOptionsOf(http: Address, flags: LiveViewFlags): LiveViewOptions {
+  const { httpToken, httpHosts = [], httpPeers = [] } = flags;
+  return {
+    token: httpToken || undefined,
+    hosts: /^[\w.-]+$/u.test(http.host) ? [http.host, ...httpHosts] : httpHosts,
+    peers: httpPeers.map((peer) => `http://${addressText(peer)}/`),
+  };
+}
+
+/** Returns the flags for a server of `start`, except the token, which goes in the environment. */
+export function liveViewArguments({ httpHosts = [], httpPeers = [] }: LiveViewFlags): string[] {
+  return [
+    ...(httpHosts.length > 0 ? [`--http-hosts=${httpHosts.join()}`] : []),
+    ...(httpPeers.length > 0 ? [`--http-peers=${httpPeers.map(addressText).join()}`] : []),
+  ];
+}

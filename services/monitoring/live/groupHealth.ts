@@ -1,0 +1,80 @@
+/** Decides whether a group serves, which of its members are silent, and how many more may fail. */
+import type { MemberStatus, Status } from '../../../actors/observing/status.js';
+import type { ServerActor } from '../../../actors/serverActor.js';
+import { hasLostQuorum } from '../../../machines/rules/election.js';
+import { followerTimer } from '../../../machines/rules/timeouts.js';
+import type { LiveGroup, LiveMember } from './liveFrame.js';
+
+export interface GroupEvidence {
+  /** The best-informed server of the group in this process. */
+  readonly actor: ServerActor;
+  readonly status: Status;
+  /** The statuses of all the group's servers in this process. */
+  readonly local: readonly Status[];
+  /** The leader's view of the followers, if it is known. */
+  readonly followers: Status['followers'] | undefined;
+}
+
+export function groupHealth(
+  evidence: GroupEvidence,
+): Pick<LiveGroup, 'problem' | 'canLose' | 'members'> {
+  const { actor, status } = evidence;
+  const { id, role, leaderId } = status;
+  const context = actor.snapshot?.context;
+  if (context === undefined || role === 'stopped') {
+    const members = status.members.map((member) => describeMember(member, evidence, 0, 0));
+    const problem = `${id} ${role === 'stopped' ? 'has stopped' : 'is starting'}`;
+    return { problem, canLose: undefined, members };
+  }
+  const atMs = actor.dependencies.clock.monotonicMs();
+  const timeoutMs = followerTimer(context).maxMs;
+  const leaderSilentMs = role === 'leader' ? 0 : Math.round(atMs - context.leaderContactMs);
+  let problem: string | undefined;
+  if (leaderId === undefined) problem = `${id} knows no leader`;
+  else if (leaderSilentMs > timeoutMs) problem = `${id} does not hear from ${leaderId}, the leader`;
+  else if (role === 'leader' && hasLostQuorum(context, { atMs }))
+    problem = `${id}, the leader, does not reach a majority`;
+  const followers = leaderSilentMs > timeoutMs ? undefined : evidence.followers;
+  const members = status.members.map((member) =>
+    describeMember(member, { ...evidence, followers }, leaderSilentMs, timeoutMs),
+  );
+  if (problem !== undefined || followers === undefined)
+    return { problem, canLose: undefined, members };
+  const present = new Set(members.flatMap((member) => (member.absence ? [] : member.id)));
+  // During a membership change, each of two sets of voters needs its majority (§6).
+  const canLose = context.configuration.voters.reduce((least, voters) => {
+    const spare = voters.filter((voter) => present.has(voter)).length - (voters.length >> 1) - 1;
+    return Math.max(0, Math.min(least, spare));
+  }, members.length);
+  return { problem, canLose, members };
+}
+
+function describeMember(
+  { id, role: membership }: MemberStatus,
+  { status, local, followers }: GroupEvidence,
+  leaderSilentMs: number,
+  timeoutMs: number,
+): LiveMember {
+  const own = local.find((candidate) => candidate.id === id);
+  const isLeader = id === status.leaderId;
+  const member: LiveMember = {
+    id,
+    membership,
+    role: own?.role ?? (isLeader ? 'leader' : 'follower'),
+    term: (own ?? status).term,
+    warning: own === undefined || own.disk === 'ok' ? undefined : `disk ${own.disk}`,
+  };
+  if (own?.role === 'stopped') return { ...member, absence: 'stopped' };
+  if (isLeader && leaderSilentMs > timeoutMs)
+    return { ...member, absence: 'silent', silentMs: leaderSilentMs };
+  if (isLeader) return { ...member, lagEntries: 0, lagMs: 0 };
+  const progress = followers && Object.hasOwn(followers, id) ? followers[id] : undefined;
+  if (progress === undefined) return own ? member : { ...member, absence: 'unknown' };
+  const { silentMs, lagEntries, lagMs, matchIndex, snapshotOffset } = progress;
+  if (snapshotOffset !== undefined && silentMs <= timeoutMs)
+    return { ...member, lagEntries, lagMs, warning: 'installs a snapshot' };
+  // A new leader counts silence from its election, and does not know the lag until a response.
+  const lag = matchIndex > 0 && { lagEntries, lagMs };
+  if (silentMs > timeoutMs) return { ...member, ...lag, absence: 'silent', silentMs };
+  return lag || own ? { ...member, ...lag } : { ...member, absence: 'unknown' };
+}

@@ -1,0 +1,55 @@
+/** What the live view's page receives. Counters are totals, so a page may miss any frame. */
+import type { FailedInstance } from '../../../actors/failedActors.js';
+import type { MachineOverview } from '../../replicated/listing/machineOverview.js';
+import type { OpenMove } from '../../shards/openMove.js';
+import type { BlockedMoves } from '../../shards/shardStatus.js';
+
+export interface LiveFrame {
+  /** The monotonic time of the process, in ms. */
+  readonly atMs: number;
+  /** The ids of the servers whose view this is. */
+  readonly servers: readonly string[];
+  /** The URLs of the live views of the cluster's processes. */
+  readonly peers: readonly string[];
+  readonly groups: readonly LiveGroup[];
+  /** The groups of the shard plan that have no server in this process. */
+  readonly otherGroups: readonly string[];
+  /** The bucket counts of this process's latency histograms. */
+  readonly latencies: Readonly<Record<'write' | 'read' | 'sync', readonly number[]>>;
+  readonly failedCommands: number;
+  /** Whether writes are rejected because a server is over `maxmemory`. */
+  readonly isMemoryFull: boolean;
+}
+
+export interface LiveGroup {
+  readonly name: string;
+  readonly term: number;
+  /** Why the group does not serve, as far as this process knows; undefined if it serves. */
+  readonly problem: string | undefined;
+  /** How many more voters may fail. Undefined without a report from the leader. */
+  readonly canLose: number | undefined;
+  readonly commitIndex: number;
+  readonly members: readonly LiveMember[];
+  readonly keyCount: number | undefined;
+  readonly shardCount: number | undefined;
+  readonly moves: readonly OpenMove[];
+  readonly blockedMoves: readonly BlockedMoves[];
+  readonly machines: readonly MachineOverview[];
+  /** Empty unless keys may be shown. */
+  readonly failedInstances: readonly FailedInstance[];
+}
+
+export interface LiveMember {
+  readonly id: string;
+  readonly membership: 'voter' | 'learner' | 'leaving';
+  /** The Raft role. It means nothing if `absence` is set. */
+  readonly role: string;
+  readonly term: number;
+  /** `unknown`: neither this process nor a leader has information about the member. */
+  readonly absence?: 'silent' | 'stopped' | 'unknown' | undefined;
+  readonly silentMs?: number | undefined;
+  readonly lagEntries?: number | undefined;
+  readonly lagMs?: number | undefined;
+  /** A condition that needs attention, in a few words. */
+  readonly warning?: string | undefined;
+}

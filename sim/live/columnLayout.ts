@@ -1,0 +1,125 @@
+/**
+ * Lays out any statechart in one column. An arrow to the next sibling goes straight down. Every
+ * other arrow leaves its source on the right, and runs to its target in a vertical track.
+ */
+import type {
+  ChartOutline,
+  OutlineState,
+  OutlineTransition,
+} from '../../services/replicated/listing/machineOverview.js';
+import type { ChartLayout, StateArrow, StateBox } from '../page/chartLayout.js';
+
+const indent = 10;
+const portSpacing = 15;
+const trackSpacing = 9;
+/** Estimated widths of one character of a state's name, and of an arrow's label. */
+const [nameCharWidth, labelCharWidth] = [7.6, 6.2];
+const countWidth = 86;
+const labelLengthMax = 22;
+
+interface Port {
+  readonly x: number;
+  readonly y: number;
+}
+
+export function columnLayout(chart: ChartOutline): ChartLayout {
+  const transitions = mergeTransitions(chart.transitions);
+  const isStraight = straightTransitions(chart.states, transitions);
+  const routed = transitions.filter((transition) => !isStraight.has(transition));
+  const columnWidth = Math.max(190, widthOf(chart.states));
+  const states: StateBox[] = [];
+  const arrows: StateArrow[] = [];
+  const [exits, entries] = [new Map<OutlineTransition, Port>(), new Map<OutlineTransition, Port>()];
+
+  /** Places the ends of a state's routed arrows, and returns the height that they need. */
+  const placePorts = (path: string, x: number, top: number): number => {
+    let y = top;
+    for (const it of routed) if (it.to === path) entries.set(it, { x, y: (y += portSpacing) });
+    for (const it of routed) if (it.from === path) exits.set(it, { x, y: (y += portSpacing) });
+    return y - top;
+  };
+  /** Places siblings from `top` down, and returns where the last one ends. */
+  const place = (siblings: readonly OutlineState[], x: number, top: number): number => {
+    let bottom = top;
+    for (const [n, { path, states: children }] of siblings.entries()) {
+      const straight = transitions.find((it) => isStraight.has(it) && it.to === path);
+      const y = n === 0 ? top : bottom + (straight ? 26 : 10);
+      if (straight) {
+        const { from, event } = straight;
+        const label = [event, x + 30 + labelWidth(event) / 2, bottom + 16] as const;
+        arrows.push({ from, to: path, route: `M${x + 22} ${bottom}V${y - 1}`, label });
+      }
+      const width = columnWidth - 2 * x;
+      const headerEnd =
+        y + Math.max(children.length > 0 ? 26 : 30, placePorts(path, x + width, y) + 12);
+      const position = states.push({ path, box: [x, y, width, 0] }) - 1;
+      bottom = children.length === 0 ? headerEnd : place(children, x + indent, headerEnd) + indent;
+      states[position] = { path, box: [x, y, width, bottom - y] };
+    }
+    return bottom;
+  };
+  // The transitions of the root begin above the first state.
+  const rootHeight = placePorts('', columnWidth - 2, 0);
+  const height = place(chart.states, 2, rootHeight === 0 ? 2 : rootHeight + 10) + 2;
+
+  const labelsWidth = routed.reduce((max, { event }) => Math.max(max, labelWidth(event) + 20), 0);
+  const tracks: (readonly [top: number, bottom: number])[][] = [];
+  const lengthOf = (it: OutlineTransition) => Math.abs(exits.get(it)!.y - entries.get(it)!.y);
+  for (const transition of routed.toSorted((a, b) => lengthOf(a) - lengthOf(b))) {
+    const { from, to, event } = transition;
+    const [exit, entry] = [exits.get(transition)!, entries.get(transition)!];
+    const [top, bottom] = [Math.min(exit.y, entry.y), Math.max(exit.y, entry.y)];
+    let track = tracks.findIndex((used) => used.every(([a, b]) => b < top || a > bottom));
+    if (track < 0) track = tracks.push([]) - 1;
+    tracks[track]!.push([top, bottom]);
+    const x = columnWidth + labelsWidth + track * trackSpacing;
+    const route = `M${exit.x} ${exit.y}H${x}V${entry.y}H${entry.x + 1}`;
+    const label = [event, columnWidth + 12 + labelWidth(event) / 2, exit.y - 3] as const;
+    arrows.push({ from, to, route, label });
+  }
+  return {
+    width: columnWidth + labelsWidth + tracks.length * trackSpacing,
+    height,
+    states,
+    arrows,
+  };
+}
+
+/** Joins the transitions between the same two states, and leaves out those within one state. */
+function mergeTransitions(transitions: readonly OutlineTransition[]): OutlineTransition[] {
+  const eventsByEnds = new Map<string, Set<string>>();
+  for (const { from, to, event } of transitions) {
+    const ends = JSON.stringify([from, to]);
+    if (from !== to && to !== '')
+      eventsByEnds.set(ends, (eventsByEnds.get(ends) ?? new Set()).add(event));
+  }
+  return [...eventsByEnds].map(([ends, events]) => {
+    const [from, to] = JSON.parse(ends) as [string, string];
+    const text = [...events].join(', ');
+    const event = text.length > labelLengthMax ? `${text.slice(0, labelLengthMax - 1)}…` : text;
+    return { from, to, event };
+  });
+}
+
+function straightTransitions(
+  siblings: readonly OutlineState[],
+  transitions: readonly OutlineTransition[],
+): ReadonlySet<OutlineTransition> {
+  return new Set(
+    siblings.flatMap(({ path, states }, n) => [
+      ...transitions.filter(({ from, to }) => from === path && to === siblings[n + 1]?.path),
+      ...straightTransitions(states, transitions),
+    ]),
+  );
+}
+
+function widthOf(siblings: readonly OutlineState[]): number {
+  return siblings.reduce((max, { path, states }) => {
+    const nameLength = path.length - path.lastIndexOf('.') - 1;
+    return Math.max(max, nameLength * nameCharWidth + countWidth, widthOf(states) + 2 * indent);
+  }, 0);
+}
+
+function labelWidth(text: string): number {
+  return text.length * labelCharWidth;
+}

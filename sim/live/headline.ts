@@ -1,0 +1,27 @@
+/** The first line of the live view: whether the cluster serves, and what it can lose. */
+import type { LiveFrame } from '../../services/monitoring/live/liveFrame.js';
+
+export interface Headline {
+  readonly tone: 'ok' | 'warn' | 'bad';
+  readonly text: string;
+}
+
+export function headlineOf({ groups, isMemoryFull }: LiveFrame): Headline {
+  if (groups.length === 0) return { tone: 'bad', text: 'No server runs in this process.' };
+  const failing = groups.filter(({ problem }) => problem !== undefined);
+  if (failing.length === groups.length)
+    return { tone: 'bad', text: `Not serving: ${failing[0]!.problem}.` };
+  if (failing.length > 0) {
+    const names = failing.map(({ name }) => name).join(', ');
+    return { tone: 'bad', text: `Partly serving. Not serving: ${names}.` };
+  }
+  const serving = isMemoryFull ? 'Serving, but the memory is full.' : 'Serving.';
+  if (groups.some(({ canLose }) => canLose === undefined)) {
+    const text = `${serving} A leader has not reported how many servers it can lose.`;
+    return { tone: 'warn', text };
+  }
+  const canLose = groups.map((group) => group.canLose!).reduce((a, b) => Math.min(a, b));
+  if (canLose === 0) return { tone: 'warn', text: `${serving} Can lose no more servers.` };
+  const text = `${serving} Can lose ${canLose} more server${canLose === 1 ? '' : 's'}.`;
+  return { tone: isMemoryFull ? 'warn' : 'ok', text };
+}

@@ -1,0 +1,21 @@
+/** Bundles the live view's page into one HTML file. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import { bundle } from './bundle.js';
+import { htmlPage } from './htmlPage.js';
+
+export async function livePage(project: string): Promise<string> {
+  const style = ['sim/browser/theme.css', 'sim/live/browser/live.css']
+    .map((name) => readFileSync(path.join(project, name), 'utf8'))
+    .join('');
+  return htmlPage({
+    title: 'raftchart live view',
+    style,
+    body: `<!-- Includes Preact (MIT licence). -->
+<noscript>This page needs JavaScript.</noscript>
+<div id="app"></div>`,
+    script: await bundle(path.join(project, 'sim/live/browser/main.tsx'), 'browser'),
+    // The addresses of the peers are known only at run time.
+    allow: 'connect-src http: https:',
+  });
+}
