@@ -207,6 +207,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
       backups,
       connectionTo,
       watch: (group, query, done) => connections.watch(group, query, done),
+      executeOnce: (group, command, done) => connections.sessions.execute(group, command, done),
       shardsAdmin,
       access,
       remoteMemory,

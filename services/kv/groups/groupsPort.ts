@@ -27,6 +27,7 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { OwnerLoader } from '../../shards/routing/ownerLoader.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import { crossSlot } from '../protocol/errors.js';
 import type {
   CommandPort,
   CommandRuns,
@@ -43,7 +44,7 @@ import { type GroupAccess, groupNamesOf, type HostedGroup } from './hostedGroup.
 import { runRoleOf } from './pipelinedKeyspaceReads.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
 import { SentScripts } from './scriptRouting.js';
-import { redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
+import { outcomeWithReply, redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotRouting } from './slotRouting.js';
 import { WriteCoalescer } from './writeCoalescer.js';
 
@@ -57,6 +58,8 @@ export interface GroupsPortOptions {
   readonly remote: (name: string) => GroupAccess;
   /** Sends a watch to a group. Without it, there are no subscriptions. */
   readonly watch?: GroupLogs['watch'];
+  /** Runs a command in a session with a group. Default: without a session. */
+  readonly executeOnce?: GroupLogs['execute'];
   /** The members of `CommandPort` that describe this process and need no routing. */
   readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'runs' | 'slots'>;
   readonly clock: Clock;
@@ -78,6 +81,8 @@ export class GroupsPort implements CommandPort {
   readonly #sentScripts = new SentScripts();
   /** The router for GET. A GET never waits in a shared queue, so it needs no supervisor. */
   readonly #getRouter: SlotRouter;
+  /** Routes the commands of `executeOnce`, which have no order relative to other commands. */
+  readonly #sessionRouter: SlotRouter;
 
   constructor(options: GroupsPortOptions) {
     const { hosted, remote, clock, timeoutMs = 5_000 } = options;
@@ -104,6 +109,14 @@ export class GroupsPort implements CommandPort {
     this.#options = options;
     this.#routingTable = routingTable;
     this.#getRouter = slotRouter({ routingTable, access, clock, timeoutMs });
+    this.#sessionRouter = slotRouter({
+      routingTable,
+      access,
+      execute: options.executeOnce,
+      clock,
+      timeoutMs,
+      runAcrossGroups: ({ done }) => done(outcomeWithReply(crossSlot)),
+    });
     this.#singleGroupPath = new SingleGroupPath(hosted, clock, (command, done) =>
       this.routeCommand(command, done),
     );
@@ -117,6 +130,10 @@ export class GroupsPort implements CommandPort {
 
   execute(command: Uint8Array, done: OnOutcome): void {
     this.#singleGroupPath.execute(command, this.#sentScripts.track(command, done));
+  }
+
+  executeOnce(command: Uint8Array, done: OnOutcome): void {
+    this.#sessionRouter.execute(command, slotsOf(command) as readonly number[], done);
   }
 
   query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {

@@ -3,18 +3,22 @@
  * other group, the process connects as a Raft client to the addresses that the plan lists for that
  * group.
  */
+import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { OnOutcome } from '../redis/commandPort.js';
+import { GroupSessions } from './groupSessions.js';
 import type { KvPlatform } from './platform.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import type { GroupClient } from './shardsAdmin.js';
 import { VerifiedRoute } from './verifiedRoute.js';
 
+type HostedServer = GroupClient & Pick<RemoteGroup, 'watch'> & { readonly requests: RequestPort };
+
 export interface GroupConnectionsOptions {
   readonly platform: KvPlatform;
   /** Returns the hosted group of this name, if its identity matches the plan. */
-  readonly hosted: (group: string) => (GroupClient & Pick<RemoteGroup, 'watch'>) | undefined;
+  readonly hosted: (group: string) => HostedServer | undefined;
   /** Returns the newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
   /** Returns why this process must not contact the groups of its plan, if there is a reason. */
@@ -29,6 +33,7 @@ const requestsMax = 100_000;
 const watchTimeoutMs = 3_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
+  readonly sessions: GroupSessions;
   readonly #options: GroupConnectionsOptions;
   readonly #remoteGroups = new Map<string, RemoteGroup>();
   readonly #watchedGroups = new Map<string, RemoteGroup>();
@@ -36,6 +41,11 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   constructor(options: GroupConnectionsOptions) {
     this.#options = options;
+    this.sessions = new GroupSessions({
+      clock: options.platform.clock,
+      plan: options.plan,
+      portOf: (group) => options.hosted(group)?.requests ?? this.#remote(group, this.#remoteGroups),
+    });
   }
 
   /** Returns the shared connection to a hosted or remote group. */
@@ -90,6 +100,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
 
   close(done: () => void): void {
     this.#isClosed = true;
+    this.sessions.stop();
     const remotes = [...this.#remoteGroups.values(), ...this.#watchedGroups.values()];
     let openCount = remotes.length;
     if (openCount === 0) return done();

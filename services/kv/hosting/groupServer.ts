@@ -33,6 +33,7 @@ import { AdminCommands } from '../server/adminCommands.js';
 import { withCreationTracking } from '../server/creationTracking.js';
 import { withHealthQuery } from '../server/healthQuery.js';
 import { statusLines } from '../server/infoFields.js';
+import { withKeyWatches } from '../server/keyWatches.js';
 import { type KvReport, kvReport } from '../server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
 import { MemoryLimit } from '../server/memoryLimit.js';
@@ -269,11 +270,9 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
 
   /** Returns the state machine of the Raft server: the sharded store, with its identity checks. */
   #createStateMachine({ platform, neighbours, randomId, log }: GroupHost) {
-    const withFeed = withMessageFeed(this.memory.wrap(this.#shardedStore), {
-      store: this.#store,
-      clock: platform.clock,
-      server: () => this.actor,
-    });
+    const watchOptions = { store: this.#store, clock: platform.clock, server: () => this.actor };
+    const withKeys = withKeyWatches(this.memory.wrap(this.#shardedStore), watchOptions);
+    const withFeed = withMessageFeed(withKeys, watchOptions);
     const store = withHealthQuery(withFeed, {
       server: () => this.actor,
       memory: this.memory,

@@ -25,6 +25,7 @@ export interface ProcessPortOptions {
   /** Returns the connection to any group. */
   readonly connectionTo: (group: string) => GroupClient;
   readonly watch?: GroupsPortOptions['watch'];
+  readonly executeOnce?: GroupsPortOptions['executeOnce'];
   /** Handles the cluster-wide admin commands. */
   readonly shardsAdmin: ShardsAdmin;
   readonly backups: ProcessBackups;
@@ -45,7 +46,8 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   };
   const remote = (name: string) =>
     redirectingIfLost(connectionTo(name), () => isGroupLost(access.plan(), name));
-  return new GroupsPort({ hosted: routed, remote, watch: options.watch, processInfo, clock });
+  const { watch, executeOnce } = options;
+  return new GroupsPort({ hosted: routed, remote, watch, executeOnce, processInfo, clock });
 }
 
 /**

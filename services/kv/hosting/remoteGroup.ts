@@ -14,7 +14,7 @@ import { decodeReport, type MembersReport } from '../../../actors/membersFormat.
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
-import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
+import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
 import { toPortOutcome } from './commandOutcome.js';
 
@@ -35,10 +35,9 @@ export interface RemoteGroupOptions {
 
 interface RemoteRequest {
   readonly sequence: number;
-  readonly kind: ForwardRequest['kind'];
-  readonly bytes: Uint8Array;
+  readonly message: ForwardRequest;
   readonly deadlineMs: number;
-  readonly done: (outcome: PortOutcome) => void;
+  readonly done: (response: ForwardAnswer) => void;
 }
 
 /** Delay before rejected requests are retried, in ms. */
@@ -47,7 +46,7 @@ const retryDelayMs = 20;
 /** The first byte of a members report, which is a JSON object. */
 const openingBrace = 0x7b;
 
-export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
+export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, RequestPort {
   readonly #options: RemoteGroupOptions;
   readonly #timeoutMs: number;
   #connection: GroupConnection | undefined;
@@ -101,9 +100,14 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     this.#failUnsent('this server is stopping');
   }
 
-  #enqueue(kind: RemoteRequest['kind'], bytes: Uint8Array, done: RemoteRequest['done']): void {
+  #enqueue(kind: ForwardRequest['kind'], bytes: Uint8Array, done: OnOutcome): void {
+    const message = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+    this.request(message, (response) => done(toPortOutcome(response)));
+  }
+
+  request(message: ForwardRequest, done: RemoteRequest['done']): void {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#queuedRequests.push({ sequence: ++this.#lastSequence, kind, bytes, done, deadlineMs });
+    this.#queuedRequests.push({ sequence: ++this.#lastSequence, message, done, deadlineMs });
     this.#cancelExpiry ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#expireRequests(),
     );
@@ -126,21 +130,21 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     const connection = this.#connection;
     if (connection === undefined) return this.#failUnsent('its addresses are not known here');
     for (const request of this.#queuedRequests.splice(0)) {
-      const { sequence, kind, bytes } = request;
+      const { sequence, message } = request;
       this.#inFlight.set(sequence, request);
-      const message = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
       connection.request(message, (response) => this.#onResponse(request, response));
     }
   }
 
   #onResponse(request: RemoteRequest, response: ForwardAnswer): void {
     if (this.#inFlight.take(request.sequence) === undefined) return;
-    const { kind, deadlineMs, done } = request;
+    const { deadlineMs, done } = request;
+    const { kind } = request.message;
     const isSafeToRetry =
       response.type === 'notDone' || (response.type === 'unknown' && kind === 'query');
     const isExpired = deadlineMs <= this.#options.clock.monotonicMs();
     if (isSafeToRetry && !isExpired && !this.#isClosed) this.#rejectedRequests.push(request);
-    else done(toPortOutcome(response));
+    else done(response);
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
     this.#queuedRequests = [...this.#rejectedRequests.splice(0), ...this.#queuedRequests];
     this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);

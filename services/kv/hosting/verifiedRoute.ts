@@ -19,6 +19,8 @@ export interface VerifiedRouteOptions {
 
 /** After a request reaches the wrong group, further ones fail unsent for this many ms. */
 const mismatchBackoffMs = 500;
+/** The kinds of request that do not reach the state machine. */
+const unstampedKinds: ReadonlySet<string> = new Set(['members', 'changeMembers', 'openSession']);
 
 export class VerifiedRoute {
   readonly #options: VerifiedRouteOptions;
@@ -60,7 +62,7 @@ export class VerifiedRoute {
       close: (done) => connection.close(done),
       request: (request, done) => {
         const stamp = this.#stamp;
-        if (stamp === undefined || request.kind === 'members' || request.kind === 'changeMembers')
+        if (stamp === undefined || unstampedKinds.has(request.kind))
           return connection.request(request, done);
         connection.request({ ...request, bytes: withStamp(stamp, request.bytes) }, (response) => {
           if (response.type !== 'done' || !isStampMismatch(response.bytes)) return done(response);

@@ -12,6 +12,11 @@ export interface CommandPort {
    */
   execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
+   * Like `execute`, but learns the result even if the leader changes. The command must name keys,
+   * gets `crossSlot` itself unless one group has them all, and has no order relative to others.
+   */
+  executeOnce?(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
+  /**
    * Performs a linearizable read, which sees every write acknowledged before this call. `whenRoom`
    * provides backpressure. The port passes a callback to `whenRoom`, and does not compute a long
    * result until that callback is run.

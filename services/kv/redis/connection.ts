@@ -12,6 +12,9 @@
  */
 
 import { errorReply, type Reply } from '../protocol/reply.js';
+import type { BlockingRequest } from './blocking/blockingRequest.js';
+import { Waiter } from './blocking/waiter.js';
+import type { OnOutcome } from './commandPort.js';
 import { runCommand } from './commands/commandTable.js';
 import { Pipeline } from './pipeline.js';
 import { RequestParser } from './resp.js';
@@ -110,6 +113,7 @@ export class RedisConnection implements RedisSession {
   /** Handles a half-close by the client. Its pending requests still get replies. */
   onInputEnd(): void {
     this.#isInputEnded = true;
+    this.client.waiter?.onInputEnd();
     this.#runGuarded(() => this.#processRequests());
   }
 
@@ -121,7 +125,10 @@ export class RedisConnection implements RedisSession {
     try {
       pipeline.writeTo(writer, this.frontEnd.limits.unsentBytesMax - this.#output.unsentBytes());
       for (const bytes of writer.take()) this.#output.write(bytes);
-      if (pipeline.isOutcomeUnknown || (pipeline.isEmpty && this.#isEnding)) return this.#close();
+      const { waiter } = this.client;
+      const isOver = pipeline.isEmpty && this.#isEnding && waiter === undefined;
+      if (pipeline.isOutcomeUnknown || isOver) return this.#close();
+      if (pipeline.isEmpty) waiter?.start();
       this.#continue();
     } catch (error) {
       // All connections share the writer, so a partial reply must not stay in it.
@@ -143,6 +150,7 @@ export class RedisConnection implements RedisSession {
     this.#isClosed = true;
     this.#pipeline.clear();
     this.client.subscriber?.leave();
+    this.client.waiter?.onClose();
   }
 
   /**
@@ -151,6 +159,7 @@ export class RedisConnection implements RedisSession {
    */
   shutDown(): void {
     this.#pipeline.dropUnsubmitted();
+    this.client.waiter?.shutDown();
     this.end();
   }
 
@@ -194,12 +203,28 @@ export class RedisConnection implements RedisSession {
    */
   #submit(isWrite: boolean, command: Uint8Array, hooks: CommandHooks | undefined): void {
     const { client } = this;
-    const mayRedirect = client.isClusterAware && hooks === undefined;
-    const redirect = mayRedirect
-      ? this.frontEnd.port.slots?.redirectFor(command, client.location)
-      : undefined;
+    const redirect = hooks === undefined ? this.#redirectFor(command) : undefined;
     if (redirect === undefined) this.#pipeline.enqueueCommand(isWrite, command, client, hooks);
     else this.reply(redirect);
+  }
+
+  #redirectFor(command: Uint8Array): Reply | undefined {
+    const { isClusterAware, location } = this.client;
+    return isClusterAware ? this.frontEnd.port.slots?.redirectFor(command, location) : undefined;
+  }
+
+  block(request: BlockingRequest): void {
+    const redirect = this.#redirectFor(request.command);
+    if (redirect !== undefined) return this.reply(redirect);
+    const guard = (callback: OnOutcome): OnOutcome => this.guard(callback);
+    const waiter = new Waiter(request, this.frontEnd.waiters, guard, (reply) => {
+      this.client.waiter = undefined;
+      if (reply === undefined) this.end();
+      else this.reply(reply);
+    });
+    this.client.waiter = waiter;
+    if (this.#isInputEnded) waiter.onInputEnd();
+    if (this.#pipeline.isEmpty) waiter.start();
   }
 
   suspend(): () => void {
@@ -238,11 +263,17 @@ export class RedisConnection implements RedisSession {
       this.end();
     } else if (!hasRequest && this.#isInputEnded) {
       this.end();
-    } else if (hasCapacity === this.#isPaused) {
-      this.#isPaused = !hasCapacity;
-      if (hasCapacity) this.#output.resume();
-      else this.#output.pause();
+    } else if ((hasCapacity || this.#mustNoticeClose()) === this.#isPaused) {
+      this.#isPaused = !this.#isPaused;
+      if (this.#isPaused) this.#output.pause();
+      else this.#output.resume();
     }
+  }
+
+  /** Whether the socket is read although no request can run: a paused socket hides its end. */
+  #mustNoticeClose(): boolean {
+    const { unansweredBytesMax } = this.frontEnd.limits;
+    return this.client.waiter !== undefined && this.#parser.unparsedBytes < unansweredBytesMax;
   }
 
   #runRequest(): void {
@@ -257,6 +288,7 @@ export class RedisConnection implements RedisSession {
     const { unansweredMax, unansweredBytesMax, unsentBytesMax } = this.frontEnd.limits;
     return (
       !this.#isSuspended &&
+      this.client.waiter === undefined &&
       this.#pipeline.count < unansweredMax &&
       this.#pipeline.bytes < unansweredBytesMax &&
       this.#output.unsentBytes() < unsentBytesMax
@@ -324,6 +356,7 @@ function newClient(
     transaction: undefined,
     watchedKeys: undefined,
     subscriber: undefined,
+    waiter: undefined,
     ...socketAccess,
   };
 }

@@ -30,6 +30,7 @@ import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { RedisStatistics } from '../../monitoring/observation.js';
 import { AccessControl } from './access/accessControl.js';
 import { type AclUsers, usersWithPassword } from './access/aclFile.js';
+import { Waiters } from './blocking/waiters.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
@@ -187,6 +188,7 @@ function createFrontEnd(
     pubSub:
       groupLogs &&
       new PubSub({ groupLogs, clock: platform.clock, random: () => platform.random(), report }),
+    waiters: new Waiters(options.port, platform.clock),
     startedMs: options.port.wallMs(),
     memory: () => platform.memory(),
     random: () => platform.random(),

@@ -2,6 +2,8 @@
 import type { Reply } from '../protocol/reply.js';
 import type { AccessControl } from './access/accessControl.js';
 import type { AclUser } from './access/aclFile.js';
+import type { BlockingRequest } from './blocking/blockingRequest.js';
+import type { Waiter, WaiterHost } from './blocking/waiter.js';
 import type { CommandPort } from './commandPort.js';
 import type { RedisLimits } from './limits.js';
 import type { PubSub, Subscriber } from './pubSub/pubSub.js';
@@ -41,6 +43,8 @@ export interface RedisSession {
   execute(command: Uint8Array, hooks?: CommandHooks): void;
   /** Submits a query, and replies with its result. */
   query(query: Uint8Array, hooks?: CommandHooks): void;
+  /** Runs a blocking command after the earlier requests, and before any later one. */
+  block(request: BlockingRequest): void;
   /** Stops parsing requests until the returned function is called. */
   suspend(): () => void;
   /**
@@ -89,6 +93,8 @@ export interface ClientState {
   watchedKeys: WatchedKeys | undefined;
   /** Set from the first SUBSCRIBE on. */
   subscriber: Subscriber | undefined;
+  /** Set while a blocking command runs. */
+  waiter: Waiter | undefined;
   /** Returns how many bytes of unparsed requests and of unsent replies the connection holds. */
   readonly buffered: () => { readonly requestBytes: number; readonly replyBytes: number };
   /** Closes the connection immediately. */
@@ -101,6 +107,7 @@ export interface FrontEnd {
   readonly limits: RedisLimits;
   /** Undefined if the port does not support subscriptions. */
   readonly pubSub?: PubSub | undefined;
+  readonly waiters: WaiterHost;
   /** Whether every client is treated as cluster-aware, as in Redis Cluster. */
   readonly isForClusters: boolean;
   readonly access: AccessControl;

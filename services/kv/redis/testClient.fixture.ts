@@ -4,9 +4,11 @@
  */
 
 import { createHash } from 'node:crypto';
+import { ManualClock } from '../../../properties/support/manualClock.js';
 import { loadRedisUsers } from '../checkRedisAuth.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { AccessControl, type AccessControlOptions } from './access/accessControl.js';
+import { Waiters } from './blocking/waiters.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
@@ -19,6 +21,8 @@ export interface FrontEndOptions {
   readonly acl?: string | (() => string);
   /** The clock of the delays after failed logins. By default, they end at once. */
   readonly clock?: AccessControlOptions['clock'];
+  /** The clock of blocking commands. By default, it stands still. */
+  readonly waiterClock?: ManualClock;
   readonly isForClusters?: boolean;
   readonly announce?: string;
   readonly limits?: Partial<RedisLimits>;
@@ -74,6 +78,7 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     tcpPort: 6379,
     announce: options.announce,
     report: (line) => notices.push(line),
+    waiters: new Waiters(port, options.waiterClock ?? new ManualClock()),
     startedMs: port.wallMs(),
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,

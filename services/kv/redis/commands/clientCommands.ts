@@ -3,12 +3,13 @@
  * KILL see only this server's connections.
  */
 
-import { syntaxError } from '../../protocol/errors.js';
+import { notAnInteger, syntaxError } from '../../protocol/errors.js';
 import {
   bulkText,
   errorReply,
   integer,
   nil,
+  nilArray,
   ok,
   type Reply,
   statusReply,
@@ -247,6 +248,23 @@ const clientId: CommandHandler = (_request, session) => session.reply(integer(se
 const clientInfo: CommandHandler = (_request, session) =>
   session.reply(verbatim(formatClientLine(session.client, session.frontEnd.port.wallMs())));
 
+const unblockReplies: ReadonlyMap<string, Reply> = new Map([
+  ['timeout', nilArray],
+  ['error', errorReply('UNBLOCKED client unblocked via CLIENT UNBLOCK')],
+]);
+
+const unblockClient: CommandHandler = (request, session) => {
+  if (request.count > 4) return session.reply(syntaxError);
+  const reply = unblockReplies.get(request.count === 4 ? keyword(request, 3) : 'timeout');
+  if (reply === undefined)
+    return session.reply(errorReply('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR'));
+  const id = integerArgument(request, 2);
+  if (id === undefined) return session.reply(notAnInteger);
+  const waiter = session.frontEnd.clients.get(Number(id))?.waiter;
+  waiter?.interrupt(reply);
+  session.reply(integer(waiter === undefined ? 0 : 1));
+};
+
 const subcommandFlags = 'noscript loading stale';
 const preAuthFlags = 'noscript loading stale fast no_auth';
 const subcommand = (name: string, arity: number, summary: string, run: CommandHandler) =>
@@ -297,6 +315,12 @@ export const clientCommands: readonly RedisCommand[] = [
       'Closes connections.',
       killClients,
     ),
+    adminSubcommand(
+      'unblock client-id [TIMEOUT|ERROR]',
+      -3,
+      'Ends the wait of a blocked connection.',
+      unblockClient,
+    ),
     subcommand(
       'reply ON|OFF|SKIP',
       3,
@@ -322,6 +346,7 @@ function formatClientLine(client: ClientState, nowMs: number): string {
   const flags = [
     subscriber?.isSubscribed ? 'P' : '',
     transaction === undefined ? '' : 'x',
+    client.waiter?.hasBlocked ? 'b' : '',
     client.isNoEvict ? 'e' : '',
     client.isNoTouch ? 'T' : '',
   ].join('');

@@ -17,6 +17,7 @@ import { hasArity, runsInStore } from '../../store/commands/commandInfo.js';
 import { storeCommands } from '../../store/commands/commandTable.js';
 import type { ClientState, RedisSession } from '../session.js';
 import { aclCommands, denialText } from './aclCommands.js';
+import { blockingCommands } from './blockingCommands.js';
 import { clientCommands, recordSelect } from './clientCommands.js';
 import { clusterCommands } from './clusterCommands.js';
 import {
@@ -38,6 +39,7 @@ export const redisCommands: readonly RedisCommand[] = mergeCommands([
   ...storeCommands.map((record) =>
     withHandler(record, (request, session) => submit(record, request, session)),
   ),
+  ...blockingCommands,
   ...inGroup('scripting', scriptCommands),
   ...inGroup('pubsub', subscribeCommands),
   ...inGroup('transactions', transactionCommands),

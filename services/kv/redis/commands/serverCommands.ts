@@ -12,7 +12,7 @@ import {
   verbatim,
 } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
-import { type FrontEnd, redisVersion } from '../session.js';
+import { type ClientState, type FrontEnd, redisVersion } from '../session.js';
 import { redisModeOf } from '../slotMap.js';
 import { type CommandHandler, command, container, noKeys, type RedisCommand } from './command.js';
 import { operatorCommands } from './raftchartCommands.js';
@@ -43,6 +43,8 @@ function infoText(frontEnd: FrontEnd, requested: readonly string[]): string {
     .join('\r\n');
 }
 
+const isBlocked = ({ waiter }: ClientState): boolean => waiter?.hasBlocked === true;
+
 function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly InfoLine[]])[] {
   const status = frontEnd.port.status();
   return [
@@ -52,7 +54,7 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
       [
         ['connected_clients', frontEnd.clients.size],
         ['maxclients', frontEnd.limits.clientsMax],
-        ['blocked_clients', 0],
+        ['blocked_clients', [...frontEnd.clients.values()].filter(isBlocked).length],
       ],
     ],
     ['Memory', memoryLines(frontEnd)],

@@ -111,6 +111,7 @@ function interceptedSession(
     end,
     execute: onCommand,
     query: onCommand,
+    block: ({ command: attempt }) => onCommand(attempt),
     reply: onReply,
     pushMessage: (message) => session.pushMessage(message),
   };

@@ -1,4 +1,5 @@
 /** The commands on hashes, lists, sets, sorted sets and streams. */
+import { blockingPopCommands } from './collections/blockingPops.js';
 import { hashCommands } from './collections/hashes.js';
 import { listCommands } from './collections/lists.js';
 import { setCommands } from './collections/sets.js';
@@ -14,4 +15,5 @@ export const collectionCommands: readonly StoreCommand[] = [
   ...sortedSetCommands,
   ...streamCommands,
   ...sortCommands,
+  ...blockingPopCommands,
 ];

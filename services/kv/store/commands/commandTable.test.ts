@@ -35,7 +35,8 @@ const releasedOpcodes = `
   xrevrange=216 xread=217 xinfo|stream=218 xinfo|groups=219 sort=84 sort_ro=220 eval=100
   eval_ro=101 evalsha=102 evalsha_ro=103 script|load=104 script|flush=105 script|exists=240
   publish=106 spublish=107 pubsub|channels=109 pubsub|shardchannels=110 pubsub|numsub=111
-  pubsub|shardnumsub=112 pubsub|numpat=113
+  pubsub|shardnumsub=112 pubsub|numpat=113 blpop=88 brpop=89 blmpop=90 blmove=91 brpoplpush=92
+  bzpopmin=93 bzpopmax=94 bzmpop=95
 `;
 
 describe('the command table', () => {

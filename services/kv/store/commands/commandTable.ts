@@ -33,6 +33,7 @@ import { collectionCommands } from './collectionCommands.js';
 import type { Operation, StoreCommand } from './command.js';
 import { keyCommands } from './keyCommands.js';
 import { keyOperations } from './keyOperations.js';
+import { keyStateOperation } from './keyState.js';
 import { keyspaceCommands } from './keyspaceCommands.js';
 import { keyspaceOperations } from './keyspaceOperations.js';
 import { pubSubCommands, pubSubOperations } from './pubSubCommands.js';
@@ -63,6 +64,7 @@ export const operationsByOpcode: readonly (Operation | undefined)[] = indexByOpc
   ...keyspaceOperations,
   ...scriptOperations,
   ...pubSubOperations,
+  keyStateOperation,
   ...storeCommands.flatMap(({ operation }) => operation ?? []),
 ]);
 

@@ -1,0 +1,133 @@
+/** What a blocked client waits for, and the commands that serve it. */
+import { ReplyError } from '../../protocol/errors.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
+import type { Reply } from '../../protocol/reply.js';
+import { formatId } from '../../store/collections/stream.js';
+import type { Arguments } from '../../store/commands/arguments.js';
+import { flatten, timeoutAt } from '../../store/commands/collections/blockingPops.js';
+import { listSides } from '../../store/commands/collections/lists.js';
+import { parseMultiPop } from '../../store/commands/collections/parsing.js';
+import { sortedSetSides } from '../../store/commands/collections/sortedSets.js';
+import { parseId, parseReadOptions } from '../../store/commands/collections/streamOptions.js';
+import { rawArguments, type StoreCommand } from '../../store/commands/command.js';
+import { storeCommandsByName } from '../../store/commands/commandTable.js';
+import type { KeyState } from '../../store/commands/keyState.js';
+import { commandFromFields } from '../../store/kvCommand.js';
+import { valueType } from '../../store/record.js';
+
+export interface BlockingRequest {
+  readonly command: Uint8Array;
+  /** 0 means no timeout. */
+  readonly timeoutMs: number;
+  /** The keys that can end the wait, with one character for each byte. */
+  readonly keys: readonly string[];
+  /** Whether the command may be tried for one key after another if they are in several groups. */
+  readonly isDivisible: boolean;
+  /** The keys whose state must be passed to `onStart` before the first attempt. */
+  readonly startKeys?: readonly string[];
+  onStart?(key: string, state: KeyState): void;
+  isReady(key: string, state: KeyState): boolean;
+  /** Returns the command for one of the keys, or for all. */
+  commandFor(key?: string): Uint8Array;
+  /** Returns the command that puts back what `reply` has popped. */
+  undo?(reply: Reply): Uint8Array;
+}
+
+/**
+ * Describes an encoded blocking command. Returns undefined if it does not wait: for XREAD without
+ * BLOCK, and for invalid arguments, which the store reports.
+ */
+export function blockingRequestOf(
+  record: StoreCommand,
+  command: Uint8Array,
+): BlockingRequest | undefined {
+  const args = rawArguments(command);
+  try {
+    if (record.name === 'xread') return streamRead(command, args);
+    const isMove = record.name === 'blmove' || record.name === 'brpoplpush';
+    return isMove ? move(command, args) : pop(record, command, args);
+  } catch (error) {
+    if (error instanceof ReplyError) return undefined;
+    throw error;
+  }
+}
+
+const textsOf = (args: Arguments, from: number, to = args.count): string[] =>
+  Array.from({ length: to - from }, (_, offset) => args.text(from + offset));
+
+const withWords = (command: Uint8Array, words: readonly string[]): Uint8Array =>
+  commandFromFields(
+    command[0]!,
+    0,
+    words.map((word) => latin1Bytes(word)),
+  );
+
+const encode = (name: string, fields: readonly Uint8Array[]): Uint8Array =>
+  commandFromFields(storeCommandsByName.get(name)!.operation!.opcode, 0, fields);
+
+function move(command: Uint8Array, args: Arguments): BlockingRequest {
+  return {
+    command,
+    timeoutMs: timeoutAt(args, args.count - 1),
+    keys: [args.text(1)],
+    isDivisible: false,
+    isReady: (_key, { type }) => type === valueType.list,
+    commandFor: () => command,
+  };
+}
+
+function pop({ name, group }: StoreCommand, command: Uint8Array, args: Arguments): BlockingRequest {
+  const isList = group === 'list';
+  const isMultiPop = name.endsWith('mpop');
+  const { firstKey, keysEnd, isFromEnd } = isMultiPop
+    ? parseMultiPop(args, 2, isList ? listSides : sortedSetSides)
+    : { firstKey: 1, keysEnd: args.count - 1, isFromEnd: name === 'brpop' };
+  return {
+    command,
+    timeoutMs: timeoutAt(args, isMultiPop ? 1 : keysEnd),
+    keys: textsOf(args, firstKey, keysEnd),
+    isDivisible: true,
+    isReady: (_key, { type }) => type === (isList ? valueType.list : valueType.sortedSet),
+    commandFor: (key) =>
+      key === undefined
+        ? command
+        : withWords(command, [...(isMultiPop ? ['0', '1'] : []), key, ...textsOf(args, keysEnd)]),
+    undo(reply) {
+      const [key, ...popped] = flatten(reply).map((leaf) => leaf.subarray(1));
+      // The reversal restores the order of a list, and puts each score before its member.
+      popped.reverse();
+      if (isList) return encode(isFromEnd ? 'rpush' : 'lpush', [key!, ...popped]);
+      return encode('zadd', [key!, latin1Bytes('nx'), ...popped]);
+    },
+  };
+}
+
+function streamRead(command: Uint8Array, args: Arguments): BlockingRequest | undefined {
+  const { blockMs, firstKey, keyCount } = parseReadOptions(args);
+  if (blockMs === undefined) return undefined;
+  const keys = textsOf(args, firstKey, firstKey + keyCount);
+  /** For each key, the id after which the client wants entries. `$` is not known at first. */
+  const ids = textsOf(args, firstKey + keyCount).map((id) =>
+    id === '$' ? undefined : parseId(id),
+  );
+  return {
+    command,
+    timeoutMs: blockMs,
+    keys,
+    isDivisible: false,
+    startKeys: keys.filter((_, index) => ids[index] === undefined),
+    onStart(key, { lastId }) {
+      for (const [index, other] of keys.entries()) if (other === key) ids[index] ??= lastId;
+    },
+    isReady: (key, { newestId }) =>
+      keys.some((other, index) => other === key && newestId > ids[index]!),
+    commandFor(key) {
+      const indexes = [...keys.keys()].filter((index) => key === undefined || keys[index] === key);
+      return withWords(command, [
+        ...textsOf(args, 1, firstKey),
+        ...indexes.map((index) => keys[index]!),
+        ...indexes.map((index) => formatId(ids[index]!)),
+      ]);
+    },
+  };
+}

@@ -1,0 +1,137 @@
+/**
+ * Blocking commands: BLPOP and its relatives, and XREAD BLOCK.
+ *
+ * Waiters are not replicated. The process of a blocked client tries the command, and tries again
+ * when one of its keys has elements. So a waiter writes nothing to the log, needs no cleanup when
+ * its process dies, and does not move with a slot.
+ *
+ * 1. `waiter.ts` makes an attempt, which is the command without its wait
+ *    (`../../store/commands/collections/blockingPops.ts`). If it finds nothing, the client waits.
+ * 2. For each key with waiters, a `KeyQueue` reads the key's state from the leader, and wakes as
+ *    many waiters as the key has elements, in order of arrival.
+ * 3. The queue then watches that state at a server of the group that answered
+ *    (`../../server/keyWatches.ts`), and returns to step 2 when the watch ends. A watch is only a
+ *    hint: it also ends when the slot moves, and after a short time.
+ *
+ * Invariants:
+ * - A pop runs in a session (`CommandPort.executeOnce`), so its result survives a change of leader.
+ * - A wait never ends during an attempt. A timeout takes effect when the attempt has found nothing.
+ * - If the client has left during an attempt, the popped elements are put back.
+ *
+ * Limits: the order of arrival holds within one process. A push and the pop that it causes are
+ * separate log entries, so another command may take the element in between.
+ */
+import type { Clock } from '../../../../actors/time/clock.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
+import { replyType } from '../../protocol/reply.js';
+import {
+  decodeKeyState,
+  encodeKeyStateQuery,
+  encodeKeyWatch,
+  type KeyState,
+} from '../../store/commands/keyState.js';
+import type { CommandPort, PortResult } from '../commandPort.js';
+import type { Waiter, WaiterHost } from './waiter.js';
+
+/** The delay after a failure, and between the reads of a port that has no watches, in ms. */
+const retryMs = 100;
+
+/** The waiters of a process, by key. */
+export class Waiters implements WaiterHost {
+  readonly port: CommandPort;
+  readonly clock: Clock;
+  readonly #queues = new Map<string, KeyQueue>();
+
+  constructor(port: CommandPort, clock: Clock) {
+    this.port = port;
+    this.clock = clock;
+  }
+
+  add(waiter: Waiter): void {
+    for (const key of waiter.request.keys) {
+      const queue =
+        this.#queues.get(key) ?? new KeyQueue(key, this, () => this.#queues.delete(key));
+      this.#queues.set(key, queue);
+      queue.waiters.add(waiter);
+    }
+  }
+
+  remove(waiter: Waiter): void {
+    for (const key of waiter.request.keys) this.#queues.get(key)?.waiters.delete(waiter);
+    this.refresh(waiter);
+  }
+
+  refresh(waiter: Waiter): void {
+    for (const key of waiter.request.keys) this.#queues.get(key)?.refresh();
+  }
+}
+
+class KeyQueue {
+  /** In order of arrival, including those that are making an attempt. */
+  readonly waiters = new Set<Waiter>();
+  readonly #key: string;
+  readonly #host: WaiterHost;
+  readonly #onUnused: () => void;
+  #isReading = false;
+  /** Whether the key must be read again after the read in flight. */
+  #isStale = false;
+  /** Whether a watch or a retry is pending. Each ends with `refresh`. */
+  #isWatching = false;
+
+  constructor(key: string, host: WaiterHost, onUnused: () => void) {
+    this.#key = key;
+    this.#host = host;
+    this.#onUnused = onUnused;
+  }
+
+  /** Reads the key, if a waiter is idle. */
+  refresh(): void {
+    this.#isStale = this.#isReading;
+    if (this.#isReading) return;
+    if (this.waiters.size === 0 && !this.#isWatching) return this.#onUnused();
+    if (!this.#hasIdleWaiter()) return;
+    this.#isReading = true;
+    this.#host.port.query(encodeKeyStateQuery(latin1Bytes(this.#key)), (outcome) => {
+      const isKnown = outcome.type === 'done' && outcome.value[0] === replyType.status;
+      if (isKnown) this.#wake(decodeKeyState(outcome.value));
+      this.#isReading = false;
+      if (!this.#isWatching) this.#watch(isKnown ? outcome : undefined);
+      if (this.#isStale) this.#host.clock.defer(() => this.#isStale && this.refresh());
+    });
+  }
+
+  #hasIdleWaiter(): boolean {
+    for (const waiter of this.waiters) if (waiter.isIdle) return true;
+    return false;
+  }
+
+  #wake(state: KeyState): void {
+    // Reading a stream consumes nothing.
+    let available = state.newestId > 0n ? Infinity : state.size;
+    for (const waiter of this.waiters) {
+      if (available === 0) return;
+      if (!waiter.hasBlocked || !waiter.request.isReady(this.#key, state)) continue;
+      available--;
+      waiter.wake(this.#key);
+    }
+  }
+
+  /** `seen` is the result of the latest read, unless that has failed. */
+  #watch(seen: PortResult | undefined): void {
+    const { port, clock } = this.#host;
+    const onEnd = (): void => {
+      this.#isWatching = false;
+      this.refresh();
+    };
+    if (this.waiters.size === 0) return this.refresh();
+    this.#isWatching = true;
+    if (seen === undefined || port.groupLogs === undefined)
+      return void clock.schedule(retryMs, onEnd);
+    const watch = { key: latin1Bytes(this.#key), seen: seen.value, index: seen.index };
+    const group = seen.logName ?? port.groupLogs.names()[0]!;
+    port.groupLogs.watch(group, encodeKeyWatch(watch), (outcome) => {
+      if (outcome.type === 'done' && outcome.value[0] === replyType.nil) clock.defer(onEnd);
+      else clock.schedule(retryMs, onEnd);
+    });
+  }
+}

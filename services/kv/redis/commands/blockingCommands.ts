@@ -1,0 +1,26 @@
+/** The handlers of the commands that can block. */
+import { errorReply } from '../../protocol/reply.js';
+import { storeCommands } from '../../store/commands/commandTable.js';
+import { firstQueryOpcode } from '../../store/kvCommand.js';
+import { blockingRequestOf } from '../blocking/blockingRequest.js';
+import { encodeFor, type RedisCommand, withHandler } from './command.js';
+
+/** Each key of a waiter is read and watched by itself. */
+const keysMax = 1_024;
+const bytesMax = 1024 * 1024;
+const tooLarge = errorReply(
+  `ERR a blocking command may have ${keysMax} keys and ${bytesMax} bytes; nothing was done`,
+);
+
+export const blockingCommands: readonly RedisCommand[] = storeCommands
+  .filter(({ flags }) => flags.includes('blocking'))
+  .map((record) =>
+    withHandler(record, (request, session) => {
+      const command = encodeFor(record, request, session);
+      const blocking = blockingRequestOf(record, command);
+      if (blocking === undefined)
+        return command[0]! < firstQueryOpcode ? session.execute(command) : session.query(command);
+      if (blocking.keys.length > keysMax || command.length > bytesMax) session.reply(tooLarge);
+      else session.block(blocking);
+    }),
+  );

@@ -1,0 +1,142 @@
+/**
+ * The blocking pops, as the store runs them: one attempt that never waits. That is all they do in a
+ * transaction or script. Otherwise the front end waits (`../../../redis/blocking/waiters.ts`).
+ */
+import type { Steps } from '../../../../../actors/applying/slicing.js';
+import { FieldReader } from '../../../protocol/fields.js';
+import { array, errorReply, type Reply, replyType } from '../../../protocol/reply.js';
+import type { Arguments } from '../arguments.js';
+import { constantWork, countedKeys, perArgument, type StoreCommand, twoKeys } from '../command.js';
+import { type CollectionDefinition, defineCommands, multiPopWork, searchWork } from './access.js';
+import { listSides, moveElement, popFirstList } from './lists.js';
+import { doubleAt, fail, isSecondOf, parseMultiPop } from './parsing.js';
+import { popFirstSortedSet, sortedSetSides } from './sortedSets.js';
+
+const invalidTimeout = errorReply('ERR timeout is not a float or out of range');
+const negativeTimeout = errorReply('ERR timeout is negative');
+const timeoutOutOfRange = errorReply('ERR timeout is out of range');
+
+/** Reads a timeout in seconds, and returns it in ms. 0 means none. Throws Redis's error. */
+export function timeoutAt(args: Arguments, index: number): number {
+  const timeoutMs = Math.ceil(doubleAt(args, index, invalidTimeout) * 1000);
+  if (timeoutMs >= 2 ** 63) fail(timeoutOutOfRange);
+  return timeoutMs < 0 ? fail(negativeTimeout) : timeoutMs;
+}
+
+/** Returns the strings and numbers of nested arrays, in order. */
+export function flatten(reply: Reply, leaves: Reply[] = []): Reply[] {
+  if (reply[0] !== replyType.array) leaves.push(reply);
+  else
+    for (const items = new FieldReader(reply, 1); items.hasMore; ) flatten(items.field(), leaves);
+  return leaves;
+}
+
+type PopFirst = typeof popFirstList;
+type Shape = Omit<CollectionDefinition, 'name' | 'opcode' | 'summary'>;
+
+const popOne = (popFirst: PopFirst, isFromEnd: boolean, flags: string): Shape => ({
+  arity: -3,
+  flags,
+  keys: [1, -2, 1],
+  reply: 'long',
+  work: perArgument,
+  syntax: 'key... timeout',
+  *run(args, context): Steps<Reply> {
+    const keysEnd = args.count - 1;
+    timeoutAt(args, keysEnd);
+    const reply = yield* popFirst(args, context, { firstKey: 1, keysEnd, isFromEnd, count: 1 });
+    return reply[0] === replyType.array ? array(flatten(reply)) : reply;
+  },
+});
+
+const popMany = (popFirst: PopFirst, sides: readonly string[], workPerElement: number): Shape => ({
+  arity: -5,
+  flags: 'write blocking',
+  keys: countedKeys(2),
+  reply: 'long',
+  work: multiPopWork(workPerElement),
+  syntax: `timeout numkeys key... {${sides.join('|').toUpperCase()}} [COUNT count]`,
+  run(args, context) {
+    const pop = parseMultiPop(args, 2, sides);
+    timeoutAt(args, 1);
+    return popFirst(args, context, pop);
+  },
+});
+
+const moving = {
+  flags: 'write denyoom blocking',
+  keys: twoKeys,
+  reply: 'long',
+  work: constantWork,
+} as const;
+
+export const blockingPopCommands: readonly StoreCommand[] = [
+  ...defineCommands('list', [
+    {
+      name: 'blpop',
+      opcode: 88,
+      ...popOne(popFirstList, false, 'write blocking'),
+      summary: 'Waits until one of several lists has elements, and pops its first.',
+    },
+    {
+      name: 'brpop',
+      opcode: 89,
+      ...popOne(popFirstList, true, 'write blocking'),
+      summary: 'Waits until one of several lists has elements, and pops its last.',
+    },
+    {
+      name: 'blmpop',
+      opcode: 90,
+      ...popMany(popFirstList, listSides, 1),
+      summary: 'Waits until one of several lists has elements, and pops some.',
+    },
+    {
+      name: 'blmove',
+      opcode: 91,
+      arity: 6,
+      ...moving,
+      syntax: 'source destination {LEFT|RIGHT} {LEFT|RIGHT} timeout',
+      summary: 'Waits until a list has elements, and moves one to another list.',
+      run(args, context) {
+        const [isFromEnd, isToEnd] = [
+          isSecondOf(listSides, args, 3),
+          isSecondOf(listSides, args, 4),
+        ];
+        timeoutAt(args, 5);
+        return moveElement(args, context, isFromEnd, isToEnd);
+      },
+    },
+    {
+      name: 'brpoplpush',
+      opcode: 92,
+      arity: 4,
+      ...moving,
+      syntax: 'source destination timeout',
+      summary: 'Waits until a list has elements, and moves its last to the start of another.',
+      run(args, context) {
+        timeoutAt(args, 3);
+        return moveElement(args, context, true, false);
+      },
+    },
+  ]),
+  ...defineCommands('sorted-set', [
+    {
+      name: 'bzpopmin',
+      opcode: 93,
+      ...popOne(popFirstSortedSet, false, 'write blocking fast'),
+      summary: 'Waits until one of several sorted sets has members, and pops its lowest.',
+    },
+    {
+      name: 'bzpopmax',
+      opcode: 94,
+      ...popOne(popFirstSortedSet, true, 'write blocking fast'),
+      summary: 'Waits until one of several sorted sets has members, and pops its highest.',
+    },
+    {
+      name: 'bzmpop',
+      opcode: 95,
+      ...popMany(popFirstSortedSet, sortedSetSides, 2 * searchWork),
+      summary: 'Waits until one of several sorted sets has members, and pops some.',
+    },
+  ]),
+];

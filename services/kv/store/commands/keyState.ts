@@ -1,0 +1,67 @@
+/** The query and the watch by which a process learns whether its blocked clients can be served. */
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
+import { type Reply, statusReply } from '../../protocol/reply.js';
+import { sequenceOf } from '../collections/collection.js';
+import { SortedSet } from '../collections/sortedSet.js';
+import { Stream, type StreamId } from '../collections/stream.js';
+import { CommandReader, encodeCommand } from '../kvCommand.js';
+import { type StoredValue, valueType } from '../record.js';
+import { constantWork, type Operation, oneKey } from './command.js';
+import { readArgument } from './encodedFields.js';
+
+export const keyStateOpcode = 245;
+/** No operation of the store has this opcode. `../../server/keyWatches.ts` answers the watch. */
+export const keyWatchOpcode = 248;
+
+export interface KeyState {
+  /** A `valueType`, or 0 if the key is missing or of a type on which no command blocks. */
+  readonly type: number;
+  /** The number of elements of a list or sorted set. */
+  readonly size: number;
+  /** For a stream, the id of its newest entry, and the last id that it has assigned. */
+  readonly newestId: StreamId;
+  readonly lastId: StreamId;
+}
+
+function fieldsOf(item: StoredValue | undefined): readonly (number | bigint)[] {
+  if (item?.type === valueType.list) return [item.type, sequenceOf(item).size];
+  if (item?.type === valueType.sortedSet) return [item.type, new SortedSet(sequenceOf(item)).size];
+  if (item?.type !== valueType.stream) return [0];
+  const stream = new Stream(sequenceOf(item));
+  return [item.type, 0, stream.size > 0 ? stream.idAt(stream.size - 1) : 0, stream.header.lastId];
+}
+
+export const keyStateOperation: Operation = {
+  opcode: keyStateOpcode,
+  level: 4,
+  keys: oneKey,
+  reply: 'short',
+  work: constantWork,
+  run: (command, { keyspace }) =>
+    statusReply(fieldsOf(keyspace.get(readArgument(command))).join(' ')),
+};
+
+export const encodeKeyStateQuery = (key: Uint8Array): Uint8Array =>
+  encodeCommand(keyStateOpcode, 0, key);
+
+export function decodeKeyState(reply: Reply): KeyState {
+  const [type, size = 0, newestId = 0, lastId = 0] = latin1(reply, 1).split(' ');
+  const ids = { newestId: BigInt(newestId), lastId: BigInt(lastId) };
+  return { type: Number(type), size: Number(size), ...ids };
+}
+
+/** Waits until a query has another result than `seen`, which it had at the log index `index`. */
+export interface KeyWatch {
+  readonly key: Uint8Array;
+  readonly seen: Reply;
+  readonly index: number;
+}
+
+export const encodeKeyWatch = ({ key, seen, index }: KeyWatch): Uint8Array =>
+  encodeCommand(keyWatchOpcode, 0, key, seen, latin1Bytes(String(index)));
+
+/** Throws `MalformedDataError`. */
+export function decodeKeyWatch(query: Uint8Array): KeyWatch {
+  const reader = new CommandReader(query);
+  return { key: reader.field(), seen: reader.field(), index: Number(reader.integer()) };
+}
