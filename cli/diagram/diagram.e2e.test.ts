@@ -63,9 +63,11 @@ describe('the options for large charts', () => {
     `import { createMachine } from '${import.meta.resolve('xstate')}';
     const parcel = createMachine({ initial: 'driving', states: { driving: {} } });
     const card = { initial: 'checking', states: { checking: {} } };
-    const states = { paying: { initial: 'card', states: { card } }, sent: { invoke: { src: parcel } } };
+    const paying = { initial: 'card', states: { card } };
+    const states = { paying, sent: { invoke: { src: parcel } } };
     export default createMachine({ id: 'order', initial: 'paying', states });
-    const many = Array.from({ length: 600 }, (_, n) => ['s' + n, { on: { go: 's' + ((n + 1) % 600) } }]);
+    const name = (n) => 's' + (n % 600);
+    const many = Array.from({ length: 600 }, (_, n) => [name(n), { on: { go: name(n + 1) } }]);
     const ring = { initial: 's0', states: Object.fromEntries(many) };
     export const large = createMachine({ id: 'large', initial: 'ring', states: { ring } });`,
   );
