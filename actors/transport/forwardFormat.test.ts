@@ -105,7 +105,7 @@ describe('forwarded requests and responses on the wire', () => {
     const zero = [0, 0, 0, 0, 0, 0, 0, 0];
     const number = [2, 1, 0, 0, 0, 0, 0, 0];
     expect([...sent]).toEqual([[1, 16], number, zero, zero, zero, zero, [0xaa, 0xbb]].flat());
-    for (const code of [0, 5, 6, 9, 15, 20, 255]) {
+    for (const code of [0, 5, 6, 9, 15, 31, 255]) {
       const unknown = sent.with(1, code);
       expect(() => decodeForwardRequest(unknown)).toThrow(`unknown request kind ${code}`);
       expect(isLongLivedRequest(unknown)).toBe(false);

@@ -26,7 +26,7 @@ const overtaken = /is no group here|joined already|a later change has replaced/u
 
 export class KvOperator {
   readonly #context: WorkloadContext;
-  /** The changes that have not ended, each with the state of its procedure. */
+  /** The unfinished requests to change the shard plan, each with the phase that it has reached. */
   readonly #pending = new Map<PlanRequest, string>();
   #doneCount = 0;
 

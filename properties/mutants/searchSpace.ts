@@ -40,7 +40,7 @@ export const transactionSpace: SearchSpace = {
   play: (testCase) => playTransactions(testCase as TransactionsCase),
 };
 
-/** The search space of `raftchart simulate --groups 3`: whole key-value processes. */
+/** The search space of `raftchart simulate --groups 3`, which simulates key-value servers. */
 export const keyValueSpace: SearchSpace = {
   schedules: kvSchedules() as Schedules<unknown> as Schedules,
   msMin: 60_000,

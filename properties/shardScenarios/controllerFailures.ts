@@ -20,7 +20,7 @@ export const joinLeaveWhileDown: ShardScenario = {
     for (const change of [() => lab.plan.join(group), () => lab.plan.leave(group)]) {
       lab.crash(group);
       change();
-      const settling = lab.spawn(lab.plan.settling());
+      const settling = lab.spawn(lab.plan.waitUntilSettled());
       lab.sleep(2_000);
       assertThat(!settling.isOver, `a change is over, and group ${group} is down`);
       lab.restart(group);

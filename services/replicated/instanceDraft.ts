@@ -1,6 +1,6 @@
 /**
- * Computes the next state of one instance as a draft: its state, timers and activities, and what
- * the step asks of its surroundings. The functions are pure, and a step that throws has no effect.
+ * Computes the next state of one instance as a draft: its state, timers and activities, and the
+ * effects to run. The functions are pure, and a step that throws has no effect.
  * `instanceSteps.ts` stores the drafts.
  */
 import type { EventObject } from 'xstate';

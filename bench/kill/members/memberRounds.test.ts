@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { initialMemberCount } from './changingCluster.js';
 import {
+  formatGapsAndRetries,
   type MemberRound,
   memberArgs,
   memberLine,
   memberStep,
-  membersSummary,
   stepsPerCycle,
   verifyMemberGaps,
 } from './memberRounds.js';
@@ -92,7 +92,7 @@ describe('a change of members', () => {
     expect(memberLine(round({ errors, removedLeader: true }), acknowledgedWithGap(120))).toMatch(
       /^member remove s1 \(leader\) +2 members +1\.00 s +gap +120 ms .* retried 2 times$/u,
     );
-    expect(membersSummary([round({ errors })], acknowledgedWithGap(120))).toContain(
+    expect(formatGapsAndRetries([round({ errors })], acknowledgedWithGap(120))).toContain(
       '  2 times: s4 does not answer',
     );
   });

@@ -92,7 +92,7 @@ export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]
 }
 
 /** Formats the longest times without an acknowledgement, and the errors that caused retries. */
-export function membersSummary(
+export function formatGapsAndRetries(
   rounds: readonly MemberRound[],
   acknowledgedMs: readonly number[],
 ): string[] {

@@ -15,11 +15,11 @@ import { StallMonitor } from '../trial.js';
 import { verifyReadings } from '../verify.js';
 import { ChangingCluster } from './changingCluster.js';
 import {
+  formatGapsAndRetries,
   type MemberRound,
   memberArgs,
   memberLine,
   memberStep,
-  membersSummary,
   stepsPerCycle,
   verifyMemberGaps,
 } from './memberRounds.js';
@@ -60,7 +60,7 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
     }
     const { rounds, violations, baselineGapMs } = outcome;
     for (const line of ['', ...outcomeLines(history), '']) print(line);
-    for (const line of membersSummary(rounds, acknowledgedMs)) print(line);
+    for (const line of formatGapsAndRetries(rounds, acknowledgedMs)) print(line);
     return [
       ...violations,
       ...verifyReadings(sent, await takeReadings(cluster, tagKeys)),

@@ -164,10 +164,10 @@ export class LabPlan {
 
   /** Waits until every group owns exactly its assigned shards. */
   settle(withinMs = 10_000): void {
-    this.#lab.finish(this.settling(), withinMs);
+    this.#lab.finish(this.waitUntilSettled(), withinMs);
   }
 
-  *settling(): Task {
+  *waitUntilSettled(): Task {
     while (!(yield* this.#isSettled())) yield pollMs;
   }
 

@@ -10,8 +10,9 @@ const pairCount = 100;
 function runPairs(groupCount: number, read: string) {
   const groups = new MovingGroups(['main', 'main/2'].slice(0, groupCount), () => 1);
   const client = testFrontEnd(groups.process()).connect();
+  const setup = read.startsWith('xinfo') ? 'XADD {k}s * field value\r\n' : '';
   const pairs = Array.from({ length: pairCount }, (_, n) => `SET k v${n}\r\n${read}\r\n`);
-  let replies = client.sendRaw(`${pairs.join('')}PING\r\n`);
+  let replies = client.sendRaw(`${setup}${pairs.join('')}PING\r\n`);
   let roundTrips = 0;
   for (; !replies.endsWith('+PONG\r\n') && roundTrips < 1_000; roundTrips++) {
     groups.clock.advance(2);
@@ -21,7 +22,27 @@ function runPairs(groupCount: number, read: string) {
   return { roundTrips, replies };
 }
 
+/** The commands on collections, by their arguments. `{k}c` is a missing key in the slot of `k`. */
+const collectionReads = {
+  '{k}c': `hlen hgetall hkeys hvals hrandfield llen scard smembers srandmember sunion sinter sdiff
+    zcard zrandmember xlen sort_ro`,
+  '{k}c 0': `hget hmget hexists hstrlen hscan lindex lpos sismember smismember sscan zscore zmscore
+    zrank zrevrank zscan`,
+  '{k}c 0 1': `lrange zcount zrange zrevrange zrangebyscore zrevrangebyscore xrange xrevrange`,
+  '{k}c - +': 'zlexcount zrangebylex zrevrangebylex',
+  '1 {k}c': 'sintercard zunion zinter zdiff zintercard',
+};
+
 const sampleArguments: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(
+    Object.entries(collectionReads).flatMap(([args, names]) =>
+      names.split(/\s+/u).map((name) => [name, args]),
+    ),
+  ),
+  'xinfo|stream': '{k}s',
+  'xinfo|groups': '{k}s',
+  xread: 'streams {k}c 0',
+  eval_ro: '"return 1" 1 k',
   getrange: 'k 0 -1',
   substr: 'k 1 2',
   keys: '*',
@@ -49,7 +70,9 @@ describe('a read behind a write', () => {
     expect(runPairs(1, read).roundTrips).toBeLessThan(10);
   });
 
-  it.each(reads)('joins it with several groups: %s', (read) => {
+  // WATCH needs an entry of its own there, or a later write could keep the key's version.
+  const dataReads = reads.filter((read) => read !== 'watch k');
+  it.each(dataReads)('joins it with several groups: %s', (read) => {
     expect(runPairs(2, read).roundTrips).toBeLessThan(10);
   });
 

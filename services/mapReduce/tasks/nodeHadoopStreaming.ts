@@ -95,7 +95,7 @@ export async function streamReduce(
   await flush(output);
 }
 
-/** Splits a stream into lines as files are split: Unicode line separators do not end a line. */
+/** Splits a stream into lines by the rules for files. Unicode line separators end no line. */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const splitter = new LineSplitter({ name: 'the input' });
   const validateLine = (line: string): string => {

@@ -28,7 +28,7 @@ export interface Activity {
   readonly actor?: number;
   /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
-  /** The running leader's term, its fencing token, and the number of applied reports. */
+  /** The claiming leader's term and fencing token, and how many activity reports were applied. */
   readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
   /** The idempotency key, and the number of claims so far. Both are set by the first claim. */
   readonly uid?: string;

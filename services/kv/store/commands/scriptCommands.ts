@@ -57,7 +57,7 @@ const runSteps = 200;
 const storeSteps = 2_000;
 /** The steps charged each time that a command pauses, which it does after about 256 elements. */
 const stepsPerPause = 5_000;
-/** The steps charged for the checkpoint before a script's first write, and the resulting copies. */
+/** The cost in steps of the checkpoint before a script's first write, including its copying. */
 const checkpointSteps = 400;
 const rollBackSteps = 500_000;
 /** A script's reply always fits if the earlier replies of its log entry total at most this size. */
