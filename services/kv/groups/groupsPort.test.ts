@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { unplanned } from '../../shards/shardConfiguration.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { commandPortContract } from '../redis/commandPort.contract.js';
@@ -6,6 +7,7 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { TransactionEncoder } from '../store/transactionEncoder.js';
+import { GroupsPort } from './groupsPort.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
@@ -218,6 +220,41 @@ describe('errors of a sharded cluster', () => {
     expect(resultOf(groups, (done) => port.execute(command(operation.clear), done))).toBe(
       'unknown',
     );
+  });
+});
+
+describe('a process that has not learned of the other groups yet', () => {
+  /** Runs one request in a process whose only server has applied nothing since its restart. */
+  function afterRestart(kind: 'query' | 'execute', request: Uint8Array) {
+    const { groups, query } = filledCluster();
+    const [group, connection] = [groups.group('main'), groups.group('main').connect()];
+    const initialStatus = { ...group.status(), plan: unplanned, owned: [] };
+    const port = new GroupsPort({
+      hosted: [{ ...group.hosted(connection, 's1'), shardStatus: () => initialStatus }],
+      remote: (name) => groups.group(name).connect(),
+      processInfo: { status: () => ({}), wallMs: () => 1 },
+      clock: groups.clock,
+    });
+    const result = resultOf(groups, (done) => port[kind](request, done));
+    return { result, keyCount: query(operation.count) };
+  }
+
+  it('reads the keys of all groups', () => {
+    expect(afterRestart('query', command(operation.count)).result).toBe(':100');
+    const { result } = afterRestart('query', command(operation.keys, '*'));
+    expect(result.match(/key \d+/gu)).toHaveLength(100);
+  });
+
+  it('clears the keys of all groups', () => {
+    const cleared = afterRestart('execute', command(operation.clear));
+    expect(cleared).toEqual({ result: '+OK', keyCount: ':0' });
+  });
+
+  it('reports no success for a logged request that has covered only one group', () => {
+    const transaction = new TransactionEncoder();
+    transaction.add(command(operation.clear));
+    expect(afterRestart('execute', transaction.encode([]).command).result).toBe('unknown');
+    expect(afterRestart('execute', command(operation.count)).result).toBe('notDone');
   });
 });
 

@@ -24,21 +24,24 @@
  */
 
 import type { Clock } from '../../../actors/time/clock.js';
+import { type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { OwnerLoader } from '../../shards/routing/ownerLoader.js';
 import type { RoutingTable } from '../../shards/routing/routingTable.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { crossSlot } from '../protocol/errors.js';
+import { replyType } from '../protocol/reply.js';
 import type {
   CommandPort,
   CommandRuns,
   GroupLogs,
   OnOutcome,
   PortOutcome,
+  PortResult,
 } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
 import { slotCount } from '../store/keySlot.js';
-import { operation } from '../store/kvCommand.js';
-import { slotCodec, slotsOf } from '../store/slots.js';
+import { firstQueryOpcode, operation } from '../store/kvCommand.js';
+import { coversAllKeys, slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsSlotMap } from './groupsSlotMap.js';
 import { type GroupAccess, groupNamesOf, type HostedGroup } from './hostedGroup.js';
 import { runRoleOf } from './pipelinedKeyspaceReads.js';
@@ -140,7 +143,14 @@ export class GroupsPort implements CommandPort {
     if (!this.#singleGroupPath.isActive) return this.routeQuery(query, done, whenRoom);
     const onOutcome = (outcome: PortOutcome) => {
       if (isRedirect(outcome)) this.routeQuery(query, done, whenRoom);
-      else done(outcome);
+      else if (!isKeyspaceResult(query, outcome)) done(outcome);
+      else {
+        this.#singleGroupPath.checkCoverage(outcome, (coverage) => {
+          if (coverage === 'all') done(outcome);
+          else if (coverage === 'part') this.routeQuery(query, done, whenRoom);
+          else done(unconfirmedRead);
+        });
+      }
     };
     this.#options.hosted[0]!.port.query(query, onOutcome, whenRoom);
   }
@@ -223,6 +233,19 @@ function statusOf(outcome: PortOutcome): ShardStatus | undefined {
   return status !== undefined && 'owned' in status ? status : undefined;
 }
 
+/** Whether `outcome` is the successful result of a request on the whole keyspace. */
+function isKeyspaceResult(request: Uint8Array, outcome: PortOutcome): outcome is PortResult {
+  return outcome.type === 'done' && outcome.value[0] !== replyType.error && coversAllKeys(request);
+}
+
+/** How much of the keyspace a group held when it ran a request. */
+type Coverage = 'all' | 'part' | 'unknown';
+
+const allSlots: readonly Shards[] = [{ first: 0, last: slotCount - 1 }];
+const coverageReason = 'some keys may be in another group';
+const unconfirmedRead: PortOutcome = { type: 'notDone', reason: coverageReason };
+const unconfirmedWrite: PortOutcome = { type: 'unknown', reason: coverageReason };
+
 type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
 
 /**
@@ -280,14 +303,46 @@ class SingleGroupPath {
     }
     this.#inFlightCount++;
     this.#coalescer.execute(command, (outcome) => {
-      if (isRedirect(outcome)) {
-        this.#hasOtherGroups = true;
-        this.#redirected.push([command, done]);
-      } else done(outcome);
-      // Decrement after `done`, so that a command submitted by `done` cannot overtake queued ones.
-      this.#inFlightCount--;
-      if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drainToFallback();
+      if (isRedirect(outcome)) return this.#finish(command, done, undefined);
+      if (!isKeyspaceResult(command, outcome)) return this.#finish(command, done, outcome);
+      this.checkCoverage(outcome, (coverage) => {
+        // Only FLUSHALL can run again. A logged read would see the writes that have followed it.
+        const mustRepeat = coverage === 'part' && command[0] === operation.clear;
+        const failure = command[0]! < firstQueryOpcode ? unconfirmedWrite : unconfirmedRead;
+        if (mustRepeat) this.#finish(command, done, undefined);
+        else this.#finish(command, done, coverage === 'all' ? outcome : failure);
+      });
     });
+  }
+
+  /**
+   * Finds out whether a result covers the whole keyspace. No group redirects a request that names
+   * no slot, and a server that has just restarted or lags may not know of the other groups yet.
+   */
+  checkCoverage({ index }: PortResult, done: (coverage: Coverage) => void): void {
+    const { port } = this.#hosted[0]!;
+    const onStatus = (outcome: PortOutcome): void => {
+      if (outcome.type !== 'done') return done('unknown');
+      const status = statusOf(outcome);
+      if (status === undefined || status.plan.number === 0) return done('all');
+      this.#hasOtherGroups = true;
+      const elsewhere = status.owned.reduce(subtractRange, allSlots);
+      done(elsewhere.length === 0 ? 'all' : 'part');
+    };
+    const local = port.peek?.(slotCodec.statusQuery);
+    if (local !== undefined && local.index >= index) onStatus(local);
+    else port.query(slotCodec.statusQuery, onStatus);
+  }
+
+  /** Ends a command that was in flight. Without an outcome, the command goes to `fallback`. */
+  #finish(command: Uint8Array, done: OnOutcome, outcome: PortOutcome | undefined): void {
+    if (outcome === undefined) {
+      this.#hasOtherGroups = true;
+      this.#redirected.push([command, done]);
+    } else done(outcome);
+    // Decrement after `done`, so that a command submitted by `done` cannot overtake queued ones.
+    this.#inFlightCount--;
+    if (this.#inFlightCount === 0 && this.#hasOtherGroups) this.#drainToFallback();
   }
 
   #drainToFallback(): void {
