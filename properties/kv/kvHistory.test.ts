@@ -86,6 +86,13 @@ describe('the check of a Redis history', () => {
     expect(verdictOf([set, [1, 2, 3, 'SCAN', ['a', 'a']]])).toBe('violated');
   });
 
+  it('gives up once its searches together exceed the limit on work', () => {
+    const writes = Array.from({ length: 4 }, (_, n): Row => [n, 0, 1, 'INCR n']);
+    const rows: Row[] = [...writes, [9, 2, 3, 'GET n', '5']];
+    expect(verdictOf(rows)).toBe('violated');
+    expect(verdictOf(rows, { workMax: 100 })).toBe('undecided');
+  });
+
   it('forgives only the keys of a lost group, and only after the loss', () => {
     const rows: Row[] = [
       [0, 0, 1, 'SET a v1.', 'OK'],

@@ -37,6 +37,8 @@ export interface KvCheckOptions {
    * A write that has neither a reply nor a token in this map never took effect.
    */
   readonly loggedTokens: ReadonlyMap<string, number | undefined>;
+  /** The work after which the verdict is `undecided`. The default takes a few seconds. */
+  readonly workMax?: number;
 }
 
 /** The model's state: values by key, plus marks (named with a space) for TTLs, WATCH and order. */
@@ -66,6 +68,13 @@ const estimateErrorMs = 20;
 const overdueMs = 1_000;
 /** The limit on search states. A history of this workload normally needs a few hundred. */
 const statesMax = 3_000;
+/**
+ * The limit on the work of all searches of one check, in copied entries of states. `statesMax` does
+ * not bound it: there may be dozens of searches, and each state may try dozens of steps.
+ */
+const defaultWorkMax = 10_000_000;
+
+class WorkExceeded extends Error {}
 
 class Store implements ModelStore {
   readonly state: Map<string, string>;
@@ -150,14 +159,9 @@ export function checkKvHistory(
       return { verdict: 'violated', moments: new Map(), stuckAt: [index], explanation };
   }
   const steps = new StepBuilder(history, keys, options).build();
-  const verdict = verdictOf(
-    steps,
-    new ObservedValues(
-      history,
-      steps.map(({ output }) => output),
-    ),
-  );
-  if (verdict.verdict === 'undecided')
+  const outputs = steps.map(({ output }) => output);
+  const verdict = verdictWithin(steps, new ObservedValues(history, outputs), options.workMax);
+  if (verdict === undefined || verdict.verdict === 'undecided')
     return { verdict: 'undecided', moments: new Map(), stuckAt: [] };
   const indexOf = (step: number) => steps[step]!.input.index;
   const order = verdict.verdict === 'violated' ? verdict.longest : verdict.order;
@@ -168,12 +172,28 @@ export function checkKvHistory(
   return { verdict: 'violated', moments, stuckAt: stuckAt.slice(0, 1).map(indexOf), explanation };
 }
 
-function verdictOf(steps: readonly StepOperation[], observed: ObservedValues): Verdict {
+/** Returns the verdict, or undefined if it takes more work than `workMax`. */
+function verdictWithin(
+  steps: readonly StepOperation[],
+  observed: ObservedValues,
+  workMax = defaultWorkMax,
+): Verdict | undefined {
+  let work = 0;
   const step: typeof model.step = (state, input, output) => {
+    work += state.size + 1;
+    if (work > workMax) throw new WorkExceeded();
     const next = model.step(state, input, output) as Map<string, string> | false;
     return next && observed.allows(state, next, output) && next;
   };
-  const prunedModel = { ...model, step };
+  try {
+    return verdictOf(steps, { ...model, step });
+  } catch (error) {
+    if (error instanceof WorkExceeded) return undefined;
+    throw error;
+  }
+}
+
+function verdictOf(steps: readonly StepOperation[], prunedModel: typeof model): Verdict {
   const guidedVerdict = (stateLimits: readonly number[]): Verdict | undefined => {
     const order = findGuidedOrder(steps, prunedModel, stateLimits);
     return order && { verdict: 'linearizable', order };
