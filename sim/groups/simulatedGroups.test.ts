@@ -96,6 +96,17 @@ describe('groups on one virtual clock', () => {
     expect(sumOf(groups, 'east')).toBeGreaterThan(before);
   });
 
+  it.each([
+    ['before', 10],
+    ['during', 11],
+  ])('report a livelock that starts %s the quiet period', (_, at) => {
+    const groups = groupsOf({ ...quiet, forMs: 10, quietMs: 2_000 });
+    const spin = () => void groups.clock.schedule(0, spin);
+    groups.clock.schedule(at, spin);
+    groups.finish();
+    expect(groups.result().violations).toMatchObject([{ law: 'No Livelock', at }]);
+  });
+
   it('are known by name', () => {
     expect(() => groupsOf(quiet).group('south')).toThrow('south: there is no such group');
   });

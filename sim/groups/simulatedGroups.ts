@@ -18,7 +18,7 @@ import type { Law, Violation, Watch } from '../law.js';
 import { draw, purposes, withSeedSalt } from '../random.js';
 import type { FaultCount, Operation, Run, ServerView } from '../run.js';
 import { Simulation } from '../simulation.js';
-import { VirtualClock } from '../time/virtualClock.js';
+import { LivelockError, VirtualClock } from '../time/virtualClock.js';
 import type { GroupFault, TraceEvent } from '../trace.js';
 import { Tracer } from '../tracer.js';
 import { type Directions, GroupClients } from './groupClients.js';
@@ -67,6 +67,14 @@ const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const drainTimeoutMs = 6_000;
 
+/** Virtual time is bounded, so this limit bounds a run. A whole run has some thousand events. */
+const eventsPerMsMax = 100_000;
+
+const noLivelockLaw = {
+  law: 'No Livelock',
+  sentence: 'No process keeps working while time stands still.',
+};
+
 const noExceptionLaw = {
   law: 'No Uncaught Exception',
   sentence: 'No exception reaches the event loop of a process.',
@@ -79,7 +87,7 @@ function laneOf(groupIndex: number, server: ServerId): string {
 
 export class SimulatedGroups<C = any, R = any> {
   readonly #options: SimulatedGroupsOptions<C>;
-  readonly #clock = new VirtualClock();
+  readonly #clock = new VirtualClock(eventsPerMsMax);
   readonly #groups = new Map<string, Simulation<C, R>>();
   readonly #links: GroupLinks;
   readonly #clients: GroupClients<C, R> | undefined;
@@ -247,20 +255,19 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   #reportingExceptions(run: () => void): void {
-    if (this.#workload === undefined) return run();
     try {
       run();
     } catch (error) {
+      const where = { at: this.nowMs, server: 'a process' };
+      if (error instanceof LivelockError) {
+        this.#violations.push({ ...noLivelockLaw, detail: error.message, ...where });
+        return;
+      }
+      if (this.#workload === undefined) throw error;
       const { stack = String(error) } = error instanceof Error ? error : {};
       const law = error instanceof InvariantBroken ? { law: error.law } : {};
       const detail = stack.split('\n').slice(0, 3).join(' ').replaceAll(/ +/gu, ' ');
-      this.#violations.push({
-        ...noExceptionLaw,
-        ...law,
-        detail,
-        at: this.nowMs,
-        server: 'a process',
-      });
+      this.#violations.push({ ...noExceptionLaw, ...law, detail, ...where });
     }
   }
 

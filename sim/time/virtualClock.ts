@@ -10,12 +10,24 @@ export interface ScheduledEvent {
   run: (() => void) | undefined;
 }
 
+/** Thrown by a clock whose events keep causing further events while time stands still. */
+export class LivelockError extends Error {}
+
 export class VirtualClock {
   /** The trace event that caused the current work. Each scheduled event inherits it. */
   origin = 0;
   #nowMs = 0;
   #scheduledCount = 0;
   readonly #heap: ScheduledEvent[] = [];
+  readonly #eventsPerMsMax: number;
+  /** The whole millisecond in which the latest event ran, and the number of events in it. */
+  #countedMs = 0;
+  #eventsInMs = 0;
+
+  /** `step` throws a {@link LivelockError} after `eventsPerMsMax` events in one virtual ms. */
+  constructor(eventsPerMsMax = Number.POSITIVE_INFINITY) {
+    this.#eventsPerMsMax = eventsPerMsMax;
+  }
 
   /** The current time, in virtual ms since the start. */
   get nowMs(): number {
@@ -48,6 +60,7 @@ export class VirtualClock {
     if (next === undefined) return false;
     this.#nowMs = next.at;
     this.origin = next.origin;
+    this.#countEvent();
     next.run!();
     return true;
   }
@@ -57,6 +70,14 @@ export class VirtualClock {
     for (let dueMs = this.nextMs; dueMs !== undefined && dueMs <= ms; dueMs = this.nextMs)
       this.step();
     this.#nowMs = Math.max(this.#nowMs, ms);
+  }
+
+  #countEvent(): void {
+    const ms = Math.floor(this.#nowMs);
+    this.#eventsInMs = ms === this.#countedMs ? this.#eventsInMs + 1 : 1;
+    this.#countedMs = ms;
+    if (this.#eventsInMs > this.#eventsPerMsMax)
+      throw new LivelockError(`more than ${this.#eventsPerMsMax} events ran in one virtual ms`);
   }
 
   #dropCancelled(): void {
