@@ -116,6 +116,11 @@ describe('a command', () => {
     await expect(wait(server.execute(1))).rejects.toMatchObject(error);
   });
 
+  it('has the server’s timeout if its own is undefined', async () => {
+    const { server, wait } = await bootstrapped({ timeoutMs: 100 });
+    await expect(wait(server.execute(1, { timeoutMs: undefined }))).rejects.toThrow('100 ms');
+  });
+
   it('is rejected before sending if it is too large', async () => {
     const { server, wait } = await leading({ commandBytesMax: 10 });
     const { lastIndex } = server.status();

@@ -252,13 +252,14 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   execute(command: C, options: CallOptions = {}): Promise<R> {
-    return this.#client.execute(command, { timeoutMs: this.#timeoutMs, ...options });
+    const { timeoutMs = this.#timeoutMs } = options;
+    return this.#client.execute(command, { ...options, timeoutMs });
   }
 
   async query(query: Q, options: ReadOptions = {}): Promise<A> {
-    const { consistency = 'linearizable', ...rest } = options;
+    const { consistency = 'linearizable', timeoutMs = this.#timeoutMs, ...rest } = options;
     if (consistency === 'local') return this.#stateMachine.query?.(query) as A;
-    return this.#client.query(query, { timeoutMs: this.#timeoutMs, ...rest });
+    return this.#client.query(query, { ...rest, timeoutMs });
   }
 
   watch(query: Q, options?: WatchOptions): Promise<A> {

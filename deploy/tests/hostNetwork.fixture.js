@@ -22,7 +22,8 @@ for (const [prototype, method, host] of [
   };
 }
 
-dns.lookup = (name, options, done = options) => {
+dns.lookup = (name, options, callback) => {
+  const done = callback ?? options;
   const address = isIP(name) === 0 ? JSON.parse(readFileSync(hostsFile, 'utf8'))[name] : name;
   const notFound = Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: 'ENOTFOUND' });
   setImmediate(() => {

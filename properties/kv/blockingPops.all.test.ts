@@ -32,7 +32,7 @@ class Traffic {
   get problem(): string | undefined {
     if (this.#pendingPushCount > 0) return 'a push has no outcome';
     const missing = this.acknowledged.filter((element) => !this.received.includes(element));
-    return missing.length > this.closedCount ? `${missing} reached no consumer` : undefined;
+    return missing.length > this.closedCount ? `${missing.join()} reached no consumer` : undefined;
   }
 
   #produce(number: number): void {

@@ -86,7 +86,7 @@ function narrow<I extends GuidedStep, O>(step: Operation<I, O>, estimate: Estima
   return { ...step, called: Math.min(returned, Math.max(called, estimate(input))) };
 }
 
-function calledMsOf({ input, called }: Operation<GuidedStep, unknown>): number {
+function calledMsOf({ input, called }: Operation<GuidedStep>): number {
   return Math.max(called, input.loggedMs ?? 0);
 }
 

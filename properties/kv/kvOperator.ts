@@ -75,7 +75,10 @@ export class KvOperator {
     const onData = (chunk: Uint8Array): void => {
       for (const reply of parser.push(chunk)) {
         const isFailure = isError(reply);
-        finish({ type: isFailure ? 'error' : 'json', text: isFailure ? reply.error : `${reply}` });
+        finish({
+          type: isFailure ? 'error' : 'json',
+          text: isFailure ? reply.error : (reply as string),
+        });
       }
     };
     const socket = target?.connect({ onData, onClose });

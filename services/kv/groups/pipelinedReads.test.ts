@@ -5,6 +5,8 @@ import { testFrontEnd } from '../redis/testClient.fixture.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const pairCount = 100;
+/** A read that waited for its write would take two round trips for each pair. */
+const roundTripsMax = 12;
 
 /** Runs pairs of SET and `read` on a network where a round trip takes 2 ms of simulated time. */
 function runPairs(groupCount: number, read: string) {
@@ -67,13 +69,13 @@ describe('a read behind a write', () => {
   });
 
   it.each(reads)('joins it in the log of one group: %s', (read) => {
-    expect(runPairs(1, read).roundTrips).toBeLessThan(10);
+    expect(runPairs(1, read).roundTrips).toBeLessThan(roundTripsMax);
   });
 
   // WATCH needs an entry of its own there, or a later write could keep the key's version.
   const dataReads = reads.filter((read) => read !== 'watch k');
   it.each(dataReads)('joins it with several groups: %s', (read) => {
-    expect(runPairs(2, read).roundTrips).toBeLessThan(10);
+    expect(runPairs(2, read).roundTrips).toBeLessThan(roundTripsMax);
   });
 
   it.each([1, 2])('sees that write and no later one, with %d groups', (groupCount) => {

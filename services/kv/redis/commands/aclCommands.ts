@@ -84,13 +84,13 @@ const getUser: CommandHandler = (request, session) => {
  * queued commands or subscriptions that the new rules forbid.
  */
 const load: CommandHandler = (_request, session) => {
-  const { access, clients, report } = session.frontEnd;
+  const { access, clients } = session.frontEnd;
   if (!access.hasAclFile)
     return session.reply(errorReply('ERR This server is not configured to use an ACL file'));
   const error = access.reload();
   if (error !== undefined)
     return session.reply(errorReply(`ERR ${error.message}; the previous users stay in use`));
-  report(`loaded ${access.users.size} users from the ACL file`);
+  session.frontEnd.report(`loaded ${access.users.size} users from the ACL file`);
   session.reply(ok);
   for (const client of clients.values()) {
     if (client.user === undefined) continue;
