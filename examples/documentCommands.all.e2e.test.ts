@@ -70,7 +70,7 @@ describe('commands that take minutes', () => {
   it.each(slowBlocks.flatMap(({ text }) => commandsOf(text)))(
     '%s: the npm script exists',
     (line) => {
-      const [, name] = /^npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
+      const [, name] = /^(?:\w+=\S+ )*npm (?:run )?(\S+)(?: -- .+)?$/u.exec(line)!;
       expect(Object.keys(scripts)).toContain(name);
     },
   );

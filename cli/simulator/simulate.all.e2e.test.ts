@@ -1,11 +1,12 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
 import { sampleOf, triesAll } from '../../properties/support/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../sim/format/traceFormat.js';
-import { CommandRun } from '../commandRun.fixture.js';
+import { CommandRun, mainPath } from '../commandRun.fixture.js';
 
 const folders: string[] = [];
 
@@ -20,8 +21,25 @@ afterEach(() => {
 });
 
 /** Runs a command to its end. */
-async function run(folder: string, ...args: string[]) {
-  const command = new CommandRun(folder, args);
+const run = (folder: string, ...args: string[]) => resultOf(new CommandRun(folder, args));
+
+/** Runs a command in a process whose shard router sends every write twice. */
+function runWithBug(folder: string, ...args: string[]) {
+  const sequencer = new URL(
+    '../services/shards/routing/shardSequencer.js',
+    pathToFileURL(mainPath),
+  );
+  const bug = `import { ShardSequencer } from ${JSON.stringify(sequencer)};
+    const { submit } = ShardSequencer.prototype;
+    ShardSequencer.prototype.submit = function (command, shards, done) {
+      submit.call(this, command, shards, () => submit.call(this, command, shards, done));
+    };`;
+  writeFileSync(path.join(folder, 'bug.mjs'), bug);
+  const program = [process.execPath, '--import', './bug.mjs', mainPath];
+  return resultOf(new CommandRun(folder, args, program));
+}
+
+async function resultOf(command: CommandRun) {
   const code = await command.ended;
   const { stdout, stderr } = command;
   return { code, stdout, stderr };
@@ -150,20 +168,24 @@ describe.runIf(triesAll)('raftchart simulate --groups', () => {
 
   it('shrinks a violation, writes its page, and replays it', async () => {
     const folder = newFolder();
-    // The only server of a group never returns, so its keys stay unavailable.
-    const crash = { at: 1_500, dur: 600_000, group: 'main/2', fault: { kind: 'crash', server: 0 } };
-    const load = [1_200, 1_300].map((at) => ({ at, client: 0, command: ['MSET a v1. b v2.'] }));
+    const crash = { at: 1_500, dur: 100, group: 'main/2', fault: { kind: 'crash', server: 0 } };
+    const load = ['APPEND a v1.', 'APPEND b v2.'].map((request, n) => ({
+      at: 1_200 + 100 * n,
+      client: 0,
+      command: [request],
+    }));
     const groups = ['main', 'main/2'];
     const schedule = { servers: 1, groups, forMs: 2_000, quietMs: 4_000, windows: [crash], load };
     writeFileSync(path.join(folder, 'down.json'), JSON.stringify(schedule));
     const args = ['simulate', '--schedule', 'down.json', '--runs', '1', '--seed', '1'];
-    const found = await run(folder, ...args);
+    const found = await runWithBug(folder, ...args);
     expect([found.code, found.stderr.includes('raftchart:')]).toEqual([1, false]);
     const [, file] = /npx raftchart replay (\S+)/u.exec(found.stdout)!;
-    expect(JSON.parse(readFileSync(path.join(folder, file!), 'utf8')).load ?? []).toEqual([]);
+    const shrunk = JSON.parse(readFileSync(path.join(folder, file!), 'utf8'));
+    expect([shrunk.windows.length, shrunk.load.length]).toEqual([0, 1]);
     const page = readFileSync(path.join(folder, path.dirname(file!), 'page.html'), 'utf8');
     expect(page).toContain('g2s1');
-    const replayed = await run(folder, 'replay', file!);
+    const replayed = await runWithBug(folder, 'replay', file!);
     expect(replayed.code).toBe(1);
     expect(replayed.stdout).toContain(/^Broken at .*$/mu.exec(found.stdout)![0]);
   });

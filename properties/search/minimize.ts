@@ -133,7 +133,9 @@ function simplifications<C>({
   if (rest.turns !== undefined) candidates.push({ turns: undefined });
   if (rest.segmentRecordsMax !== undefined) candidates.push({ segmentRecordsMax: undefined });
   if (rest.segmentBytes !== defaults.segmentBytes) candidates.push(defaultFor('segmentBytes'));
-  if (rest.sessionsMax !== defaults.sessionsMax) candidates.push(defaultFor('sessionsMax'));
+  // A schedule with groups must not gain this field, which its file format lacks.
+  const { sessionsMax = defaults.sessionsMax } = rest;
+  if (sessionsMax !== defaults.sessionsMax) candidates.push(defaultFor('sessionsMax'));
   if (slowDisksMs !== undefined && slowDisksMs.length > 0) candidates.push({ slowDisksMs: [] });
   for (const removedName of Object.keys(settings)) {
     const rest = Object.entries(settings).filter(([name]) => name !== removedName);
