@@ -20,7 +20,7 @@ export interface RouteResponse {
   readonly body: string | Uint8Array | ReadableStream<Uint8Array>;
 }
 
-/** Answers GET and HEAD requests for one path. */
+/** Serves GET and HEAD requests for one path. */
 export type Route = (request: RouteRequest) => RouteResponse | Promise<RouteResponse>;
 
 /** Routes by their path, such as `/metrics`. */
@@ -55,7 +55,7 @@ function probe(
   return { status: isHealthy ? 200 : 503, body: lines.join('') };
 }
 
-/** Answers a request with the route for `path`, or with an error. Never rejects. */
+/** Serves a request with the route for `path`, or with an error. Never rejects. */
 export async function serveRoute(
   routes: Routes,
   path: string,

@@ -11,7 +11,7 @@ export const connectionsMax = 128;
 const requestTimeoutMs = 10_000;
 
 export class HttpPort {
-  /** Answers the requests once the server exists. */
+  /** Serves the requests once the server exists. */
   handler: MonitoringHandler | undefined;
   /** Describes what the process is doing while `handler` is not set yet. */
   activity = 'is starting';

@@ -1,5 +1,5 @@
 /**
- * Answers the watches of keys on which clients are blocked (`../redis/blocking/waiters.ts`).
+ * Serves the watches of keys on which clients are blocked (`../redis/blocking/waiters.ts`).
  *
  * After a tick in which entries were applied, the server evaluates each watched key again. So no
  * command has to report what it changes, and a slot that leaves ends its watches too.

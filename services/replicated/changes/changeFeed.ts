@@ -1,4 +1,4 @@
-/** Answers long polls with an instance's changes or, if those were dropped, its current state. */
+/** Serves long polls with an instance's changes or, if those were dropped, its current state. */
 import { parseState } from '../packing/packedState.js';
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
