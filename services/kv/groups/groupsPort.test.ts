@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { unplanned } from '../../shards/shardConfiguration.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { commandPortContract } from '../redis/commandPort.contract.js';
@@ -7,7 +6,6 @@ import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { TransactionEncoder } from '../store/transactionEncoder.js';
-import { GroupsPort } from './groupsPort.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];
@@ -206,7 +204,7 @@ describe('errors of a sharded cluster', () => {
     groups.clock.advance(4_000);
     expect(stuckResult).toBe('');
     groups.clock.advance(2_000);
-    expect(stuckResult).toBe(`-TRYAGAIN slot ${slot} is on its way; nothing was done, try again`);
+    expect(stuckResult).toBe(`-TRYAGAIN slot ${slot} is migrating; nothing was done, try again`);
   });
 
   it('reports no effect for a group that is down, and serves the other groups', () => {
@@ -227,14 +225,7 @@ describe('a process that has not learned of the other groups yet', () => {
   /** Runs one request in a process whose only server has applied nothing since its restart. */
   function afterRestart(kind: 'query' | 'execute', request: Uint8Array) {
     const { groups, query } = filledCluster();
-    const [group, connection] = [groups.group('main'), groups.group('main').connect()];
-    const initialStatus = { ...group.status(), plan: unplanned, owned: [] };
-    const port = new GroupsPort({
-      hosted: [{ ...group.hosted(connection, 's1'), shardStatus: () => initialStatus }],
-      remote: (name) => groups.group(name).connect(),
-      processInfo: { status: () => ({}), wallMs: () => 1 },
-      clock: groups.clock,
-    });
+    const port = groups.restartedProcess();
     const result = resultOf(groups, (done) => port[kind](request, done));
     return { result, keyCount: query(operation.count) };
   }

@@ -39,6 +39,7 @@ import type {
   PortResult,
 } from '../redis/commandPort.js';
 import type { SlotMap } from '../redis/slotMap.js';
+import { scriptOpcode } from '../store/commands/scriptCommands.js';
 import { slotCount } from '../store/keySlot.js';
 import { firstQueryOpcode, operation } from '../store/kvCommand.js';
 import { coversAllKeys, slotCodec, slotsOf } from '../store/slots.js';
@@ -46,7 +47,7 @@ import { GroupsSlotMap } from './groupsSlotMap.js';
 import { type GroupAccess, groupNamesOf, type HostedGroup } from './hostedGroup.js';
 import { runRoleOf } from './pipelinedKeyspaceReads.js';
 import { RoutingSupervisor } from './routingSupervisor.js';
-import { SentScripts } from './scriptRouting.js';
+import { coversAllScripts, SentScripts } from './scriptRouting.js';
 import { outcomeWithReply, redirectOf, type SlotRouter, slotRouter } from './slotRouter.js';
 import { SlotRouting } from './slotRouting.js';
 import { WriteCoalescer } from './writeCoalescer.js';
@@ -143,9 +144,9 @@ export class GroupsPort implements CommandPort {
     if (!this.#singleGroupPath.isActive) return this.routeQuery(query, done, whenRoom);
     const onOutcome = (outcome: PortOutcome) => {
       if (isRedirect(outcome)) this.routeQuery(query, done, whenRoom);
-      else if (!isKeyspaceResult(query, outcome)) done(outcome);
+      else if (!isClusterWideResult(query, outcome)) done(outcome);
       else {
-        this.#singleGroupPath.checkCoverage(outcome, (coverage) => {
+        this.#singleGroupPath.checkCoverage(query, outcome, (coverage) => {
           if (coverage === 'all') done(outcome);
           else if (coverage === 'part') this.routeQuery(query, done, whenRoom);
           else done(unconfirmedRead);
@@ -233,16 +234,17 @@ function statusOf(outcome: PortOutcome): ShardStatus | undefined {
   return status !== undefined && 'owned' in status ? status : undefined;
 }
 
-/** Whether `outcome` is the successful result of a request on the whole keyspace. */
-function isKeyspaceResult(request: Uint8Array, outcome: PortOutcome): outcome is PortResult {
-  return outcome.type === 'done' && outcome.value[0] !== replyType.error && coversAllKeys(request);
+/** Whether `outcome` is the successful result of a request on all keys or all scripts. */
+function isClusterWideResult(request: Uint8Array, outcome: PortOutcome): outcome is PortResult {
+  if (outcome.type !== 'done' || outcome.value[0] === replyType.error) return false;
+  return coversAllKeys(request) || coversAllScripts(request);
 }
 
-/** How much of the keyspace a group held when it ran a request. */
+/** How much of the keyspace, or of the scripts, a group held when it ran a request. */
 type Coverage = 'all' | 'part' | 'unknown';
 
 const allSlots: readonly Shards[] = [{ first: 0, last: slotCount - 1 }];
-const coverageReason = 'some keys may be in another group';
+const coverageReason = 'some keys or scripts may be in another group';
 const unconfirmedRead: PortOutcome = { type: 'notDone', reason: coverageReason };
 const unconfirmedWrite: PortOutcome = { type: 'unknown', reason: coverageReason };
 
@@ -304,10 +306,11 @@ class SingleGroupPath {
     this.#inFlightCount++;
     this.#coalescer.execute(command, (outcome) => {
       if (isRedirect(outcome)) return this.#finish(command, done, undefined);
-      if (!isKeyspaceResult(command, outcome)) return this.#finish(command, done, outcome);
-      this.checkCoverage(outcome, (coverage) => {
-        // Only FLUSHALL can run again. A logged read would see the writes that have followed it.
-        const mustRepeat = coverage === 'part' && command[0] === operation.clear;
+      if (!isClusterWideResult(command, outcome)) return this.#finish(command, done, outcome);
+      this.checkCoverage(command, outcome, (coverage) => {
+        // Only a flush can run again. A logged read would see the writes that have followed it.
+        const isFlush = command[0] === operation.clear || command[0] === scriptOpcode.flush;
+        const mustRepeat = coverage === 'part' && isFlush;
         const failure = command[0]! < firstQueryOpcode ? unconfirmedWrite : unconfirmedRead;
         if (mustRepeat) this.#finish(command, done, undefined);
         else this.#finish(command, done, coverage === 'all' ? outcome : failure);
@@ -316,16 +319,21 @@ class SingleGroupPath {
   }
 
   /**
-   * Finds out whether a result covers the whole keyspace. No group redirects a request that names
+   * Finds out whether a result covers the whole cluster. No group redirects a request that names
    * no slot, and a server that has just restarted or lags may not know of the other groups yet.
+   * A script's calls need no such check: the store refuses them unless its group has all slots.
    */
-  checkCoverage({ index }: PortResult, done: (coverage: Coverage) => void): void {
-    const { port } = this.#hosted[0]!;
+  checkCoverage(request: Uint8Array, { index }: PortResult, done: (coverage: Coverage) => void) {
+    const group = this.#hosted[0]!;
+    const { port } = group;
     const onStatus = (outcome: PortOutcome): void => {
       if (outcome.type !== 'done') return done('unknown');
       const status = statusOf(outcome);
       if (status === undefined || status.plan.number === 0) return done('all');
       this.#hasOtherGroups = true;
+      // The routing can reach the scripts of the other groups only once it knows the plan.
+      if (coversAllScripts(request))
+        return done(group.shardStatus().plan.number > 0 ? 'part' : 'unknown');
       const elsewhere = status.owned.reduce(subtractRange, allSlots);
       done(elsewhere.length === 0 ? 'all' : 'part');
     };

@@ -13,7 +13,7 @@ import {
   type Shards,
   subtractRange,
 } from '../../shardable/shardRanges.js';
-import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
+import { type ShardConfiguration, unplanned } from '../../shards/shardConfiguration.js';
 import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { ShardTransactions } from '../../transactions/shardTransactions.js';
 import type { OnOutcome } from '../redis/commandPort.js';
@@ -87,6 +87,18 @@ export class MovingGroups<C extends Clock = ManualClock> {
       hosted: hosted.map((name) => this.group(name).hosted(connections.get(name)!, id)),
       remote: (name) => connections.get(name)!,
       processInfo: { status: () => ({ id: 'process' }), wallMs: () => this.clock.wallMs() },
+      clock: this.clock,
+    });
+  }
+
+  /** Creates the port of a process whose server of the first group has applied nothing yet. */
+  restartedProcess(): GroupsPort {
+    const group = this.groups[0]!;
+    const initialStatus = { ...group.status(), plan: unplanned, owned: [] };
+    return new GroupsPort({
+      hosted: [{ ...group.hosted(group.connect(), 's1'), shardStatus: () => initialStatus }],
+      remote: (name) => this.group(name).connect(),
+      processInfo: { status: () => ({}), wallMs: () => this.clock.wallMs() },
       clock: this.clock,
     });
   }

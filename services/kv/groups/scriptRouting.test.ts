@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { sharded } from '../../shards/sharded.js';
 import { latin1Bytes } from '../protocol/latin1.js';
 import { sha1Hex } from '../protocol/sha1.js';
 import type { CommandPort } from '../redis/commandPort.js';
 import { type PlainReply, plainReply, TestStore } from '../store/commands/testStore.fixture.js';
 import { keySlot } from '../store/keySlot.js';
 import { firstQueryOpcode } from '../store/kvCommand.js';
+import { shardableKvStateMachine } from '../store/kvStore.js';
+import { slotCodec } from '../store/slots.js';
 import { TransactionEncoder } from '../store/transactionEncoder.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
@@ -86,6 +89,33 @@ it('SCRIPT EXISTS, FLUSH and LOAD cover all groups', () => {
   cluster.group('g1').isUp = false;
   expect(send(other, encode(['SCRIPT', 'LOAD', source]))).toEqual([sha]);
   expect(send(one, encode(shaOnB))).toEqual([2]);
+});
+
+it('SCRIPT EXISTS and FLUSH report no success while a process knows only one group', () => {
+  const { cluster, send, one } = setUp();
+  const restarted = () => cluster.restartedProcess();
+  const exists = encode(`SCRIPT EXISTS ${sha}`);
+  send(one, encode(['EVAL', source, '1', 'b', '.']));
+  expect(send(restarted(), exists)).toEqual(['notDone']);
+  expect(send(restarted(), encode('SCRIPT FLUSH'))).toEqual(['unknown']);
+});
+
+it('a script cannot use the whole keyspace in a group that shares it, whoever sends it', () => {
+  const neighbours = { execute: () => Promise.reject(new Error('no other group is needed')) };
+  const options = { group: 'g1', isFirst: true, neighbours, codec: slotCodec };
+  const [group, restarted] = [1, 1].map((n) => sharded(shardableKvStateMachine(n), options));
+  let index = 0;
+  const apply = (command: Uint8Array, machine = group!) =>
+    plainReply(machine.apply(command, { index: ++index, term: 1, at: 0, random: () => 0 }));
+  const script = (call: string) => encode(['EVAL', `return redis.call(${call})`, '0']);
+  expect(apply(script("'DBSIZE'"))).toBe(0);
+  apply(slotCodec.order({ order: 'begin', first: 0, last: 0, to: 'g2' }));
+  apply(slotCodec.order({ order: 'end', move: index, isTaken: true }));
+  restarted!.restore([...group!.snapshot()]);
+  for (const call of ["'KEYS','*'", "'SCAN',0", "'DBSIZE'", "'RANDOMKEY'", "'FLUSHALL'"]) {
+    expect(apply(script(call))).toMatch(/non local key/u);
+    expect(apply(script(call), restarted)).toMatch(/non local key/u);
+  }
 });
 
 it('a script with keys of several groups is refused', () => {

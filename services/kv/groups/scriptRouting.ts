@@ -54,6 +54,11 @@ const evalOpcodes: Readonly<Record<number, number>> = {
 const unreachable: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
 const none: readonly never[] = [];
 
+/** Whether a command's result depends on the scripts of every group. */
+export function coversAllScripts(command: Uint8Array): boolean {
+  return command[0] === scriptOpcode.flush || command[0] === scriptOpcode.exists;
+}
+
 /** The script sources that the clients of this process have sent most recently. */
 export class SentScripts {
   readonly #bySha = new Map<string, { readonly source: Uint8Array; inFlightCount: number }>();

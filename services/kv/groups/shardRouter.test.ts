@@ -67,6 +67,6 @@ describe('a request for a migrating slot', () => {
     clock.advance(100);
     port.execute(append, record);
     clock.advance(6_000);
-    expect(results).toEqual(['-TRYAGAIN slot 12539 is on its way; nothing was done, try again']);
+    expect(results).toEqual(['-TRYAGAIN slot 12539 is migrating; nothing was done, try again']);
   });
 });

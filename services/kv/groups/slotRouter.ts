@@ -75,7 +75,7 @@ export function mergedResultOf(
 function timedOut({ why, shard }: ShardObjection): PortOutcome {
   const error =
     why === 'busy'
-      ? `TRYAGAIN slot ${shard} is on its way`
+      ? `TRYAGAIN slot ${shard} is migrating`
       : `CLUSTERDOWN no group was found that has slot ${shard}`;
   return outcomeWithReply(errorReply(`${error}; nothing was done, try again`));
 }

@@ -159,7 +159,8 @@ function slotsOfCommands(reader: CommandReader, slots: number[] = []): readonly 
 
 /**
  * Encodes a Redis Cluster redirect (MOVED or TRYAGAIN). Its target `to` is the name of a Raft
- * group, not a network address.
+ * group, not a network address. Clients never see this text. It must not change, because sessions
+ * keep replies in the replicated state.
  */
 export function encodeRedirect(reason: 'busy' | 'moved', slot: number, to: string): Reply {
   if (reason === 'moved') return errorReply(`MOVED ${slot} ${to}`);
