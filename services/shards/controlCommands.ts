@@ -62,6 +62,8 @@ export type IdentityCommand =
   | { readonly order: 'recover'; readonly id: string; readonly disputed?: Shards }
   /** Starts a recovery. Stands for the entry that `raftchart recover` has appended. */
   | { readonly order: 'recovered'; readonly id: string }
+  /** Records that the plan of `group` gives no reason to give up this group's provisional plan. */
+  | { readonly order: 'compared'; readonly id: string; readonly group: string }
   /** Records that the transactions which the rollback interrupted are finished. */
   | { readonly order: 'settle'; readonly id: string };
 

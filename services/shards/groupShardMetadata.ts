@@ -5,11 +5,12 @@ import type { PackedState } from '../replicated/packing/packedState.js';
 import type { ShardHolder } from '../shardable/shardable.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './controlCommands.js';
 import { isRecovering } from './identity/groupIdentity.js';
+import { uncomparedGroups } from './identity/provisionalPlan.js';
 import { amendPlan, type PlanAmendment } from './planning/amendPlan.js';
 import type { ShardsEvent } from './planning/nextConfiguration.js';
 import { type ShardsContext, shards } from './planning/shardController.js';
 import { validatePlanEvent } from './planning/validatePlanEvent.js';
-import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
+import { isMember, type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 import {
   initialShardTable,
@@ -145,6 +146,9 @@ function successorOf(
 /** The changes that a planner accepts while it may have forgotten some of its plans. */
 const changesDuringRecovery = new Set(['reconcile', 'relocate', 'lose']);
 
+/** Part of the error of a change that succeeds once the named groups have answered the planner. */
+export const uncomparedPlanText = 'was recovered, and has not yet compared its plan with';
+
 export interface PackedGroupShards extends PackedShardTable {
   readonly fronts?: ShardStatus['fronts'];
   readonly leader?: ShardStatus['leader'];
@@ -212,9 +216,10 @@ export class GroupShards {
   #apply(command: ShardOrder, index: number, at: number): ShardVerdict | 'followed' {
     switch (command.order) {
       case 'plan':
-        return this.#changePlan(command.event?.type, (plan) =>
-          this.#planner.plan(command.event, plan, at),
-        );
+        return this.#changePlan(command.event?.type, (plan) => {
+          const verdict = this.#planner.plan(command.event, plan, at);
+          return this.#rejectIfUncompared(verdict) ?? verdict;
+        });
       case 'amend':
         if (this.#status.identity === undefined) return rejected(upgradeAdvice(this.#group));
         return this.#changePlan(command.amendment.type, (plan) =>
@@ -224,6 +229,7 @@ export class GroupShards {
       case 'site':
       case 'recover':
       case 'recovered':
+      case 'compared':
       case 'settle':
         return this.#table.applyIdentity(command, at);
       case 'follow':
@@ -250,8 +256,18 @@ export class GroupShards {
     if (verdict.verdict !== 'planned') return verdict;
     // A group that creates the first plan has no other group to reconcile with.
     this.#table.updateRecovery(plan.number === 0 ? undefined : { hasTakenOver: true });
-    this.#table.adoptPlanIfNewer(verdict.configuration);
+    this.#table.adoptOwnPlan(verdict.configuration);
     return verdict;
+  }
+
+  /** Rejects a successor of a provisional plan while a remaining group may know a better plan. */
+  #rejectIfUncompared(verdict: ShardVerdict): ShardVerdict | undefined {
+    if (verdict.verdict !== 'planned') return undefined;
+    const names = uncomparedGroups(this.#group, this.#status).filter((name) =>
+      isMember(verdict.configuration, name),
+    );
+    if (names.length === 0) return undefined;
+    return rejected(`${this.#group} ${uncomparedPlanText} ${names.join(', ')}`);
   }
 
   #announce({ server, front, isLeader = false }: ShardOrderOf<'announce'>): ShardVerdict {

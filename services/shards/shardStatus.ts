@@ -23,6 +23,11 @@ export interface ShardStatus {
   readonly identity?: GroupIdentity | undefined;
   /** Set from a rollback of the group's log until ownership is reconciled. */
   readonly recovery?: GroupRecovery | undefined;
+  /**
+   * The checksums of the plans from which this group has derived `plan`, newest first. Set only
+   * together with `recovery` (`identity/provisionalPlan.ts`).
+   */
+  readonly ancestors?: readonly number[] | undefined;
   /** A number above the ids of all moves that the group has begun. Set together with `identity`. */
   readonly nextMove?: number | undefined;
   /** The transactions that hold locks in this group. Set only in the result of a status query. */

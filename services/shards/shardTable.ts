@@ -35,7 +35,7 @@ import {
   withId,
   withSite,
 } from './identity/groupIdentity.js';
-import { adopts } from './identity/provisionalPlan.js';
+import { adopts, withAncestor } from './identity/provisionalPlan.js';
 import type { Reconciliation } from './identity/reconcileOwners.js';
 import { type PackedArrivals, ShardArrivals } from './moves/incomingMoves.js';
 import { isGroupLost, isMember, type ShardConfiguration, unplanned } from './shardConfiguration.js';
@@ -56,6 +56,7 @@ export interface PackedShardTable {
   readonly anew?: number;
   readonly identity?: GroupIdentity;
   readonly recovery?: GroupRecovery;
+  readonly ancestors?: readonly number[];
 }
 
 export function initialShardTable(owned: readonly Shards[]): PackedShardTable {
@@ -81,6 +82,8 @@ export class ShardTable {
   #recoveryNumber: number;
   #identity: GroupIdentity | undefined;
   #recovery: GroupRecovery | undefined;
+  /** The checksums of the plans from which this group has derived its plan, newest first. */
+  #ancestors: readonly number[] | undefined;
 
   constructor(holder: ShardHolder, packed: PackedShardTable, group = '') {
     this.#holder = holder;
@@ -95,6 +98,7 @@ export class ShardTable {
     this.#recoveryNumber = packed.anew ?? 0;
     this.#identity = packed.identity;
     this.#recovery = packed.recovery;
+    this.#ancestors = packed.ancestors;
   }
 
   pack(): PackedShardTable {
@@ -106,8 +110,12 @@ export class ShardTable {
     ];
     const sources = this.#arrivals.pack();
     const planFields = plan.number === 0 ? {} : { plan, anew: this.#recoveryNumber };
-    const [identity, recovery] = [this.#identity, this.#recovery];
-    const level4Fields = { ...(identity && { identity }), ...(recovery && { recovery }) };
+    const [identity, recovery, ancestors] = [this.#identity, this.#recovery, this.#ancestors];
+    const level4Fields = {
+      ...(identity && { identity }),
+      ...(recovery && { recovery }),
+      ...(ancestors && { ancestors }),
+    };
     const open = this.#openMoves;
     return { owned, open, gone, nextMove, sources, ...planFields, ...level4Fields };
   }
@@ -116,7 +124,8 @@ export class ShardTable {
   get status(): Omit<ShardStatus, 'fronts'> {
     const status = { owned: this.#ownedRanges, open: this.#openMoves, plan: this.#plan };
     const [identity, recovery, nextMove] = [this.#identity, this.#recovery, this.#nextMove];
-    return identity === undefined ? status : { ...status, identity, recovery, nextMove };
+    if (identity === undefined) return status;
+    return { ...status, identity, recovery, nextMove, ancestors: recovery && this.#ancestors };
   }
 
   get owned(): readonly Shards[] {
@@ -189,6 +198,9 @@ export class ShardTable {
       return { verdict: 'rejected', reason: upgradeAdvice(this.#group) };
     } else if (command.order === 'site') {
       if (command.epoch === this.#plan.epoch) this.#identity = withSite(identity, command);
+    } else if (command.order === 'compared') {
+      const comparedWith = [...new Set(this.#recovery?.comparedWith).add(command.group)];
+      if (command.id === this.#recovery?.id) this.updateRecovery({ comparedWith });
     } else if (command.order === 'settle') {
       if (command.id === this.#recovery?.id) this.updateRecovery({ isSettled: true });
     } else if (!this.#isRecovering && this.#servesAll(command.disputed)) {
@@ -221,11 +233,22 @@ export class ShardTable {
     this.#identity ??= {};
   }
 
+  /** Adopts a plan that this group, as the planner, has derived from its current one. */
+  adoptOwnPlan(plan: ShardConfiguration): void {
+    const ancestors = this.#identity && withAncestor(this.#ancestors ?? [], this.#plan);
+    this.adoptPlanIfNewer(plan);
+    if (this.#plan === plan) this.#ancestors = ancestors;
+  }
+
   /** Adopts a plan if it supersedes the current one, or shows a provisional one to be invalid. */
   adoptPlanIfNewer(plan: ShardConfiguration): void {
-    if (!adopts(this.#group, { plan: this.#plan, recovery: this.#recovery }, plan)) return;
+    if (!adopts(this.#group, this.status, plan)) return;
     const previousPlan = this.#plan;
     this.#plan = plan;
+    this.#ancestors = undefined;
+    // A plan that is given up may have had a higher number than the coming reconciliation will.
+    if (this.#recovery !== undefined)
+      this.#recoveryNumber = Math.min(this.#recoveryNumber, plan.number);
     this.#isExcluded = isExcludedBy(plan, this.#group);
     this.#updateIdentity(previousPlan);
     const anew = (plan.anew?.number ?? 0) > this.#recoveryNumber ? plan.anew : undefined;

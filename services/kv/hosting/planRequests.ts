@@ -7,6 +7,7 @@ import {
   type Shards,
   subtractRange,
 } from '../../shardable/shardRanges.js';
+import { uncomparedGroups } from '../../shards/identity/provisionalPlan.js';
 import type { ShardsEvent } from '../../shards/planning/nextConfiguration.js';
 import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';
 import type { ShardGroups } from '../../shards/shardConfiguration.js';
@@ -100,7 +101,7 @@ function validateMove(
     const openMove = openMoves.find((other) => overlap(other, move));
     if (openMove === undefined) continue;
     const slotsLabel = `slots ${openMove.first} to ${openMove.last}`;
-    return `${slotsLabel} are on their way to ${openMove.to}; wait until they are there`;
+    return `${slotsLabel} are migrating to ${openMove.to}; wait until that move has ended`;
   }
   return undefined;
 }
@@ -128,11 +129,20 @@ function loseEvent(groups: readonly string[], survey: ClusterSurvey): ShardsEven
   const survivors = Object.keys(plan.groups).filter(survives);
   const reinstate = survivors.length > 0 ? [] : Object.keys(plan.leaving ?? {}).filter(survives);
   const planner = [plan.planner ?? '', ...survivors, ...reinstate].find(survives);
-  if (planner !== undefined && silent.includes(planner)) {
-    const command = `raftchart shards remove ${[...groups, planner].join(' ')} --accept-loss`;
-    const remedy = `if it is lost as well, run "${command}"`;
-    return `${unreachableError(planner)}, since it has to change the plan; ${remedy}`;
-  }
+  const neededError = (name: string, reason: string) => {
+    const command = `raftchart shards remove ${[...groups, name].join(' ')} --accept-loss`;
+    return `${unreachableError(name)}, since ${reason}; if it is lost as well, run "${command}"`;
+  };
+  if (planner !== undefined && silent.includes(planner))
+    return neededError(planner, 'it has to change the plan');
+  const response = responses.get(planner ?? '');
+  const uncompared =
+    response !== undefined && 'status' in response
+      ? uncomparedGroups(planner!, response.status).filter(survives)
+      : [];
+  const neededGroup = uncompared.find((name) => silent.includes(name));
+  if (neededGroup !== undefined)
+    return neededError(neededGroup, `${planner} was recovered and has to compare plans with it`);
   return { type: 'lose', groups, ...(reinstate.length > 0 && { reinstate }) };
 }
 

@@ -11,12 +11,12 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ShardVerdict } from '../../shards/controlCommands.js';
 import { isDisplaced, memberNames, plannedIdOf } from '../../shards/identity/groupIdentity.js';
 import { askGroups } from '../../shards/identity/groupPeers.js';
+import { type NamedPlanHolder, newestValidPlan } from '../../shards/identity/provisionalPlan.js';
 import {
   addressesOf,
   isMember,
   type ShardConfiguration,
   type ShardGroups,
-  supersedes,
 } from '../../shards/shardConfiguration.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { type ClusterAccess, type GroupClient, withTimeout } from './fetchGroupStates.js';
@@ -148,14 +148,15 @@ class Relocation {
 
   #onFound(responses: ReadonlyMap<string, FoundGroup | undefined>): void {
     const ownPlan = this.#access.plan();
-    // The groups may be copies of different ages, so the newest plan says who the members are.
-    let plan = ownPlan;
+    const holders: NamedPlanHolder[] = [];
     for (const [name, found] of responses) {
       if (found === undefined || !isMember(ownPlan, name)) continue;
       if (!isSameGroup(ownPlan, name, found.status))
         return this.#done(this.#identityMismatchText(name));
-      if (supersedes(found.status.plan, plan)) plan = found.status.plan;
+      holders.push([name, found.status]);
     }
+    // The groups may be copies of different ages, so the newest plan says who the members are.
+    const plan = newestValidPlan(ownPlan, holders);
     const error = this.#validate(plan, responses);
     if (error !== undefined) return this.#done(error);
     const members = [...responses].filter(([name]) => isMember(plan, name));
@@ -250,14 +251,17 @@ class Relocation {
       ...[...this.#found].map(([name, { servers }]) => [name, servers]),
     ]);
     const amendment = { type: 'relocate', groups, epoch: this.#access.randomId() } as const;
-    this.#peers.control(planner, { order: 'follow', configuration: newestPlan }, () =>
-      this.#peers.control(planner, { order: 'amend', amendment }, (verdict) => {
-        if (verdict?.verdict === 'planned') return this.#deliver(verdict.configuration);
-        const isRejected = verdict !== undefined && 'reason' in verdict;
-        const advice = 'it needs a majority of its servers, of release 0.3.0 or later';
-        this.#done(isRejected ? verdict.reason : `${planner} has not changed the plan: ${advice}`);
-      }),
-    );
+    const onAmended = (verdict: ShardVerdict | undefined): void => {
+      if (verdict?.verdict === 'planned') return this.#deliver(verdict.configuration);
+      const isRejected = verdict !== undefined && 'reason' in verdict;
+      const advice = 'it needs a majority of its servers, of release 0.3.0 or later';
+      this.#done(isRejected ? verdict.reason : `${planner} has not changed the plan: ${advice}`);
+    };
+    // The planner must have the newest plan first, or it would amend an older or an invalid one.
+    this.#peers.control(planner, { order: 'follow', configuration: newestPlan }, (verdict) => {
+      if (verdict?.verdict !== 'followed') onAmended(undefined);
+      else this.#peers.control(planner, { order: 'amend', amendment }, onAmended);
+    });
   }
 
   #deliver(configuration: ShardConfiguration): void {

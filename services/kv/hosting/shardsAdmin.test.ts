@@ -117,7 +117,7 @@ describe('a change of the plan', () => {
         main: { ...emptyStatus, open: [{ move: 1, at: 0, to: 'main/3', first: 5, last: 7 }] },
       },
       move,
-      /^slots 5 to 7 are on their way to main\/3; wait until they are there$/u,
+      /^slots 5 to 7 are migrating to main\/3; wait until that move has ended$/u,
     ],
     [
       'that takes slots from a silent group',

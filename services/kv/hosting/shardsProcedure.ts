@@ -7,6 +7,7 @@
  * ends: it waits only while slots keep arriving.
  */
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
+import { uncomparedPlanText } from '../../shards/groupShardMetadata.js';
 import { planChangedMessage } from '../../shards/planning/nextConfiguration.js';
 import type { AdminClient, AdminReply } from './adminClient.js';
 import type { PlanRequest } from './planRequests.js';
@@ -142,7 +143,10 @@ export class ShardsProcedure {
 
   #onRejection({ type, text }: AdminReply): void {
     const isTransient =
-      type === 'silent' || transientErrorPattern.test(text) || text === planChangedMessage;
+      type === 'silent' ||
+      transientErrorPattern.test(text) ||
+      text === planChangedMessage ||
+      text.includes(uncomparedPlanText);
     const upgradeMs = text.includes('upgrade all') ? upgradeWaitMs : 0;
     const retryMs = isTransient ? procedureTimeoutsMs.unreachable : upgradeMs;
     if (this.#nowMs - this.#firstSubmissionMs < retryMs) return this.#pollLater();

@@ -20,6 +20,8 @@ export interface GroupRecovery {
   readonly plan: number;
   /** Whether the transactions that the rollback has interrupted are finished. */
   readonly isSettled?: boolean;
+  /** The groups whose plans this group, as the planner, has compared with its provisional one. */
+  readonly comparedWith?: readonly string[];
   /** Whether this group, as the planner, has superseded the plans that it may have lost. */
   readonly hasTakenOver?: boolean;
   /** The incoming moves that the surviving log has accepted, by source group. */

@@ -17,7 +17,7 @@ import { describeLosses } from './describeLosses.js';
 import { isRecovering, memberNames } from './groupIdentity.js';
 import { askGroups, type GroupPeers } from './groupPeers.js';
 import { finishOrphans, locksInvolving, type PlacedLock } from './orphanedTransactions.js';
-import { adopts, hasProvisionalPlan } from './provisionalPlan.js';
+import { hasProvisionalPlan, mustAdopt, uncomparedGroups } from './provisionalPlan.js';
 
 export interface PeerMonitorOptions {
   readonly group: string;
@@ -112,15 +112,27 @@ export class PeerMonitor {
     peers.status(peer, (theirs) => {
       if (this.#isStopped) return;
       if (theirs === undefined) return done(undefined);
+      const finish = () => {
+        if (this.#isStopped) return;
+        this.#recordComparison(peer, theirs);
+        done(theirs);
+      };
       const follow = (follower: string, configuration: ShardConfiguration) =>
-        peers.control(follower, { order: 'follow', configuration }, () => {
-          if (!this.#isStopped) done(theirs);
-        });
+        peers.control(follower, { order: 'follow', configuration }, finish);
       const ours = status();
       if (mustAdopt([group, ours], [peer, theirs])) follow(group, theirs.plan);
       else if (mustAdopt([peer, theirs], [group, ours])) follow(peer, ours.plan);
-      else done(theirs);
+      else finish();
     });
+  }
+
+  /** Lets a recovered planner give up silent groups once it has heard from all other groups. */
+  #recordComparison(peer: string, theirs: ShardStatus): void {
+    const { group, peers, status } = this.#options;
+    const ours = status();
+    if (!uncomparedGroups(group, ours).includes(peer) || mustAdopt([group, ours], [peer, theirs]))
+      return;
+    peers.control(group, { order: 'compared', id: ours.recovery!.id, group: peer }, () => {});
   }
 
   /** `before` is this group's status from before `theirs` was read. */
@@ -142,7 +154,8 @@ export class PeerMonitor {
     });
   }
 
-  #beginRound({ plan, recovery }: ShardStatus): void {
+  #beginRound(status: ShardStatus): void {
+    const { plan } = status;
     const { clock, group } = this.#options;
     const names = plan.number === 0 ? [group] : memberNames(plan);
     if (names.length === 1 && clock.monotonicMs() < this.#electedMs + discoveryMs) return;
@@ -151,20 +164,20 @@ export class PeerMonitor {
       names,
       (name, done) => this.#exchangePlans(name, done),
       (responses) =>
-        this.#advance(recovery!.id, plan, responses, () => {
+        this.#advance(status, responses, () => {
           this.#isRoundInFlight = false;
         }),
     );
   }
 
-  /** Takes the next step of the recovery, given the groups' responses to a round. */
+  /** Takes the next step of the recovery, given this group's status before a round. */
   #advance(
-    id: string,
-    plan: ShardConfiguration,
+    before: ShardStatus,
     responses: ReadonlyMap<string, ShardStatus | undefined>,
     done: () => void,
   ): void {
     const { group, peers } = this.#options;
+    const [plan, { id }] = [before.plan, before.recovery!];
     const obstacle = recoveryObstacle(plan, responses);
     if (obstacle !== undefined) {
       if (obstacle !== this.#lastObstacle) this.#options.log(`serves nothing yet: ${obstacle}`);
@@ -173,7 +186,8 @@ export class PeerMonitor {
     }
     const statuses = responses as ReadonlyMap<string, ShardStatus>;
     const { recovery } = statuses.get(group)!;
-    if ([...statuses].some((peer) => mustAdopt([group, { plan, recovery }], peer))) return done();
+    if ([...statuses].some((peer) => mustAdopt([group, { ...before, recovery }], peer)))
+      return done();
     if (recovery?.id !== id) return done();
     if (recovery.isSettled !== true) return this.#settle(id, plan, statuses, done);
     const planner = statuses.get(plan.planner!);
@@ -196,12 +210,6 @@ export class PeerMonitor {
     if (this.#knownLocks.length === 0) peers.control(group, { order: 'settle', id }, done);
     else finishOrphans({ peers, plan, statuses, earlierLocks, log }, done);
   }
-}
-
-type NamedStatus = readonly [group: string, status: Pick<ShardStatus, 'plan' | 'recovery'>];
-
-function mustAdopt([group, status]: NamedStatus, [peer, theirs]: NamedStatus): boolean {
-  return !hasProvisionalPlan(peer, theirs) && adopts(group, status, theirs.plan);
 }
 
 /** The shards that a group owns and is not moving. */

@@ -2,8 +2,13 @@
  * A recovery commits every entry in the survivor's log, also those that a later leader had
  * replaced. So a recovered planner may hold plans that never took effect, under numbers that other
  * plans have. Its plan is *provisional* until it has been compared with the plan of every group:
- * no group adopts it, and the planner gives it up for a plan that it cannot descend from.
+ * no group adopts it, and the planner gives it up for a plan that it does not descend from.
+ *
+ * To recognize such a fork, a planner keeps the checksums of the plans that preceded its own. It
+ * does so only once it has an identity, because servers below feature level 4 store no checksums.
+ * Without them, a longer fork is recognized only if it lacks a group or a recovery.
  */
+import { crc32 } from '../../../actors/wire/crc32.js';
 import {
   isGroupLost,
   isMember,
@@ -13,7 +18,25 @@ import {
 import type { ShardStatus } from '../shardStatus.js';
 import { incarnationOf, memberNames } from './groupIdentity.js';
 
-type PlanHolder = Pick<ShardStatus, 'plan' | 'recovery'>;
+type PlanHolder = Pick<ShardStatus, 'plan' | 'recovery' | 'ancestors'>;
+
+/** A group's name, and the part of its status that says how far its plan can be trusted. */
+export type NamedPlanHolder = readonly [group: string, holder: PlanHolder];
+
+/** How many checksums a planner keeps. A fork of more plans than this may go unnoticed. */
+const ancestorsMax = 32;
+
+/** Returns the ancestors of the successor of `plan`, given the ancestors of `plan`. */
+export function withAncestor(
+  ancestors: readonly number[],
+  plan: ShardConfiguration,
+): readonly number[] {
+  return [checksumOf(plan), ...ancestors].slice(0, ancestorsMax);
+}
+
+function checksumOf(plan: ShardConfiguration): number {
+  return crc32(new TextEncoder().encode(JSON.stringify(plan)));
+}
 
 /** Whether a group's plan may stem from an entry that was uncommitted before its recovery. */
 export function hasProvisionalPlan(group: string, { plan, recovery }: PlanHolder): boolean {
@@ -21,19 +44,60 @@ export function hasProvisionalPlan(group: string, { plan, recovery }: PlanHolder
   return isAuthor && recovery !== undefined && !recovery.isSettled && !recovery.hasTakenOver;
 }
 
+/** Returns the groups with which a provisional plan has not been compared yet. */
+export function uncomparedGroups(group: string, holder: PlanHolder): readonly string[] {
+  if (!hasProvisionalPlan(group, holder)) return [];
+  const { comparedWith = [] } = holder.recovery!;
+  return memberNames(holder.plan).filter((name) => name !== group && !comparedWith.includes(name));
+}
+
 /** Whether `group`, whose state is `holder`, adopts `candidate` in place of its own plan. */
 export function adopts(group: string, holder: PlanHolder, candidate: ShardConfiguration): boolean {
   if (supersedes(candidate, holder.plan)) return true;
-  return hasProvisionalPlan(group, holder) && hasForked(holder.plan, candidate, group);
+  return hasProvisionalPlan(group, holder) && hasForked(holder, candidate, group);
 }
 
-/** Whether `own`, which `author` has made, is evidently neither `other` nor a successor of it. */
-function hasForked(own: ShardConfiguration, other: ShardConfiguration, author: string): boolean {
+/** Whether the first group has to adopt the plan of the second. */
+export function mustAdopt(
+  [group, ours]: NamedPlanHolder,
+  [peer, theirs]: NamedPlanHolder,
+): boolean {
+  return !hasProvisionalPlan(peer, theirs) && adopts(group, ours, theirs.plan);
+}
+
+/** Returns the newest of `known` and the groups' plans, except for plans that must be given up. */
+export function newestValidPlan(
+  known: ShardConfiguration,
+  groups: readonly NamedPlanHolder[],
+): ShardConfiguration {
+  const isOutdated = (group: NamedPlanHolder) => groups.some((peer) => mustAdopt(group, peer));
+  const outdatedPlans = groups.filter(isOutdated).map(([, { plan }]) => JSON.stringify(plan));
+  const [first = known, ...others] = [known, ...groups.map(([, { plan }]) => plan)].filter(
+    (plan) => !outdatedPlans.includes(JSON.stringify(plan)),
+  );
+  return others.reduce((newest, plan) => (supersedes(plan, newest) ? plan : newest), first);
+}
+
+/** Whether the plan that `author` has made is evidently neither `other` nor a successor of it. */
+function hasForked(holder: PlanHolder, other: ShardConfiguration, author: string): boolean {
+  const { plan: own, ancestors = [] } = holder;
+  if (other.number === 0) return false;
   const [ownTakeovers, otherTakeovers] = [own.takeovers?.length ?? 0, other.takeovers?.length ?? 0];
   const takeoversBeforeAuthor = ownTakeovers - (own.passedOnBy === author ? 1 : 0);
-  if (other.number === 0 || otherTakeovers < takeoversBeforeAuthor) return false;
+  if (otherTakeovers < takeoversBeforeAuthor) {
+    // The former planner has continued after the takeover. The takeover may be uncommitted only if
+    // it is still waiting for the other groups, and if the author did not get it from one of them.
+    const mayBeUncommitted = own.seeking !== undefined && ancestors.length > 0;
+    return mayBeUncommitted && own.takeovers![otherTakeovers]! < other.number;
+  }
   if (otherTakeovers > ownTakeovers || other.number >= own.number)
     return JSON.stringify(other) !== JSON.stringify(own);
+  const ancestor = ancestors[own.number - other.number - 1];
+  return ancestor === undefined ? lacksFactsOf(own, other) : ancestor !== checksumOf(other);
+}
+
+/** Whether `own` lacks a group or a recovery that every successor of `other` would know. */
+function lacksFactsOf(own: ShardConfiguration, other: ShardConfiguration): boolean {
   const isForgotten = (group: string) =>
     !isMember(own, group) &&
     !isGroupLost(own, group) &&

@@ -1,9 +1,15 @@
 /** Tests the reconciliation of ownership after groups have lost the ends of their logs. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { MembersReport } from '../../../actors/membersFormat.js';
 import { triesAll } from '../../../properties/support/sampling.js';
+import type { GroupClient } from '../../kv/hosting/fetchGroupStates.js';
+import { type DirectAccess, relocate } from '../../kv/hosting/relocation.js';
+import { slotCodec } from '../../kv/store/slots.js';
 import { ownerOf } from '../../shardable/shardRanges.js';
+import type { ShardVerdict } from '../controlCommands.js';
 import type { ShardsEvent } from '../planning/nextConfiguration.js';
+import type { ShardStatus } from '../shardStatus.js';
 import { isRecovering } from './groupIdentity.js';
 import { ownershipProblems } from './ownershipProblems.js';
 import { allShards, RollbackGroups } from './rollbackGroups.fixture.js';
@@ -110,6 +116,107 @@ describe('a recovered group', () => {
     expectSettled(cluster);
     for (const { status } of cluster.groups) expect(status.plan.ranges).toEqual(committed.ranges);
     expect(sumsOf(cluster)).toEqual(allShards.map(() => 1));
+  });
+
+  /**
+   * Commits `committed` in the planner `a`, and then recovers `a` from a server that has
+   * `uncommitted` in their place. Returns the committed plan.
+   */
+  function recoverFork(
+    cluster: RollbackGroups,
+    committed: readonly ShardsEvent[],
+    uncommitted: readonly ShardsEvent[],
+  ) {
+    const a = cluster.group('a');
+    const length = a.logLength;
+    for (const event of committed) cluster.plan(event);
+    cluster.run(500);
+    const { plan } = a.status;
+    a.restoreTo(length);
+    a.stop();
+    for (const event of uncommitted)
+      expect(a.control({ order: 'plan', event }).verdict).toBe('planned');
+    a.recoverTo(a.logLength);
+    return plan;
+  }
+
+  const moveOf = (shard: number, group: string) =>
+    ({ type: 'move', first: shard, last: shard, group }) as const;
+  const longerFork = [moveOf(3, 'c'), moveOf(4, 'c'), moveOf(5, 'c')];
+
+  it('gives up a longer fork that differs from the committed plan only in its ranges', () => {
+    const { cluster } = setUp();
+    const committed = recoverFork(cluster, [moveOf(6, 'b')], longerFork);
+    cluster.run(3_000);
+    expectSettled(cluster);
+    for (const { status } of cluster.groups) expect(status.plan.ranges).toEqual(committed.ranges);
+  });
+
+  it('keeps plans that no other group has received, if they descend from the committed one', () => {
+    const { cluster } = setUp();
+    recoverFork(cluster, [], longerFork);
+    cluster.run(3_000);
+    expectSettled(cluster);
+    expect(cluster.serversOf(5)).toEqual(['c']);
+  });
+
+  it('gives up a group only after it has compared plans with the remaining ones', () => {
+    const { cluster, b, c } = setUp();
+    const limit = { type: 'limit', bytesPerSecond: 1e9 } as const;
+    recoverFork(cluster, [limit], [moveOf(3, 'c')]);
+    c.stop();
+    const lose = () => cluster.plan({ type: 'lose', groups: ['c'] });
+    expect(lose()).toMatchObject({ reason: expect.stringMatching(/compared its plan with b$/u) });
+    cluster.run(500);
+    expect(lose()).toMatchObject({ verdict: 'planned' });
+    cluster.run(3_000);
+    expectSettled(cluster);
+    expect(b.status.plan.moveBytesPerSecond).toBe(limit.bytesPerSecond);
+  });
+
+  it('gives up an uncommitted takeover from a planner that has made plans since', () => {
+    const { cluster, b } = setUp();
+    const length = b.logLength;
+    moveAndWait(cluster, 6, 'a');
+    b.restoreTo(length);
+    b.stop();
+    b.control({ order: 'plan', event: { type: 'lose', groups: ['a'] } });
+    expect(b.status.plan.planner).toBe('b');
+    b.recoverTo(b.logLength);
+    cluster.run(3_000);
+    expectSettled(cluster);
+    expect([b.status.plan.planner, cluster.serversOf(6)]).toEqual(['a', ['a']]);
+  });
+
+  it('is relocated with the committed plan, and not with its fork', () => {
+    const { cluster, a } = setUp();
+    const committed = recoverFork(cluster, [moveOf(6, 'b')], longerFork);
+    const clientOf = (name: string): GroupClient => {
+      const group = cluster.group(name);
+      const reply = (result: ShardStatus | ShardVerdict) =>
+        ({ type: 'done', index: 1, value: slotCodec.answer(result) }) as const;
+      const members = [{ role: 'voter', address: `${name}:1` }];
+      return {
+        query: (_, done) => done(reply(group.status)),
+        execute: (command, done) => done(reply(group.control(slotCodec.readOrder(command)!))),
+        members: (done) => done({ members } as unknown as MembersReport),
+      };
+    };
+    const access: DirectAccess = {
+      plan: () => a.status.plan,
+      ownGroup: 'a',
+      clock: cluster.clock,
+      connectionTo: clientOf,
+      openAt: (name) => ({ ...clientOf(name), close() {} }),
+      hosted: clientOf,
+      displacedGroup: () => 'a',
+      randomId: () => 'new epoch',
+    };
+    relocate(access, {}, (error) => expect(error).toBeUndefined());
+    cluster.run(3_000);
+    expectSettled(cluster);
+    for (const { status } of cluster.groups)
+      expect(status.plan).toMatchObject({ epoch: 'new epoch', ranges: committed.ranges });
   });
 
   it.each(['a', 'b'])('is found by the others if %s has forgotten all of them', (name) => {
