@@ -69,7 +69,7 @@ export function joinServer(options: JoinOptions): Promise<void> {
 }
 
 interface StoreInitializer {
-  /** Whether this server's existing store was initialized in the way that is now requested. */
+  /** Whether an already initialized store matches the request, so that nothing needs writing. */
   readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }
@@ -109,7 +109,10 @@ export interface BootstrapSpec {
 
 /** The term of the first entry. The first leader is elected in a later term. */
 const bootstrapTerm = 1;
-/** A longer bootstrap fingerprint is truncated and checksummed, so that it fits a handshake. */
+/**
+ * Maximum length of a bootstrap fingerprint. A longer one is truncated and gets a checksum, so that
+ * it fits in a handshake.
+ */
 const fingerprintLengthMax = 500;
 
 /** Writes a server's identity and the first entry to an open, empty store. */
@@ -134,7 +137,7 @@ export function firstEntry(servers: Readonly<Record<ServerId, string>>): Entry {
   return { ...proposal('configuration', bytes), index: 1, term: bootstrapTerm, stampMs: 0 };
 }
 
-/** Returns the sorted ids of the initial members, which servers compare in handshakes. */
+/** Returns the cluster's fingerprint for handshakes: the sorted ids of its initial members. */
 export function bootstrapFingerprint(servers: readonly ServerId[]): string {
   const escapedIds = servers.map((id) => id.replaceAll('%', '%25').replaceAll(',', '%2C'));
   const joinedIds = escapedIds.sort().join(',');
@@ -145,16 +148,17 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
 
 const restoredSuffix = / \(restored as \w+\)$/u;
 
-/** Returns the fingerprint of a cluster that was restored from a backup, and is named by `tag`. */
+/** Returns the fingerprint of a cluster restored from a backup. `tag` identifies the restore. */
 export function restoredFingerprint(servers: readonly ServerId[], tag: string): string {
   return `${bootstrapFingerprint(servers)} (restored as ${tag})`;
 }
 
 /**
- * Returns the bootstrap fingerprint of an opened store. The fingerprint normally comes from the
- * store's identity. The identity lacks it if the first release wrote the folder, or if the server
- * joined later. The fingerprint is then taken from the configuration, or computed from the members
- * if they have never changed.
+ * Returns the bootstrap fingerprint of an opened store, from the first source that has it:
+ * 1. The store's identity. It has none if the first release wrote the folder, or if the server
+ *    joined later.
+ * 2. The configuration.
+ * 3. The list of members, if the membership has never changed.
  */
 export function recoveredFingerprint(
   { identity }: Recovered,

@@ -35,12 +35,12 @@ export interface ClusterOptions<C, R, Q = never, A = never> {
   /** The number of servers, from 1 to 7. */
   readonly servers: number;
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
-  /** Defaults to JSON. */
+  /** Serializes commands, queries and results. Defaults to JSON. */
   readonly codec?: Codec;
   readonly settings?: Partial<Settings>;
   /** An XState inspector that receives every step of every server. For development. */
   readonly inspect?: Inspect | undefined;
-  /** The RxJS operator that the RPCs between each pair of servers pass through. */
+  /** An RxJS operator applied to the RPCs between each pair of servers, e.g. to delay them. */
   readonly link?: Link | undefined;
 }
 
@@ -61,7 +61,7 @@ export interface Cluster<C, R, Q = never, A = never> extends Connection<C, R, Q,
   readonly rpcs$: Observable<Rpc>;
   /** An RxJS scheduler on the cluster's clock. */
   readonly scheduler: SchedulerLike;
-  /** Like `server.changeMembers`. Example of a change: `{ add: ['s4'], remove: ['s1'] }`. */
+  /** Adds and removes servers, like `server.changeMembers`: `{ add: ['s4'], remove: ['s1'] }`. */
   changeMembers(change: ClusterChange, options?: ChangeOptions): Promise<void>;
 }
 
@@ -124,7 +124,10 @@ function memoryServerFactory<C, R, Q, A>(
   };
 }
 
-/** Rejects a factory that returns one instance twice: each server would apply every command. */
+/**
+ * Wraps a state machine factory so that it throws if it returns the same instance twice. Servers
+ * that shared an instance would apply each command to it several times.
+ */
 function requireDistinctInstances<C, R, Q, A>(
   factory: MakeStateMachine<C, R, Q, A>,
 ): MakeStateMachine<C, R, Q, A> {
@@ -149,7 +152,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly #port: RequestPort = {
     request: (request, done) => internalsOf(this.#pickServer()).port.request(request, done),
   };
-  /** A client that is tied to no server, so that it can retry a request through another one. */
+  /** The cluster's own client. It is not bound to one server, so it can retry on another. */
   readonly #client: AsyncClient<C, R, Q, A>;
 
   constructor(factory: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {

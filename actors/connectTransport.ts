@@ -74,7 +74,10 @@ function subscribeToOutbound({ transport, rpcs, onError }: ConnectOptions): Unsu
   });
 }
 
-/** Vote requests wait one tick, so that a heartbeat from another socket is handled before them. */
+/**
+ * Whether a message requests a vote. Such messages are delayed by one event-loop tick, so that a
+ * heartbeat that arrived on another socket is handled first.
+ */
 function isVoteRequest({ type }: Message): boolean {
   return type === 'PreVoteRequest' || type === 'RequestVoteRequest';
 }

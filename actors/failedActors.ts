@@ -4,7 +4,7 @@
 export interface FailedInstance {
   readonly machine: string;
   readonly key: string;
-  /** The message of the error that the instance's machine or one of its activities threw. */
+  /** The error message. Either the instance's machine or one of its activities threw the error. */
   readonly error: string;
 }
 

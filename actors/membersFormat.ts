@@ -1,4 +1,4 @@
-/** Membership requests and reports. They are rare and small, so they use readable JSON. */
+/** Encodes membership requests and reports. They are rare and small, so they use readable JSON. */
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus, Status } from './observing/status.js';
 
@@ -17,13 +17,13 @@ export interface MembersChange {
 /** The cluster's membership according to one server's log, which may be stale. */
 export interface MembersReport {
   readonly cluster: string;
-  /** The bootstrap fingerprint. Empty while a joining server has not learned it yet. */
+  /** The bootstrap fingerprint (the initial members). Empty until a joining server learns it. */
   readonly founding: string;
   /** The leader, if the server knows it. */
   readonly leaderId?: ServerId | undefined;
   /** Log index of the reported configuration; 0 if the server has none yet. */
   readonly index: number;
-  /** Whether that configuration is committed. */
+  /** Whether the reported configuration is committed. */
   readonly isCommitted: boolean;
   readonly members: readonly MemberStatus[];
   /** The servers that will be voters after the change in progress; empty if there is no change. */
@@ -32,11 +32,14 @@ export interface MembersReport {
   readonly retired: readonly ServerId[];
   /** Maps the reporting server's id to its Redis address, if any. Absent in release 0.2.0. */
   readonly fronts?: Readonly<Record<ServerId, string>>;
-  /** Set by a leader if the request has {@link withFollowersPayload}. Release 0.2.0 omits it. */
+  /**
+   * The replication status of each follower. Only a leader reports it, and only if the request
+   * carries {@link withFollowersPayload}. Release 0.2.0 omits it.
+   */
   readonly followers?: Status['followers'];
 }
 
-/** The payload of a `members` request that asks a leader for the state of its followers too. */
+/** A `members` request with this payload asks the leader to include its followers' status. */
 export const withFollowersPayload: Uint8Array = Uint8Array.of(1);
 
 export function encodeReport(report: MembersReport): Uint8Array {

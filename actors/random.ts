@@ -1,4 +1,7 @@
-/** Injectable randomness. Each call names its purpose, so other uses cannot affect its result. */
+/**
+ * An injectable source of randomness. Each call names its purpose, so that a seeded source can keep
+ * the numbers drawn for different purposes independent.
+ */
 
 export interface Random {
   /** Returns an integer in [0, `below`). `purpose` names the use, such as `timer.election`. */

@@ -41,7 +41,7 @@ export {
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 
-/** The outcome of `Server.propose`. A `notDone` command never takes effect; an `unknown` may. */
+/** The outcome of a proposal. `notDone` means it never takes effect; `unknown` means it may. */
 export type Outcome<R> =
   | { readonly type: 'done'; readonly index: number; readonly value: R }
   /** The command was applied, and the state machine threw. Every server throws the same error. */
@@ -91,7 +91,10 @@ export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, 
   readonly id: ServerId;
   /** Recovers the store and starts listening. No file, socket or timer is opened before this. */
   start(): Promise<void>;
-  /** Appends an entry on the leader, without forwarding or retries (`Start` in the MIT lab). */
+  /**
+   * Appends a command if this server is the leader. Unlike `execute`, it neither forwards nor
+   * retries. It corresponds to `Start` in MIT's Raft lab.
+   */
   propose(command: C): Proposal<R>;
   /**
    * Transfers leadership to `to`, or to the most up-to-date voter. Resolves once this server has
@@ -123,7 +126,7 @@ export interface ServerOptions<C, R, Q = never, A = never> {
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
   readonly transport: Transport;
   readonly store: LogStore;
-  /** Defaults to JSON. */
+  /** Serializes commands, queries and results. Defaults to JSON. */
   readonly codec?: Codec;
   readonly clock?: Clock;
   readonly random?: Random;
@@ -154,7 +157,7 @@ export interface ServerInternals {
   /** Accepts encoded client requests, and routes them to the leader. */
   readonly port: RequestPort;
   readonly timer: RequestTimer;
-  /** The state machine that the app created. */
+  /** The application's state machine instance. */
   readonly stateMachine: object;
 }
 
@@ -165,7 +168,7 @@ export function internalsOf(server: object): ServerInternals {
   return internalsByServer.get(server)!;
 }
 
-/** True if an operation succeeded, a reason or error if it failed, undefined while it runs. */
+/** An operation's state: true on success, a reason or error on failure, undefined if running. */
 type OperationResult = true | string | Error | undefined;
 
 class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
@@ -311,7 +314,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     return this.stop();
   }
 
-  /** Starts an operation and awaits its end. A string result becomes a RaftError with `code`. */
+  /** Starts an operation and waits for its result. Throws a failure reason as a RaftError. */
   #awaitOperation(
     code: RaftErrorCode,
     startOperation: () => OperationResult,

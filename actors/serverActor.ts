@@ -94,7 +94,7 @@ export type ProposeResult = { readonly index: number; readonly term: number } | 
 
 export class ServerActor {
   readonly id: ServerId;
-  /** Holds the requests of clients and of the state machine while a backup captures the state. */
+  /** Pauses requests from clients and from the state machine while a backup captures the state. */
   readonly pause: WritePause;
   readonly #options: ServerActorOptions;
   readonly #settings: Settings;
@@ -263,7 +263,7 @@ export class ServerActor {
     return this.#syncs;
   }
 
-  /** The parts of the options that monitoring reads. */
+  /** The injected dependencies that monitoring code needs. */
   get dependencies(): Pick<ServerActorOptions, 'clusterId' | 'transport' | 'store' | 'clock'> {
     return this.#options;
   }
@@ -321,7 +321,10 @@ export class ServerActor {
     return { index, term };
   }
 
-  /** Proposes after any pause. Returns false if rejected at once; later, `settle` is called. */
+  /**
+   * Proposes an entry, waiting first if a backup has paused writes. Returns false if the proposal
+   * is rejected immediately. Any later outcome goes to `settle`.
+   */
   #proposeAfterPause(proposal: ProposedEntry, settle: SettleCallback): boolean {
     if (!this.pause.isHolding) return 'index' in this.propose(proposal, settle);
     this.pause.hold(() => {
@@ -362,7 +365,7 @@ export class ServerActor {
       : `server ${to} is not another voter of this cluster, or ${this.id} was only just elected`;
   }
 
-  /** Starts a membership change, which any leader continues. `events$` reports its progress. */
+  /** Starts a membership change, which survives leader changes. `events$` reports its progress. */
   changeMembers(change: MembersChange, done: ChangeStartCallback): void {
     // Defer the change, because `startChange` needs its event to be processed at once. During a
     // step of the statechart, the event would only be queued.
@@ -378,7 +381,9 @@ export class ServerActor {
     return this.#context === undefined ? undefined : this.#members.report(this.#context);
   }
 
-  /** Like `whenApplied`, but waits for a configuration after `index` to appear in the log. */
+  /**
+   * Calls `done` once the log has a configuration entry after `index`. Returns a cancel function.
+   */
   whenMembersChange(index: number, done: ReadCallback): () => void {
     if (!this.#isStopped) return this.#members.whenConfigurationAfter(index, done);
     done('the server stopped');
@@ -398,7 +403,7 @@ export class ServerActor {
     return this.#applier.freeze();
   }
 
-  /** The index of the last entry in the log, without the proposals of this event-loop tick. */
+  /** Index of the last log entry. Proposals queued in this event-loop tick are not counted. */
   get lastIndex(): number {
     return this.#context?.log.lastIndex ?? 0;
   }
@@ -552,7 +557,10 @@ export class ServerActor {
     this.pause.endAll();
   }
 
-  /** Returns the cluster's lowest feature level. Without handshakes, returns this release's. */
+  /**
+   * Returns the lowest feature level among the servers. If the transport has no handshakes, returns
+   * the level of this release.
+   */
   lowestFeatureLevel(): number {
     const { transport } = this.#options;
     const { featureLevel: ownLevel } = releaseFields;
@@ -600,7 +608,10 @@ export class ServerActor {
     }
   }
 
-  /** Applies one batch of entries, unless a batch is scheduled or a snapshot is being restored. */
+  /**
+   * Applies a batch of committed entries. Does nothing if a batch is already scheduled or a
+   * snapshot is being restored.
+   */
   #applyCommitted(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
@@ -695,7 +706,7 @@ export class ServerActor {
   }
 }
 
-/** Whether a later write of the step also stores term and vote, so this fsync can be skipped. */
+/** Whether this write can be skipped, because a later one in the step also stores term and vote. */
 function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;
   return effects.some(
@@ -718,7 +729,7 @@ class AdmissionControl {
     this.#uncommittedBytesMax = uncommittedBytesMax;
   }
 
-  /** Returns why a proposal must be rejected, if it must. Only a leader has a `leadership`. */
+  /** Returns why a proposal must be rejected, if at all. `leadership` is set only on a leader. */
   check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
     if (leadership === undefined) {
       return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };

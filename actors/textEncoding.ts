@@ -16,7 +16,7 @@ export function bomEncoding(bytes: Uint8Array): BomEncoding | undefined {
   )?.[0];
 }
 
-/** Like `bomEncoding`, but also detects UTF-16 if one of the first two bytes is zero. */
+/** Like `bomEncoding`, but without a BOM it assumes UTF-16 if the first or second byte is zero. */
 export function likelyEncoding(bytes: Uint8Array): BomEncoding | undefined {
   const [first, second] = bytes;
   if (bytes.length >= 2 && first !== 0 && second === 0) return 'utf-16le';

@@ -23,7 +23,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return isMet;
 }
 
-/** Measures with short logs, as after compaction. With one huge log, GC would dominate. */
+/** Returns the CPU time per append, in µs. The log is kept short, so that GC does not dominate. */
 function measureAppendMicros(): number {
   let micros = 0;
   for (let log = 0; log < logCount; log++) micros += timeAppends(newFollower());

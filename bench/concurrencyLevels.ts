@@ -1,7 +1,7 @@
 /**
  * Measures the throughput of empty commands on three in-memory servers in one process, with 1, 64,
- * 256 and 1,024 commands outstanding. openraft publishes the same series (Rust, M1 Max): 33 k, 912
- * k, 1.81 M and 3.0 M per second.
+ * 256 and 1,024 commands outstanding. For comparison, openraft (Rust, M1 Max) publishes 33 k, 912
+ * k, 1.81 M and 3.0 M commands per second for the same levels.
  */
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../actors/cluster.js';
@@ -24,7 +24,7 @@ const noopStateMachine: MakeStateMachine<Command, Uint8Array> = () => ({
   restore: () => {},
 });
 
-/** Runs and prints the benchmark. Returns true, since a missed throughput goal is no failure. */
+/** Runs and prints the benchmark. Always returns true: its throughput goals are not enforced. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print('Three servers in one process, in memory, empty commands, one core');
   for (const { outstanding, goal } of concurrencyLevels) {

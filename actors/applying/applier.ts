@@ -23,7 +23,9 @@ import { type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
-/** Time limit for one call of `apply`, in ms; checked every `entriesPerClockCheck` entries. */
+/**
+ * Time limit for one call of `apply`, in ms. It is checked every `entriesPerClockCheck` entries.
+ */
 const sliceMsMax = 4;
 const entriesPerClockCheck = 8;
 
@@ -58,9 +60,9 @@ export class Applier {
   #sessions: SessionTable;
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
-  /** Set during the replay at startup, which stops at entry `last` and then calls `end`. */
+  /** Set while the recovered log is replayed. After the entry `last`, the replay calls `end`. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
-  /** The unfinished preparation of the next entry, if the state machine runs that in slices. */
+  /** The remaining steps of `Slicing.prepare` for the next entry, if that work is unfinished. */
   #preparation: Steps<void> | undefined;
 
   constructor(options: ApplierOptions) {
@@ -68,7 +70,7 @@ export class Applier {
     this.#sessions = new SessionTable([], options.sessionLimits);
   }
 
-  /** `lastApplied` of Figure 2. */
+  /** Index of the highest log entry that has been applied (Figure 2). */
   get lastApplied(): number {
     return this.#lastApplied.index;
   }
@@ -102,7 +104,7 @@ export class Applier {
     if (end !== undefined) this.#replay = { last, end };
   }
 
-  /** Applies entries up to `commitIndex`, within a time limit. Returns whether any remain. */
+  /** Applies entries up to `commitIndex` until time runs out. Returns whether entries remain. */
   apply(log: Log, commitIndex: number): boolean {
     const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = turnLimits.entriesPerTurnMax, monotonicMs } = this.#options;
@@ -149,7 +151,9 @@ export class Applier {
     this.#bytesSinceSnapshot = 0;
   }
 
-  /** Lets the state machine prepare a long entry. Returns whether the entry can be applied now. */
+  /**
+   * Precomputes a slow entry's effect until the deadline. Returns whether it can be applied now.
+   */
   #prepare(entry: Entry, deadlineMs: number): boolean {
     const { stateMachine, monotonicMs, entriesPerTurnMax } = this.#options;
     if (stateMachine.slicing === undefined) return true;
@@ -163,7 +167,7 @@ export class Applier {
         if (stepCount === entriesPerTurnMax || monotonicMs() > deadlineMs) return false;
       }
     } catch {
-      // Ignore the error: applying the entry throws it again, and every server reports it alike.
+      // Ignore the error. Applying the entry throws it again, in the same way on every server.
     }
     this.#preparation = undefined;
     return true;
@@ -207,7 +211,8 @@ export class Applier {
     const { index } = entry;
     try {
       const view = new EntryView(entry);
-      // The result of a session's command is replicated state, so every server must compute it.
+      // Only a command without a session may defer its result. A session's result is cached in
+      // replicated state, so every server must compute it now.
       const steps =
         entry.sessionId === 0
           ? this.#options.stateMachine.slicing?.read(entry.bytes, view)
@@ -246,7 +251,7 @@ export class Applier {
     return outcome;
   }
 
-  /** Encodes an outcome for the session table. The client receives any encoding error. */
+  /** Encodes an outcome for the session table. If encoding fails, that error is the outcome. */
   #encodeOutcome(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
     const { index, value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
     let error = outcome.type === 'threw' ? outcome.error : undefined;

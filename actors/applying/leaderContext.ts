@@ -6,7 +6,7 @@ export interface Office<C> {
   readonly term: number;
   /** The server's clock. */
   readonly clock: Clock;
-  /** Returns the cluster's lowest feature level; 0 before all handshakes are complete. */
+  /** Returns the lowest feature level among the servers, or 0 until all handshakes complete. */
   level?(): number;
   /**
    * Appends a command to the log. `onSettled` is called once, asynchronously: with true when the

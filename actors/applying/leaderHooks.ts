@@ -1,4 +1,4 @@
-/** Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup of `lead`. */
+/** Runs the state machine's leader-only hooks, `elected` and `lead`, and cleans up after `lead`. */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
@@ -24,7 +24,7 @@ export class LeaderHooks {
     this.#options = options;
   }
 
-  /** Proposes the state machine's `elected` command directly after the new leader's no-op. */
+  /** Proposes the command that the `elected` hook returns, right after the new leader's no-op. */
   onElected(): void {
     const { stateMachine, level, propose } = this.#options;
     const command = stateMachine.elected?.(level());

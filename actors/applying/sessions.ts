@@ -29,8 +29,8 @@ export interface SessionLimits {
   /** Maximum total size of cached results, including per-result overhead. Default 64 MiB. */
   readonly answerBytesMax: number;
   /**
-   * Maximum number of commands in flight per session: only this many sequence numbers are accepted,
-   * starting at `firstUnacknowledged`. Default 256.
+   * Maximum number of commands in flight per session (default 256). The table accepts only this
+   * many sequence numbers, starting at `firstUnacknowledged`.
    */
   readonly requestsInFlightMax: number;
 }
@@ -82,9 +82,8 @@ interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
   /**
-   * The table's generation (its number of `freeze` calls) when this object was created. If the
-   * table has been frozen since, a snapshot may share the object, so it must be copied before it is
-   * changed.
+   * How many times `freeze` had been called when this object was created. If `freeze` has been
+   * called since, a snapshot may share the object, which must then be copied before any change.
    */
   readonly generation: number;
 }
@@ -140,7 +139,7 @@ export class SessionTable {
     if (session !== undefined) this.#dropSession(session);
   }
 
-  /** Updates the session for a command's entry, and returns how to handle the command. */
+  /** Updates the session that sent this command, and returns whether to apply the command. */
   admit(
     entry: Pick<Entry, 'sessionId' | 'sequence' | 'firstUnacknowledged' | 'stampMs'>,
   ): DedupDecision {
@@ -173,7 +172,7 @@ export class SessionTable {
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
-  /** Returns a point-in-time view. From now on, a session is copied before it is changed. */
+  /** Returns a point-in-time view of the sessions. Later changes use copy-on-write. */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];

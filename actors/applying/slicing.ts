@@ -16,14 +16,15 @@ export interface Slicing<C, R> {
    */
   prepare(command: C | undefined, index: number, at: number): Steps<void> | undefined;
   /**
-   * If the request only reads and would take long, captures the current state and returns the steps
-   * that compute the result from it. With `entry`, the request is a command, and the call takes
-   * the place of `apply`. Only a server that has to respond runs the steps.
+   * Handles a slow, read-only request: captures the current state, and returns the steps that
+   * compute the result from it. Returns undefined for other requests. If `entry` is given, the
+   * request is a command, and this call replaces `apply`. Only the server that responds runs the
+   * steps.
    */
   read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined;
 }
 
-/** The outcome of a read that went through the log, but whose result is not computed yet. */
+/** Stands in for the result of a logged read-only command. Running `steps` computes the result. */
 export class DeferredResult {
   readonly steps: Steps<unknown>;
 

@@ -1,4 +1,4 @@
-/** The interfaces of a state machine, which applies committed commands (§2), and its codec. */
+/** Defines the interfaces of the state machine, which applies commands (§2), and of its codec. */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failedActors.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
@@ -26,11 +26,12 @@ export interface StateMachine<C, R, Q = never, A = never> {
   /** Evaluates a query against the current state, without changing it. */
   query?(query: Q): A;
   /**
-   * Runs a long-polling query, which states what the client already knows. Calls `answer` when the
-   * result differs from what the client knows. That call happens at most once: synchronously, or
-   * during a later apply or restore. Must not change the state. Returns an idempotent cancel
-   * function. The server may also pass the same query to `query` at any time, to get the current
-   * result. Calling `fail` instead of `answer` ends the watch as if it had thrown the error.
+   * Runs a long-polling query. The query includes the result that the client last saw, and `answer`
+   * is called when the current result differs from it. That call happens at most once:
+   * synchronously, or during a later apply or restore. Must not change the state. Returns an
+   * idempotent cancel function. The server may also pass the same query to `query` at any time, to
+   * get the current result. Calling `fail` instead of `answer` ends the watch with that error, like
+   * throwing it.
    */
   watch?(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void;
   /**
@@ -38,7 +39,10 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.
    */
   isNewer?(command: C): boolean;
-  /** @internal Like `isNewer`, for a `level4Command` entry and releases below feature level 4. */
+  /**
+   * @internal Whether releases below feature level 4 would apply the command differently. Such a
+   * command is logged as a `level4Command` entry, which those releases refuse to read.
+   */
   needsLevel4?(command: C): boolean;
   /**
    * Advances log time to `at` (ms). Called instead of `apply` for an entry that has no command to
@@ -63,8 +67,8 @@ export interface StateMachine<C, R, Q = never, A = never> {
    */
   replay?(): () => void;
   /**
-   * Called instead of `tick` for the entry that `raftchart recover` appends: entries that were
-   * committed after the previous one may have been lost. `id` is a random name of that recovery.
+   * Called instead of `tick` for the entry that `raftchart recover` appends. It signals that
+   * committed entries may have been lost just before this entry. `id` is the recovery's random id.
    */
   recovered?(id: string, entry: AppliedEntry): void;
   /**
@@ -75,9 +79,9 @@ export interface StateMachine<C, R, Q = never, A = never> {
   /** Returns the failed instances that need an operator's attention, for `status()`. */
   failures?(): Failures;
   /**
-   * Registers a failure listener. Called once, before the first apply. The state machine calls
-   * `listener` for each instance that fails, even during an apply, and the server emits the failure
-   * on `events$`.
+   * Registers a listener for failed instances. Called once, before the first apply. The state
+   * machine calls `listener` for each instance that fails, and may do so during an apply. The
+   * server emits the failure on `events$`.
    */
   whenFailed?(listener: (failed: FailedInstance) => void): void;
   /**
@@ -88,7 +92,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
   lead?(office: Office<C>): LeaveOffice;
 }
 
-/** Picks an entry kind that a release rejects if it would apply the command differently. */
+/** Returns the entry kind for a command. Releases that would misapply it reject that kind. */
 export function commandKindOf<C>(
   machine: Pick<StateMachine<C, unknown>, 'isNewer' | 'needsLevel4'>,
   command: C,
@@ -97,7 +101,7 @@ export function commandKindOf<C>(
   return machine.isNewer?.(command) === true ? 'newerCommand' : 'command';
 }
 
-/** A state machine throws this to stop its server when applying an entry would make it diverge. */
+/** A state machine throws this to stop the server if an entry would make the replicas diverge. */
 export class CannotApply extends RaftError {
   constructor(code: RaftErrorCode, message: string) {
     super(code, 'unknown', message);

@@ -15,7 +15,7 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 export interface WatchLimits {
   /** How long a watch waits before it returns an unchanged result, in ms (default 25,000). */
   readonly holdMs: number;
-  /** Maximum number of pending watches (default 65,536). More are rejected as `notDone`. */
+  /** Maximum number of pending watches (default 65,536). Further ones are rejected as `notDone`. */
   readonly watchesMax: number;
   /** Maximum total size of the pending watches' queries, in bytes (default 64 MiB). */
   readonly bytesMax: number;

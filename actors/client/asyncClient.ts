@@ -19,7 +19,7 @@ export interface CallOptions {
 export type WatchOptions = Pick<CallOptions, 'signal'>;
 
 export interface AsyncClientOptions extends SessionClientOptions {
-  /** Defaults to JSON. */
+  /** Serializes commands, queries and results. Defaults to JSON. */
   readonly codec?: Codec | undefined;
   /** Maximum size of an encoded command or query, in bytes (default 8 MiB). */
   readonly commandBytesMax?: number | undefined;

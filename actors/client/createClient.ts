@@ -7,7 +7,7 @@ import type { RequestPort } from './sessionClient.js';
 export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'> {
   /** The connection to the cluster, for example from `tcpClientPort`. The client closes it. */
   readonly port: RequestPort & { close(done: () => void): void };
-  /** Defaults to the system clock. */
+  /** The clock for timeouts and retries. Defaults to the system clock. */
   readonly clock?: Clock | undefined;
 }
 
@@ -24,7 +24,7 @@ export type ClientOf<M> =
 
 const portsByClient = new WeakMap<object, RequestPort>();
 
-/** Returns the port of a client that `createClient` made, and undefined for any other object. */
+/** Returns the request port of a client from `createClient`, or undefined for other objects. */
 export function portOfClient(client: object): RequestPort | undefined {
   return portsByClient.get(client);
 }

@@ -67,12 +67,12 @@ export class SessionClient {
     return requestId;
   }
 
-  /** Cancels a request, as `notDone` if it can never take effect and otherwise `unknown`. */
+  /** Cancels a request. Its outcome is `notDone` if it can never take effect, else `unknown`. */
   abort(requestId: number): void {
     this.#dispatch({ type: 'abort', number: requestId, atMs: this.#nowMs() });
   }
 
-  /** Fails pending requests and closes the session, within `patienceMs`. Idempotent. */
+  /** Fails pending requests and closes the session, waiting at most `patienceMs`. Idempotent. */
   stop(done: () => void): void {
     if (this.#isStopped) return done();
     this.#stopCallbacks?.push(done);
@@ -85,7 +85,7 @@ export class SessionClient {
     return this.#clock.monotonicMs();
   }
 
-  /** Queues an event for the chart, since ports and callbacks may re-enter synchronously. */
+  /** Queues an event for the statechart, since ports and callbacks may re-enter this client. */
   #dispatch(event: ClientEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;
@@ -122,7 +122,7 @@ export class SessionClient {
     }
   }
 
-  /** Ensures a `wake` event by `atMs`. The one timer is set to the earliest requested time. */
+  /** Schedules a `wake` event for `atMs`, unless the timer is already set to fire by then. */
   #wakeBy(atMs: number): void {
     if (atMs >= this.#nextWakeMs) return;
     this.#cancelWake?.();

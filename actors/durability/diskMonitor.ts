@@ -11,7 +11,7 @@ export interface DiskMonitorOptions {
   readonly stallMs: number;
   /** Returns the recent write latency, in ms. */
   readonly recentLatencyMs: () => number;
-  /** Called with the latency of each write that was timed, in ms. */
+  /** Receives each measured write latency, in ms. Only some writes are measured. */
   readonly onLatencySample: (ms: number) => void;
   /** Makes the store check for free space again. */
   readonly findRoom: () => void;
@@ -22,7 +22,7 @@ export interface DiskMonitorOptions {
 const freeSpacePollMs = 1_000;
 /** A write counts as stalled once it takes this many times as long as recent writes. */
 const latencyFactor = 4;
-/** Caps the stall timeout that is derived from recent write latency, as a multiple of `stallMs`. */
+/** Slow recent writes can raise the stall timeout to at most this multiple of `stallMs`. */
 const stallFactorMax = 5;
 /** Assumed worst-case disk throughput. It is used to extend the stall timeout of large writes. */
 const worstCaseBytesPerMs = 10_000;
@@ -115,7 +115,10 @@ export class DiskMonitor {
     return Math.max(stallMs, allowanceMs) + this.#largestWrite.bytes / worstCaseBytesPerMs;
   }
 
-  /** The check runs a tick after its timer, to see writes that completed during a pause. */
+  /**
+   * Schedules a stall check. The check runs one event-loop tick after its timer, so that it sees
+   * the writes that completed while the process was paused.
+   */
   #scheduleCheck(ms: number): void {
     const { clock } = this.#options;
     this.#cancelCheck = clock.schedule(ms, () =>

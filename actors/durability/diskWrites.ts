@@ -21,7 +21,7 @@ export interface DiskWritesOptions {
   readonly stallMs: number;
   readonly send: (send: Send) => void;
   readonly post: (event: ServerEvent) => void;
-  /** Called with the latency of each write that was timed, in ms. */
+  /** Receives each measured write latency, in ms. Only some writes are measured. */
   readonly onSync?: (ms: number) => void;
   readonly onConditionChange: (change: { disk: DiskCondition; cause?: 'threadPool' }) => void;
 }
@@ -106,10 +106,11 @@ function payloadBytes(entries: readonly Entry[]): number {
 }
 
 /**
- * Throws RAFT_COMMITTED_LOST if a write would replace an entry at or below `commitIndex`. If
- * another server was restored from an old backup or lost synced writes, a majority can elect a
- * leader that lacks committed entries. The statechart only knows of commits since startup, so this
- * check uses the commit index that the store recorded.
+ * Throws RAFT_COMMITTED_LOST if a write would replace an entry at or below `commitIndex`.
+ *
+ * This can happen if another server was restored from an old backup or lost synced writes: a
+ * majority can then elect a leader that lacks committed entries. `commitIndex` comes from the
+ * store, because the statechart knows only of the commits since startup.
  */
 export function assertKeepsCommitted(
   { base, entries, currentTerm }: Persist,

@@ -24,13 +24,13 @@ export class DurabilityGate {
     this.#pendingWrites.push({ number: write.number, lastIndex: write.lastIndex });
   }
 
-  /** Sends a message once the write that it depends on is durable. Held ones stay in order. */
+  /** Sends a message once the write it depends on is durable. Waiting messages stay in order. */
   send(send: Send): void {
     if (send.awaits <= this.#durableWrite) this.#release(send);
     else this.#heldMessages.push(send);
   }
 
-  /** Marks writes up to this one as durable. Returns the log's last index after that write. */
+  /** Marks the writes up to `writeNumber` as durable. Returns the last log index at that write. */
   onPersisted(writeNumber: number): number {
     this.#durableWrite = Math.max(this.#durableWrite, writeNumber);
     const firstPending = this.#pendingWrites.findIndex((write) => write.number > writeNumber);

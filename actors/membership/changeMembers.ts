@@ -36,7 +36,7 @@ export interface PendingChangeOptions {
   readonly clock: Clock;
   /** How long to wait for the change to start, in ms. */
   readonly timeoutMs: number;
-  /** The waiting server, if any. The wait ends when that server stops. */
+  /** The id of the server that waits for the change, if any. The wait ends when it stops. */
   readonly id?: string | undefined;
 }
 
@@ -157,9 +157,9 @@ class PendingChange {
   }
 
   /**
-   * Finishes the wait if the change has completed or was cancelled. Returns true if the request
-   * must be resent because it was lost in a change of leader. The request counts as lost if an
-   * entry of a later term is committed and the log still lacks the change.
+   * Ends the wait if the change has completed or was cancelled. Returns true if the request was
+   * lost in a leader change and must be resent. That is the case if an entry of a later term is
+   * committed while the log still lacks the change.
    */
   #checkProgress(view: MembershipView | undefined): boolean {
     const hasResponse = this.#firstEntryIndex !== undefined || this.#unknownReason !== undefined;
@@ -201,7 +201,7 @@ export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLo
   };
 }
 
-/** Whether a configuration includes the change, or will after the change in progress. */
+/** Whether the members reflect `change` now, or will once the change in progress completes. */
 function satisfiesChange({ members, wanted }: MembershipView, change: MembersChange): boolean {
   const { add = {}, remove = [], move = {} } = change;
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);

@@ -19,7 +19,7 @@ export interface FolderSurvey {
   readonly currentTerm: number;
   /** The last log entry; index 0 if there is none. */
   readonly last: LogBase;
-  /** The kinds of the last two entries, without any that a snapshot has replaced. */
+  /** The kinds of the last two log entries. Entries already replaced by a snapshot are omitted. */
   readonly lastKinds: readonly EntryKind[];
   /** A lower bound on the commit index. */
   readonly commitIndex: number;
@@ -29,13 +29,16 @@ export interface FolderSurvey {
   readonly founding: string;
 }
 
-/** Discards what it restores, so that a snapshot can be verified in constant memory. */
+/** A state machine that discards restored data, to verify a snapshot in constant memory. */
 const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
   beginRestore: () => ({ push() {}, finish() {} }),
   restore() {},
 };
 
-/** Inspects a folder. Gives undefined if it is uninitialized, an error if damaged or in use. */
+/**
+ * Inspects a data folder. Calls back with undefined if the folder is uninitialized, and with an
+ * error if it is damaged or in use.
+ */
 export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
   disk.prepare((lockError, release) => {
     if (lockError !== undefined) return done(lockError, undefined);

@@ -1,6 +1,6 @@
 /**
- * Performs a handshake with each server before it is added. The log then records its store id from
- * the start, and an unreachable or wrong server never becomes a member.
+ * Performs a handshake with each server before it is added to the cluster. This way the server's
+ * store id is in the log from the start, and an unreachable or wrong server never becomes a member.
  */
 
 import type { Member } from '../../machines/configuration.js';
@@ -15,11 +15,14 @@ export const handshakeTimeoutMs = 3_000;
 export interface LearnerHandshakeOptions {
   readonly transport: Transport;
   readonly clock: Clock;
-  /** The startup addresses. A transport without handshakes can reach only these servers. */
+  /** The addresses given at startup. A transport without handshakes can reach only these. */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
-/** Calls `done` once: with all joining servers as learners, or with why one cannot be added. */
+/**
+ * Performs a handshake with each joining server. Calls `done` once, either with the new learners or
+ * with the reason why a server cannot be added.
+ */
 export function handshakeWithLearners(
   { transport, clock, servers }: LearnerHandshakeOptions,
   addresses: Readonly<Record<ServerId, string>>,

@@ -67,7 +67,7 @@ export interface MembershipManagerOptions {
   readonly cluster: string;
   /** The address of this process's Redis front end, if any. */
   readonly front?: string | undefined;
-  /** The addresses given at startup. They override the log's until the first change. */
+  /** The addresses given at startup. They override those in the log until the members change. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -92,7 +92,7 @@ export class MembershipManager {
   #leaderId: ServerId | undefined;
   /** The addresses of the transport's current peers, by server id. */
   #peerAddresses: Readonly<Record<ServerId, string>>;
-  /** Index of the latest configuration passed to `onCommitted`; initially the commit index. */
+  /** Log index of the last configuration passed to `onCommitted`. It starts at the commit index. */
   #reportedIndex = 0;
 
   constructor(options: MembershipManagerOptions) {
@@ -105,9 +105,10 @@ export class MembershipManager {
   }
 
   /**
-   * Returns the peers with which to open the transport. Their addresses are those given at startup,
-   * and any missing address comes from the log. If the membership has ever changed, `onStep`
-   * supplies the log's addresses instead, and the startup addresses serve as fallbacks.
+   * Returns the peers with which to open the transport. Addresses given at startup are used first,
+   * and the log supplies any that are missing. Once the membership has changed, the priority is
+   * reversed: `onStep` supplies the addresses from the log, and the startup addresses are
+   * fallbacks.
    */
   initialPeers(config: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
     const { id, servers, transport } = this.#options;
@@ -241,7 +242,7 @@ export class MembershipManager {
     );
   }
 
-  /** Returns the context if this leader can start a change. Otherwise gives `done` the reason. */
+  /** Returns the Raft context if this server can start a change. Otherwise it fails `done`. */
   #requireLeader(done: ChangeStartCallback): ServerContext | undefined {
     const { id, context } = this.#options;
     const current = context();
@@ -283,7 +284,9 @@ export class MembershipManager {
     return config.founding || this.#options.fingerprint();
   }
 
-  /** Returns an error if a remaining server's release may not support membership changes. */
+  /**
+   * Returns an error if a server that stays in the cluster might not support membership changes.
+   */
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;

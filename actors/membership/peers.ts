@@ -11,7 +11,7 @@ import type { Reach } from '../transport/transport.js';
 /**
  * Returns the peers: every server in the latest committed configuration or a later one. A server is
  * thus accepted as soon as an entry names it, and dropped once its removal commits. A removed
- * leader keeps its address from `currentPeers` until another server leads.
+ * leader stays a peer, at its address in `currentPeers`, until another server is elected.
  */
 export function peersOf(
   context: ServerContext,

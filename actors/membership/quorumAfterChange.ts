@@ -14,7 +14,7 @@ import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHands
 export interface MoveResults {
   /** The handshake result of each server whose address changes: undefined if it responded. */
   readonly errors: ReadonlyMap<ServerId, Error | undefined>;
-  /** A server that keeps its address counts only if it has responded since this time. */
+  /** A server whose address is unchanged counts as reachable if it responded after this time. */
   readonly sinceMs: number;
 }
 
@@ -56,7 +56,7 @@ export interface QuorumRejection {
   readonly isRetryable: boolean;
 }
 
-/** Returns why the old or the new voters would lack a majority, or undefined if neither would. */
+/** Returns an error message if the old or the new voters would lack a reachable majority. */
 export function validateResultingQuorum(
   context: ServerContext,
   { wanted, known, atMs }: EventOf<'ChangeMembers'>,
@@ -88,9 +88,8 @@ export function validateResultingQuorum(
 
 /**
  * Whether a follower has responded since `sinceMs`. If the latest no-op or configuration entry is
- * committed, the follower must also hold that entry. Without the entry, the last contact time
- * proves nothing. An election resets that time, and after a move the time may date from the old
- * address.
+ * committed, the follower must also have that entry. Otherwise its last contact time is unreliable:
+ * an election resets the time, and after an address change it may refer to the old address.
  */
 function isContactCurrent(
   { id: ownId, configuration, commitIndex, leadership }: ServerContext,

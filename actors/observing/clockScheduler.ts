@@ -17,7 +17,7 @@ export function clockScheduler(clock: Pick<Clock, 'monotonicMs' | 'schedule'>): 
 
 type Work<T> = (this: SchedulerAction<T>, state: T) => void;
 
-/** Scheduled work. It runs once for each call of `schedule`, which the work itself may make. */
+/** A scheduled RxJS action. It runs once per call of `schedule`, and may reschedule itself. */
 class ClockAction<T> extends Subscription implements SchedulerAction<T> {
   readonly #clock: Pick<Clock, 'schedule'>;
   readonly #work: Work<T>;

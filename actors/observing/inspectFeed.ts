@@ -51,7 +51,7 @@ interface EventOrigin {
 
 type Transitions = ReturnType<typeof server.getTransitionData>;
 
-/** A server in the shape of the actor reference that inspectors expect. */
+/** Presents a server as the actor reference that XState inspectors expect. */
 export interface InspectedServer {
   readonly id: string;
   readonly sessionId: string;
@@ -114,7 +114,10 @@ export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect):
   });
 }
 
-/** Prefixes a server's id, since inspectors show an id only if it differs from the session id. */
+/**
+ * Returns a server's XState session id. It has a prefix because inspectors display an actor's id
+ * only if that differs from the session id.
+ */
 function sessionIdOf(id: ServerId): string {
   return `raft:${id}`;
 }

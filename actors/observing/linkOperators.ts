@@ -1,11 +1,11 @@
-/** Links as RxJS operators, for the in-memory network and the test cluster. */
+/** Models network links as RxJS operators, for the in-memory network and the test cluster. */
 import type { Observable, SchedulerLike, Subscription } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { type Rpc, toRpc } from './rpcs.js';
 import { Subject } from './rxjsImports.js';
 
-/** The direction of a link, and a scheduler on the network's clock for its time operators. */
+/** Describes a link: its sender, its receiver, and the scheduler for RxJS time operators. */
 export interface LinkContext {
   readonly from: ServerId;
   readonly to: ServerId;
@@ -13,8 +13,9 @@ export interface LinkContext {
 }
 
 /**
- * The link from one server to another. It gets the RPCs that `from` sends to `to`, and returns
- * those that arrive. It is called once for each direction of each pair of servers.
+ * An RxJS operator that models the network link from one server to another. Its input is the RPCs
+ * that `from` sends to `to`, and its output is the RPCs that arrive. It is called once for each
+ * direction of each pair of servers.
  *
  * @example
  * const slow: Link = (rpcs$, { to }) => (to === 's3' ? rpcs$.pipe(delay(20)) : rpcs$);
@@ -25,7 +26,7 @@ export interface LinksOptions {
   readonly link: Link;
   readonly scheduler: SchedulerLike;
   readonly from: ServerId;
-  /** Delivers a message that has passed its link. */
+  /** Delivers a message that the link's operator has let through. */
   readonly deliver: (to: ServerId, message: Message) => void;
   /** Receives the error of a link. By default, RxJS reports it as an uncaught exception. */
   readonly onError?: (error: unknown) => void;

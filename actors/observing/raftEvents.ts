@@ -16,7 +16,7 @@ export type RaftEvent =
   | { readonly type: 'transferStarted'; readonly to: ServerId }
   /** The target of a leadership transfer did not take over within an election timeout. */
   | { readonly type: 'transferAborted'; readonly to: ServerId }
-  /** A committed configuration advanced or ended a membership change. `status` shows it. */
+  /** A step of a membership change was committed. `status` shows the resulting members. */
   | { readonly type: 'membersChanged'; readonly status: Status }
   /** The server was removed from its cluster, and has stopped permanently. */
   | { readonly type: 'removed' }
@@ -45,9 +45,9 @@ export type RaftEvent =
   | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly cause?: 'threadPool' }
   /** The process or its event loop stalled for about `ms` milliseconds. */
   | { readonly type: 'stalled'; readonly ms: number }
-  /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */
+  /** The wall clock jumped by `ms` milliseconds. Log time follows gradually, without a jump. */
   | { readonly type: 'clockJumped'; readonly ms: number }
-  /** The host's clock is `ms` ahead of the cluster's time. The server follows the cluster. */
+  /** The host's clock is `ms` ahead of the cluster's time. The server uses the cluster's time. */
   | { readonly type: 'clockApart'; readonly ms: number }
   /** A replicated instance failed, and is frozen until repaired. Every server emits this. */
   | ({ readonly type: 'instanceFailed' } & FailedInstance)

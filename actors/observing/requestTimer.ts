@@ -3,12 +3,12 @@ import type { Clock } from '../time/clock.js';
 
 export type RequestKind = 'write' | 'read';
 
-/** `outcome` is the `type` of the request's outcome, such as `done`, `notDone` or `unknown`. */
+/** Receives a request's duration in ms and its outcome, such as `done`, `notDone` or `unknown`. */
 export type TimingListener = (kind: RequestKind, outcome: string, ms: number) => void;
 
 type OnOutcome<O> = (outcome: O) => void;
 
-/** Reports request durations to listeners. An observable would allocate for each request. */
+/** Reports request durations. It uses listeners because an observable allocates per request. */
 export class RequestTimer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #listeners: readonly TimingListener[] = [];
@@ -17,7 +17,7 @@ export class RequestTimer {
     this.#clock = clock;
   }
 
-  /** Returns a function that removes the listener. */
+  /** Adds a listener, and returns a function that removes it. */
   listen(listener: TimingListener): () => void {
     this.#listeners = [...this.#listeners, listener];
     return () => {
@@ -25,7 +25,7 @@ export class RequestTimer {
     };
   }
 
-  /** Starts timing a request, and returns a wrapped `done`, or `done` itself if nobody listens. */
+  /** Wraps `done` to time the request. Returns `done` unchanged if there are no listeners. */
   time<O extends { readonly type: string }>(kind: RequestKind, done: OnOutcome<O>): OnOutcome<O> {
     if (this.#listeners.length === 0) return done;
     const startedMs = this.#clock.monotonicMs();

@@ -1,4 +1,7 @@
-/** Tracks role, leader and term. Notifies leader-only components before it emits any event. */
+/**
+ * Tracks a server's role, leader and term. When leadership is gained or lost, the components that
+ * run only on a leader are notified before any event is emitted.
+ */
 import type { ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js';

@@ -1,4 +1,4 @@
-/** Raft RPCs as RxJS streams: the stream that a transport sends, and the one that users observe. */
+/** Exposes Raft RPCs as two RxJS streams: one for the transport to send, one for observers. */
 import type { Subscriber, Subscription } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
@@ -65,7 +65,10 @@ export class RpcStreams {
   }
 }
 
-/** Merges the RPCs of servers that come and go. It subscribes to them only while it is observed. */
+/**
+ * Merges the RPC streams of a changing set of servers. It subscribes to those streams only while it
+ * has subscribers itself.
+ */
 export class ClusterRpcs {
   readonly #byServer = new Map<ServerId, Observable<Rpc>>();
   readonly #changes = new Subject<ServerId>();

@@ -32,7 +32,7 @@ export interface Status {
   readonly members: readonly MemberStatus[];
   /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
-  /** The members that the change in progress will result in; empty if there is no change. */
+  /** The ids of the members once the change in progress completes; empty if there is no change. */
   readonly membersWanted: readonly ServerId[];
   /** Replication status of each follower, by id. Empty unless this server is the leader. */
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
@@ -66,7 +66,7 @@ export interface FollowerStatus {
   readonly snapshotOffset: number | undefined;
 }
 
-/** Derives the status fields from the Raft state. Returns zeros if the server has not started. */
+/** Derives the status fields from the Raft state. They are zero until the server has started. */
 export function statusOf(context: ServerContext | undefined, monotonicMs: number, wallMs: number) {
   const followers = context === undefined ? {} : followersOf(context, monotonicMs, wallMs);
   const { members, ...membership } = membersStatusOf(context?.configuration ?? noConfiguration);
@@ -137,7 +137,10 @@ function followersOf(
   return Object.fromEntries(followers);
 }
 
-/** Returns the next timestamp after `index`. Entries before the log's first command have none. */
+/**
+ * Returns the timestamp of the first entry after `index` that has one. Entries before the log's
+ * first command have no timestamp.
+ */
 function stampAfter(log: Log, index: number): number | undefined {
   const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
   if (oldest.stampMs > 0) return oldest.stampMs;

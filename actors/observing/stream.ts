@@ -16,7 +16,7 @@ export interface Stream<T> extends AsyncIterable<T> {
   subscribe(observer: Observer<T> | ((value: T) => void)): Subscription;
 }
 
-/** A `for await` loop that falls behind by more values than this fails with RAFT_SLOW_CONSUMER. */
+/** Maximum number of values buffered for a `for await` loop. Beyond it: RAFT_SLOW_CONSUMER. */
 const bufferedValuesMax = 1_024;
 
 export function toStream<T>(source: Observable<T>): Stream<T> {

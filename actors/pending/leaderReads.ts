@@ -19,7 +19,7 @@ export interface LeaderReadsOptions {
   readonly runGuarded: (run: () => void) => void;
 }
 
-/** Platform timers are limited to 2^31 ms, so a longer wait is split. */
+/** Longest single wait for a `tick` entry, in ms. Platform timers are limited to 2^31 ms. */
 const tickWaitMaxMs = 2 ** 30;
 
 export class LeaderReads {
@@ -46,8 +46,8 @@ export class LeaderReads {
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
     const atMs = clock.monotonicMs() + waitMs;
-    // Keep the scheduled tick if it is due sooner. Otherwise steady traffic would postpone the tick
-    // forever.
+    // Keep the existing timer if it fires sooner. Otherwise steady traffic would postpone the
+    // `tick` entry forever.
     if (this.#tickTimer !== undefined && this.#tickTimer.atMs <= atMs) return;
     this.#cancelTick();
     const cancel = clock.schedule(waitMs, () => {

@@ -15,7 +15,7 @@ interface PendingProposal {
   readonly term: number;
   readonly settle: SettleCallback;
   readonly deadlineMs: number;
-  /** A proposal of an earlier term at this index. It was truncated locally, but may commit. */
+  /** An earlier term's proposal for the same index. It was truncated here, but may yet commit. */
   readonly earlier: PendingProposal | undefined;
 }
 
@@ -42,7 +42,7 @@ export class PendingProposals {
     return this.#byIndex.all().flatMap(oldestFirst).length;
   }
 
-  /** Settles the proposals at an applied index. Only the one from its term gets `outcome`. */
+  /** Settles the proposals for an applied index. Only the one in the entry's term has succeeded. */
   onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#byIndex.take(index);
     for (; pending !== undefined; pending = pending.earlier) {

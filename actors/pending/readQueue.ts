@@ -22,7 +22,10 @@ export class ReadQueue {
     this.#queuedReads.push(read);
   }
 
-  /** Starts the next batch and returns its id, unless one is in flight or no reads are queued. */
+  /**
+   * Starts a batch of reads and returns its id. Does nothing if a batch is already in flight or no
+   * reads are queued.
+   */
   nextBatch(): number | undefined {
     if (this.#inFlightReads !== undefined || this.#queuedReads.length === 0) return undefined;
     this.#inFlightReads = this.#queuedReads;

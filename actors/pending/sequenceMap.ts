@@ -20,7 +20,7 @@ export class SequenceMap<T extends object> {
   #first = 0;
   #end = 0;
   #occupiedSlotCount = 0;
-  /** Entries with keys below `#first`. In the ring buffer, they would force it to grow. */
+  /** Entries with keys below `#first`. They are kept here so that the ring buffer stays small. */
   #stragglers = new ChurnMap<number, T>();
 
   get size(): number {
@@ -71,7 +71,7 @@ export class SequenceMap<T extends object> {
     return values;
   }
 
-  /** Fits a new highest key, by growing the ring or moving its oldest entries to `#stragglers`. */
+  /** Makes room for a new highest key: grows the ring, or moves old entries to `#stragglers`. */
   #extendTo(key: number): void {
     while (this.#occupiedSlotCount > 0 && key - this.#first >= this.#slots.length) {
       if (2 * this.#occupiedSlotCount >= this.#slots.length) this.#grow();

@@ -10,7 +10,7 @@ export const pauseMsMax = 2_000;
 
 export class WritePause {
   readonly #clock: Clock;
-  /** The backups that have paused the log. */
+  /** The ids of the backups that have paused the log. */
   readonly #holders = new Set<string>();
   readonly #waiting: (() => void)[] = [];
   #cancelTimeout: Cancel | undefined;
@@ -20,12 +20,12 @@ export class WritePause {
     this.#clock = clock;
   }
 
-  /** Whether a request must be passed to `hold` instead of running now. */
+  /** Whether requests are paused. If so, pass a request to `hold` instead of running it. */
   get isHolding(): boolean {
     return this.#holders.size > 0 || this.#isDraining;
   }
 
-  /** Calls `run` once the pause has ended, after the callbacks that were held before it. */
+  /** Queues `run` until the pause has ended. Queued callbacks run in order. */
   hold(run: () => void): void {
     this.#waiting.push(run);
   }

@@ -1,9 +1,9 @@
 /**
- * A server's part in a backup (`services/backup/backupReader.ts`). Requests are JSON.
+ * Serves the JSON requests that a backup (`services/backup/backupReader.ts`) sends to a server.
  *
- * The leader serves those of kind `pause`. Any server serves those of kind `backup`, from a
- * point-in-time view of its own state. None of them writes to the log, and all that they hold
- * expires, so a client may vanish at any moment.
+ * The leader serves requests of kind `pause`. Any server serves requests of kind `backup`, from a
+ * point-in-time view of its own state. No request writes to the log. Pauses and views expire, so
+ * the client may disappear at any moment.
  */
 import { errorMessageOf } from '../applying/applier.js';
 import { jsonCodec } from '../applying/stateMachine.js';
@@ -12,17 +12,22 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { whenAppliedLocally } from './queryEvaluator.js';
 
-/** `id` is the random name of the backup. */
+/** One step of a backup. `id` is the backup's random name. */
 export type BackupRequest = { readonly id: string } & BackupStep;
 
 export type BackupStep =
-  /** Holds all other requests for up to `ms`. The response has the log's last index. */
+  /** Pauses all other requests for up to `ms`. The response contains the last log index. */
   | { readonly type: 'pause'; readonly ms: number }
-  /** Ends any pause. The response has an upper bound on the indexes committed until then. */
+  /** Ends the pause, if any. The response contains an upper bound on the commit index. */
   | { readonly type: 'resume' }
-  /** Waits up to `ms` until `index` is applied. `freeze` then opens a view and returns its base. */
+  /**
+   * Waits up to `ms` for `index` to be applied. `freeze` then also opens a point-in-time view of
+   * the state, and returns the position of the last entry that the view includes.
+   */
   | { readonly type: 'catchUp' | 'freeze'; readonly index: number; readonly ms: number }
-  /** Returns the view's next bytes, which must be those at `offset`. No bytes mean the end. */
+  /**
+   * Reads the view sequentially: `offset` must follow the last read. Returns nothing at the end.
+   */
   | { readonly type: 'read'; readonly offset: number; readonly bytesMax: number }
   | { readonly type: 'close' };
 
@@ -32,10 +37,10 @@ export function encodeBackupRequest(request: BackupRequest): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }
 
-/** A view that nothing has read for this long is closed, in ms. */
+/** Idle timeout of a backup's view of the state, in ms. The view is then closed. */
 export const viewIdleMs = 60_000;
 const viewsMax = 8;
-/** With `viewsMax` views open, a new one replaces a view that was unread for this many ms. */
+/** Idle time in ms after which a view may be evicted for a new one, if `viewsMax` are open. */
 const abandonedMs = 5_000;
 const readBytesMax = 1024 * 1024;
 const applyWaitMsMax = 5_000;
@@ -158,7 +163,9 @@ export class BackupRequests {
     return { type: 'done', index: 0, bytes: bytes.subarray(0, length) };
   }
 
-  /** Turns an error of the state machine into a response. The error ends only the backup. */
+  /**
+   * Calls `run`, and turns a thrown error into a response. Only the backup fails, not the server.
+   */
   #guarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
     try {
       return run();

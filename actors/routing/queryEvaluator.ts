@@ -16,7 +16,10 @@ export interface QueryEvaluatorOptions {
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** Size limit for a forwarded result. The forwarding server computes a larger one itself. */
+/**
+ * Largest result that the leader returns to a forwarding server. If the result is larger, the
+ * forwarding server computes it from its own state.
+ */
 export const forwardedResultBytesMax = 64 * 1024;
 
 /** Backpressure: calls `run` when the client can accept a response. */
@@ -51,7 +54,7 @@ export class QueryEvaluator {
     this.#timeSlicer.flush();
   }
 
-  /** Computes the result of a long read, which saw the state at `index`, in slices. */
+  /** Runs the steps of a slow read over several ticks. The read saw the state as of `index`. */
   compute(steps: Steps<unknown>, index: number, respond: Respond): void {
     this.#stepRunner.run(steps, (outcome) => {
       if (outcome.type === 'done')
@@ -83,14 +86,15 @@ export class QueryEvaluator {
     });
   }
 
-  /** Evaluates a query once this tick has time left and the client can accept a response. */
+  /** Evaluates a query once the event loop has time for it and the client can accept a response. */
   #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
     this.#timeSlicer.run(() => {
       let resultByteCount = 0;
       whenRoom(() => {
         const response = this.#runQuery(query);
         if (!('type' in response)) {
-          // A read that must wait starts over, since the client's buffer may fill meanwhile.
+          // If another slow read is running, start over later: the client's buffer may be full by
+          // then.
           if (this.#stepRunner.isBusy)
             this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
           else this.compute(response, this.#options.actor.lastApplied, respond);

@@ -44,7 +44,7 @@ export class ForwardedResults {
   readonly #actor: ServerActor;
   readonly #queries: QueryEvaluator;
   readonly #encodeValue: (value: unknown) => Uint8Array;
-  /** The subscription to applied entries, while a forwarded command awaits its result. */
+  /** The subscription to applied entries. It exists only while a command awaits its result. */
   #subscription: Subscription | undefined;
 
   constructor(
@@ -108,7 +108,7 @@ export class ForwardedResults {
   }
 }
 
-/** Omits a large result from the response if the forwarding server computes it too. */
+/** Omits a large result from the response if the forwarding server can compute it locally. */
 function omitLargeResult(
   request: ForwardRequest,
   response: ForwardAnswer,
@@ -174,7 +174,7 @@ export class RequestHandler {
     else this.#propose(kind, request, respond);
   }
 
-  /** Serves a forwarded request. One for another term is rejected, to keep requests in order. */
+  /** Serves a forwarded request. Rejects a request for another term, to keep requests in order. */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
     if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);

@@ -29,8 +29,8 @@ import {
 
 export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
   /**
-   * Request timeout, in ms (default 5,000). A command that was sent ends as `unknown`, and any
-   * other request as `notDone`.
+   * Request timeout, in ms (default 5,000). On timeout, a command that was already sent ends as
+   * `unknown`, and any other request as `notDone`.
    */
   readonly timeoutMs?: number | undefined;
 }
@@ -51,7 +51,9 @@ interface Route {
   readonly term: number;
   readonly stream: ForwardStream | undefined;
   readonly inFlight: SequenceMap<RoutedRequest>;
-  /** Requests that the leader rejected. To keep order, they wait until none are in flight. */
+  /**
+   * Requests that the leader rejected. To keep order, they are retried once nothing is in flight.
+   */
   readonly rejected: RoutedRequest[];
   /** Whether the route is closing: it accepts no new requests, and waits for those in flight. */
   isDraining: boolean;
@@ -66,7 +68,7 @@ const deposedLeaderGraceMs = 100;
 const retryDelayMs = 20;
 
 export class Router {
-  /** Times the requests that need the leader. */
+  /** Measures the duration of the requests that are routed to the leader. */
   readonly timer: RequestTimer;
   readonly #options: RouterOptions;
   readonly #timeoutMs: number;
@@ -122,7 +124,7 @@ export class Router {
     this.#drainQueue();
   }
 
-  /** Fails unsent requests as `notDone`. Sent ones settle when their stream or server stops. */
+  /** Fails unsent requests as `notDone`. Sent requests end when their stream or server stops. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelExpiryCheck?.();
@@ -164,8 +166,8 @@ export class Router {
   }
 
   /**
-   * Sends the queued requests, provided that a leader is known and no earlier requests are still in
-   * flight on a route that is closing. Returns true if it should be called again.
+   * Sends the queued requests. Sends nothing while the leader is unknown, or while earlier requests
+   * are in flight on a closing route. Returns true if it should be called again.
    */
   #sendQueued(): boolean {
     if (this.#route?.isDraining && this.#route.inFlight.size === 0) this.#dropRoute(this.#route);
@@ -253,7 +255,7 @@ export class Router {
     else this.#results.respondWhenApplied(index, requestId, { actor, clock, deadlineMs }, done);
   }
 
-  /** Pauses the route of a rejected request, and schedules a retry ahead of later requests. */
+  /** Handles a rejected request: pauses its route, and retries it ahead of later requests. */
   #onRejected(route: Route, request: RoutedRequest, reason: string): void {
     request.lastRejection = reason;
     route.rejected.push(request);

@@ -7,7 +7,7 @@ import type { Clock } from '../time/clock.js';
 
 /** The time budget of one event-loop tick, in ms. */
 const sliceMsMax = 4;
-/** The limit on steps in one tick. A virtual clock stands still, so time cannot end a slice. */
+/** Maximum number of steps per tick. Under a virtual clock, the time budget never runs out. */
 const stepsPerSliceMax = 64;
 
 export type StepsOutcome =
@@ -37,13 +37,13 @@ export class StepRunner {
     return this.#job !== undefined;
   }
 
-  /** Calls `run` as soon as no read is in progress. Callers take turns. */
+  /** Calls `run` as soon as no read is in progress. Waiting callers run in arrival order. */
   whenIdle(run: () => void): void {
     if (this.isBusy) this.#waiters.push(run);
     else run();
   }
 
-  /** Runs the steps after those of earlier calls. May call `done` synchronously. */
+  /** Runs a read's steps once earlier reads have finished. May call `done` synchronously. */
   run(steps: Steps<unknown>, done: (outcome: StepsOutcome) => void): void {
     this.whenIdle(() => {
       if (this.#isStopped) return done({ type: 'stopped' });

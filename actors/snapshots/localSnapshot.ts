@@ -1,4 +1,7 @@
-/** Takes a snapshot (§7): writes a frozen view, one frame per tick, while entries are applied. */
+/**
+ * Takes a snapshot (§7). It writes a point-in-time view of the state, one frame per event-loop
+ * tick, while the server continues to apply entries.
+ */
 import type { Snapshot } from '../../machines/context.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
 import type { Clock } from '../time/clock.js';

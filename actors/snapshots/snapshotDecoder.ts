@@ -33,8 +33,9 @@ export class SnapshotDamaged extends Error {
 }
 
 /**
- * Decodes a snapshot from chunks of any size. Buffers only one frame and the head, and validates
- * every length before allocating. The snapshot is known to be complete only after `finish`.
+ * Decodes a snapshot from chunks of any size. Buffers only the metadata and one frame, and
+ * validates every length before allocating. The snapshot is known to be complete only after
+ * `finish`.
  */
 export class SnapshotDecoder {
   readonly #listener: SnapshotListener;

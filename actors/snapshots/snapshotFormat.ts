@@ -49,7 +49,7 @@ export interface SnapshotContent extends SnapshotHead {
 
 /** Format constants shared by the encoder and the decoder. */
 export const snapshotFormat = {
-  magic: [0x52, 0x53, 0x4e, 0x50], // RSNP
+  magic: [0x52, 0x53, 0x4e, 0x50], // "RSNP" in ASCII
   version: 1,
   prologueBytes: 8,
   frameHeaderBytes: 4 + 1 + 4,

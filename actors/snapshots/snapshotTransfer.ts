@@ -64,7 +64,7 @@ export class SnapshotSender {
     this.#serveNextRequest(to, transfer);
   }
 
-  /** Makes this follower's next chunk request reopen the snapshot file, unless I/O is pending. */
+  /** Closes the file sent to `to`, so that the next chunk reopens it. Does nothing during I/O. */
   reopen(to: ServerId): void {
     if (this.#transfers.get(to)?.isBusy === false) this.end(to);
   }
@@ -158,7 +158,7 @@ export class SnapshotSender {
   }
 }
 
-/** Verifies the bytes read at `offset`, at most once. Returns an error if they are damaged. */
+/** Verifies the bytes read at `offset` unless already verified. Returns an error if damaged. */
 function verifyChunk(
   transfer: OutgoingTransfer,
   { length }: SnapshotReader,
@@ -189,7 +189,10 @@ export interface SnapshotReceiverOptions {
   readonly chunkStored: (base: LogBase, offset: number) => void;
   /** Called when the whole snapshot is durable. */
   readonly snapshotStored: (snapshot: Snapshot) => void;
-  /** The partial snapshot was discarded. `SnapshotDamaged`: bad data; otherwise a disk error. */
+  /**
+   * Called when the transfer fails and the partial snapshot is discarded. The error is a
+   * `SnapshotDamaged` for corrupt data, and a disk error otherwise.
+   */
   readonly failed: (base: LogBase, error: Error) => void;
 }
 

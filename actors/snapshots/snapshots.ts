@@ -68,7 +68,7 @@ export interface SnapshotsOptions {
   readonly covered: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
   readonly restored: () => void;
-  /** Called when restoring or freezing the state fails. The server must then stop. */
+  /** Called when restoring the state or opening a view of it fails. The server must then stop. */
   readonly failed: (error: Error) => void;
 }
 
@@ -92,7 +92,7 @@ export class Snapshots {
   #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /** The last entry of the newest snapshot to restore. No entries are applied while it is set. */
+  /** Last entry of the snapshot that awaits a restore. No entries are applied while this is set. */
   #restoreTarget: LogBase | undefined;
   #isStopped = false;
 
@@ -166,7 +166,7 @@ export class Snapshots {
 
   #onUnreadable(cause: Error, to: ServerId, base: LogBase): void {
     const { clock, post, emit } = this.#options;
-    // An older snapshot needs no replacement, and the store has usually deleted it on purpose.
+    // Only the newest snapshot is replaced. The store has usually deleted an older one on purpose.
     if (base.index < this.#snapshotIndex) {
       return post({ type: 'snapshotFailed', base, to, atMs: clock.monotonicMs() });
     }

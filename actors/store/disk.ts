@@ -49,7 +49,7 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
-/** Whether preallocation, now at `allocatedBytes`, is so far ahead of writes that it may pause. */
+/** Whether preallocation may pause, because `allocatedBytes` is far enough ahead of the writes. */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**
@@ -82,8 +82,8 @@ export interface Disk {
   open(name: string, done: Done<DiskFile>): void;
   /**
    * Creates a new file, preallocates `size` zero bytes, syncs the file and the folder, and opens
-   * the file for writing. While `hasTime` returns true, preallocation may pause to let other writes
-   * through.
+   * the file for writing. While `hasTime` returns true, preallocation may pause so that it does not
+   * delay other writes.
    */
   create(name: string, size: number, done: Done<DiskFile>, hasTime?: HasTime): void;
   /** Creates a new, empty temporary file for appending. A crash may leave the file behind. */
@@ -97,7 +97,7 @@ export interface Disk {
   remove(name: string, done: Done): void;
   /** Whether writes are waiting because other work in this process occupies the I/O threads. */
   isThreadPoolBusy?(): boolean;
-  /** Measures the file system that holds the folder. Calls back with undefined if it cannot. */
+  /** Reports the free space of the folder's file system, or undefined if it is unknown. */
   space?(done: (space: DiskSpace | undefined) => void): void;
 }
 

@@ -63,7 +63,9 @@ export interface Recovered {
   readonly votedFor: ServerId | undefined;
   /** Last included entry of the newest durable snapshot; undefined if there is no snapshot. */
   readonly snapshot: LogBase | undefined;
-  /** The entry just before `entries`. Its index is at most the snapshot's, and initially 0. */
+  /**
+   * The entry just before `entries`. Its index is 0 in a new log, and never above the snapshot's.
+   */
   readonly base: LogBase;
   /** The consecutive entries after `base`. */
   readonly entries: readonly Entry[];
@@ -73,7 +75,7 @@ export interface Recovered {
   readonly commitIndex?: number | undefined;
 }
 
-/** One write to the store. `entries` overwrite the log from the index of the first entry on. */
+/** One write to the store. Its `entries` replace any existing entries from their first index on. */
 export interface Write {
   /** The write's sequence number, counted from 1. Writes become durable in this order. */
   readonly number: number;
@@ -117,7 +119,7 @@ export interface SnapshotReader {
 
 /** Notifications from a store to its server. */
 export interface StoreListener {
-  /** Reports that all writes up to `number` are durable. Numbers increase, and may skip. */
+  /** Reports that all writes up to `number` are durable. One call may cover several writes. */
   persisted(number: number): void;
   /** Reports a permanent failure, so the server must stop. A failed sync is not retried. */
   failed(error: Error): void;
@@ -171,11 +173,11 @@ export interface LogStore {
   /**
    * Records that the membership has changed. Releases that do not support membership changes then
    * refuse to open the store instead of misreading its log. The flag becomes durable
-   * asynchronously, and `Identity.membersChanged` reports it after `open`. The server calls this
-   * repeatedly.
+   * asynchronously, and `Identity.membersChanged` reports it after `open`. The method must be
+   * idempotent, because the server calls it repeatedly.
    */
   membersChanged?(): void;
-  /** Starts writing a snapshot up to `base`. Snapshots may overlap, even for the same base. */
+  /** Starts writing a snapshot up to `base`. Several may be written at once, even for one base. */
   createSnapshot(base: LogBase, done: Done<SnapshotWriter>): void;
   /** Opens the committed snapshot for `base`. Fails if there is none. */
   openSnapshot(base: LogBase, done: Done<SnapshotReader>): void;

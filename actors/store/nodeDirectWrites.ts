@@ -13,10 +13,10 @@ const windowBytesMax = 1024 * 1024;
 /** The minimum number of bytes to read from disk when the cached window moves. */
 const readAheadBytes = 256 * 1024;
 
-/** The `statfs` types of ext4 and XFS. Elsewhere, direct I/O is slower or behaves differently. */
+/** The `statfs` types of ext4 and XFS. On other file systems, direct I/O is slower or differs. */
 const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
-/** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */
+/** Constructs resizable ArrayBuffers, which are page-aligned and allocate pages on first use. */
 const ResizableArrayBuffer = ArrayBuffer as unknown as new (
   length: number,
   options: { readonly maxByteLength: number },
@@ -101,7 +101,9 @@ export class DirectWrites {
     fs.close(this.#descriptor, () => done());
   }
 
-  /** Moves the cached window to the blocks from `start` to `end`, and reports success. */
+  /**
+   * Moves the cached window to the blocks from `start` to `end`. Calls back with whether it could.
+   */
   #moveWindow(
     start: number,
     end: number,

@@ -20,7 +20,7 @@ import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
 import { trackWrite } from './nodeThreadPool.js';
 
-/** Only on Linux does O_DSYNC flush the drive's own cache, as Node's fdatasync does. */
+/** Whether to write with O_DSYNC. Only on Linux does it flush the drive's cache like fdatasync. */
 const usesWriteThrough = process.platform === 'linux';
 /** Flags for opening the descriptor of a {@link NodeDiskFile}. */
 export const writeThroughFlags =
@@ -127,7 +127,9 @@ class NodeReadableFile implements ReadableFile {
     fs.close(this.#descriptor, () => done());
   }
 
-  /** Reads until `bytes` is full, or until a read returns no data because of truncation. */
+  /**
+   * Reads until `bytes` is full. Stops early if the file was truncated and a read returns nothing.
+   */
   #readUntilFull(
     bytes: Uint8Array,
     filledBytes: number,
@@ -153,9 +155,9 @@ const throttlePauseMs = 10;
  * Preallocates a new file by writing zeros. Merely reserving the space would add a metadata update
  * to the first sync of each block.
  *
- * Each chunk is synced at once, because log writes have to wait for earlier disk writes. All
- * servers preallocate at the same log position, so that wait would delay the whole quorum. While
- * `hasTime` allows it, chunks are therefore small and separated by pauses.
+ * Log writes have to wait for earlier disk writes, so each chunk is synced immediately. All servers
+ * preallocate at the same log position, so a long wait would delay the whole quorum. For that
+ * reason, chunks are small and separated by pauses as long as `hasTime` returns true.
  */
 export function fillWithZeros(
   descriptor: number,

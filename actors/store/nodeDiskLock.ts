@@ -24,7 +24,7 @@ export const lockFileName = 'lock';
 /** Placeholder result, passed to a callback together with an error. */
 const noRelease: Release = (done) => done();
 
-/** Receives a lock's result. Without a lock socket, other containers cannot see the lock. */
+/** Receives the result of locking. If `hasLockSocket` is false, other containers miss the lock. */
 type LockCallback = (error: Error | undefined, release: Release, hasLockSocket: boolean) => void;
 
 /** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */
@@ -71,7 +71,7 @@ function addLockSocket(path: string, release: Release, done: LockCallback): void
   );
 }
 
-/** The folders that this process has locked. Elsewhere, a lock file with its PID is stale. */
+/** The folders that this process has locked. In any other folder, a lock with our PID is stale. */
 const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */

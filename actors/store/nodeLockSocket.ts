@@ -13,7 +13,7 @@ import * as fs from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
-/** Another process holds the lock (`held`), is acquiring it (`wanted`), or is gone (`silent`). */
+/** A socket's owner holds the lock (`held`), is acquiring it (`wanted`), or is gone (`silent`). */
 type SocketState = 'held' | 'wanted' | 'silent';
 
 /** Removes the lock socket, which releases the lock. */
@@ -21,7 +21,7 @@ export type RemoveLockSocket = () => Promise<void>;
 
 const socketPrefix = 'lock.';
 const isLockSocket = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name);
-/** Probes need a timeout, because a paused process accepts connections but never responds. */
+/** Timeout for probing another process's socket, in ms. A paused process never responds. */
 const probeTimeoutMs = 2_000;
 const retryIntervalMs = 20;
 

@@ -1,10 +1,10 @@
 /**
- * Tells a busy thread pool from a stalled disk. Node runs file I/O on libuv's pool, which also runs
- * the application's `crypto`, `zlib`, `fs` and `dns.lookup` calls, in order of arrival.
+ * Distinguishes a busy thread pool from a stalled disk. Node runs file I/O on libuv's pool, which
+ * also runs the application's `crypto`, `zlib`, `fs` and `dns.lookup` calls, in order of arrival.
  *
  * While writes are pending, a trivial job that touches no file is submitted periodically. If that
- * probe waits, no thread is free. The writes themselves are the cause only if there are enough of
- * them to occupy every thread.
+ * probe has to wait, no thread is free. The pool then counts as busy with other work, unless there
+ * are enough pending writes to occupy every thread.
  */
 import { randomFill } from 'node:crypto';
 

@@ -36,7 +36,7 @@ export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
 }
 
 const wordBytes = Int32Array.BYTES_PER_ELEMENT;
-/** How many leading bytes are checked one by one. Most nonzero data is detected among them. */
+/** Number of leading bytes that are checked one by one, which catches most nonzero data early. */
 const bytewiseScanBytes = 16;
 
 /** Returns the index of the first nonzero byte in `bytes[start..end)`, or else `end`. */

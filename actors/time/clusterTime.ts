@@ -11,7 +11,10 @@ import type { Entry, ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 
-/** An entry's assumed maximum delay. A clock that is less far ahead of an entry is not set back. */
+/**
+ * Maximum assumed time for an entry to arrive, in ms. The local clock is set back only if it is
+ * further ahead of the entry's timestamp than this.
+ */
 const entryDelayMsMax = 60_000;
 /** Maximum assumed age of the time that a peer sends in its handshake, in ms. */
 const handshakeDelayMsMax = 5_000;
@@ -27,7 +30,7 @@ export class ClusterTime {
 
   /**
    * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called when the host's
-   * clock starts to differ widely from cluster time. Its argument is how far that clock is ahead.
+   * clock starts to differ widely from cluster time, with the ms by which the host is ahead.
    */
   constructor(clock: SteadyClock, lastStampMs: () => number, onSkew: (aheadMs: number) => void) {
     this.#clock = clock;

@@ -1,10 +1,10 @@
 /**
- * Measures local slowness for the statechart, which has no clock: write latency, timer lateness and
- * CPU contention. Reports only significant changes, so a fast server gets no reports.
+ * Measures write latency, timer lateness and CPU contention, and reports them to the statechart,
+ * which has no clock. Only significant changes are reported, so a fast server gets no reports.
  *
  * Contention is measured separately because the timers of a mostly idle process fire almost on
- * time, even on a busy machine. Without this measurement, a follower would not notice that a leader
- * with megabytes to copy is starved of CPU, and would start an election.
+ * time, even on a busy machine. Without this measurement, a follower would start an election when
+ * the leader is merely starved of CPU while it copies megabytes of data.
  */
 import { minOf } from '../../machines/arrays.js';
 
@@ -18,7 +18,7 @@ export interface MeasuredDelays {
 const negligibleMs = 10;
 /** Fraction by which a recorded peak delay decays per sample. A new peak takes effect at once. */
 const decayRate = 1 / 8;
-/** Cap on a measured pause, in ms. It exists because one long pause does not predict another. */
+/** A longer pause counts as this many ms, because one long pause does not predict another. */
 const pauseMsMax = 400;
 /** Runnable tasks per processor that are normal when servers and clients share a machine. */
 const normalCpuLoad = 3;
@@ -43,7 +43,7 @@ export class DelayMeter {
     this.#sampleCpuLoad = sampleCpuLoad;
   }
 
-  /** The maximum of recent write latencies, in ms. It decays with each faster write. */
+  /** The peak of recent write latencies, in ms. Each faster write lowers it a little. */
   get syncMs(): number {
     return this.#syncMs;
   }

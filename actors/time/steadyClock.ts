@@ -5,7 +5,7 @@
  */
 import type { Clock } from './clock.js';
 
-/** A difference from the wall clock of up to this many ms is corrected at once (NTP steps). */
+/** A difference of up to this many ms from the wall clock, like an NTP step, is fixed at once. */
 const instantCorrectionMsMax = 20;
 /** A difference from the wall clock of more than this many ms is reported as a jump. */
 export const jumpMinMs = 1_000;
@@ -14,7 +14,7 @@ export const jumpMinMs = 1_000;
  * `instantCorrectionMsMax`. At this rate, correcting a 30-minute difference takes ten hours.
  */
 const slewRate = 0.05;
-/** `wallMs` corrects in proportion to the time since its last call, capped at this many ms. */
+/** Cap on the elapsed time, in ms, for which one call of `wallMs` applies `slewRate`. */
 const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {

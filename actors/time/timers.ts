@@ -18,7 +18,7 @@ interface Timer {
   deadlineMs: number;
   /** The duration that the timer was last set to, in ms. */
   periodMs: number;
-  /** When the clock callback is due, which may be before the deadline; Infinity if never. */
+  /** When the underlying clock callback runs, possibly before the deadline; Infinity if unset. */
   wakeMs: number;
   cancel: Cancel;
 }

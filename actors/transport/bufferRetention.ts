@@ -7,7 +7,7 @@
  * Allocating a buffer per frame would cost more than decoding the frame (1.2 µs against 0.4 µs).
  */
 
-/** A frame is copied if it would keep alive a buffer more than this many times its size. */
+/** A frame is copied if its underlying buffer is more than this many times the frame's size. */
 const pinnedRatioMax = 4;
 
 const slabBytes = 16 * 1024;

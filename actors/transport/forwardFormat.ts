@@ -44,7 +44,7 @@ const responseTypes: readonly ForwardAnswer['type'][] = [
   'unknown',
   'expired',
 ];
-/** Code of a `done` response without its result. Used only if the request set `answerBytesMax`. */
+/** Wire code of a `done` response that omits the result because it exceeds `answerBytesMax`. */
 const resultOmittedCode = 6;
 
 /**
@@ -72,7 +72,7 @@ export function encodeForwardRequest(
   if (includesPayload) writer.bytes(request.bytes);
 }
 
-/** Whether a request may stay pending for long, and so would keep its socket buffer alive. */
+/** Whether an encoded request is a long poll, which would keep its socket buffer in memory. */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }
@@ -131,7 +131,7 @@ export function decodeForwardResponse(body: Uint8Array): { id: number; answer: F
   });
 }
 
-/** Returns a `done` response without the result, which any server at `index` can compute. */
+/** Returns a `done` response that omits the result. The requester computes it at `index`. */
 export function omittedResultAt(index: number): ForwardAnswer {
   return { type: 'done', index, bytes: noBytes, isLeftOut: true };
 }

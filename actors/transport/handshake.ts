@@ -27,9 +27,8 @@ import type { Newcomer, TransportNotice, TransportOptions } from './transport.js
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
 
 /**
- * The feature level that introduced entries and requests of kind `newerCommand`. This level also
- * introduced version 2 of the behavior of replicated machines (see
- * `services/replicated/semanticsVersions.ts`).
+ * The feature level that introduced `newerCommand` entries and requests. It also introduced version
+ * 2 of the semantics of replicated machines (`services/replicated/semanticsVersions.ts`).
  */
 export const newerCommandLevel = 2;
 
@@ -39,7 +38,7 @@ export const newerCommandLevel = 2;
  */
 export const creationTrackingLevel = 4;
 
-/** Sent in every handshake: the feature level, and the count of manual recoveries (always 0). */
+/** This release's fixed handshake fields. `recoveryEpoch` (manual recoveries) is always 0. */
 export const releaseFields = { recoveryEpoch: 0, featureLevel: creationTrackingLevel } as const;
 
 const addressRemedy = 'check the addresses of the servers';
@@ -66,7 +65,7 @@ export class Handshake {
   readonly #notify: (notify: TransportNotice) => void;
   readonly #isClientAllowed: ClientTokenCheck;
 
-  /** `notify` reports a peer's new store id, a peer's time, and this server's removal. */
+  /** `notify` is called with a peer's new store id, a peer's time, or news of our own removal. */
   constructor(
     options: TransportOptions,
     notify: (notify: TransportNotice) => void,
@@ -132,7 +131,10 @@ export class Handshake {
     };
   }
 
-  /** Like `dialerHandshake`, for a joining server. `onReply` gets its store id and level. */
+  /**
+   * Returns the steps of a handshake with a joining server. `onReply` receives that server's store
+   * id and feature level.
+   */
   joinHandshake(receiverId: ServerId, onReply: (joiningServer: Newcomer) => void): DialerHandshake {
     return {
       ...this.dialerHandshake('forward', receiverId),
@@ -206,7 +208,7 @@ export class Handshake {
     );
   }
 
-  /** Whether this server has connected to itself, as a leader does to check its own new address. */
+  /** Whether this server dialed itself. A leader does that to check its own new address. */
   #isOwnProbe({ kind, serverId, receiverId, storeId }: Hello): boolean {
     const own = this.#options;
     const isOwnId = serverId === own.serverId && receiverId === own.serverId;
@@ -259,7 +261,7 @@ function validateResponder(reply: HandshakeReply, receiverId: ServerId): string 
   return `the server at its address is ${quoted(reply.serverId)}; ${addressRemedy}`;
 }
 
-/** Returns a rejection reason unless the reply accepts, with a supported wire version. */
+/** Returns an error message if the reply is a rejection or has an unsupported wire version. */
 export function validateAcceptance(reply: HandshakeReply): string | undefined {
   if (reply.type === 'refused') return `${peerRejectionPrefix}${oneLine(reply.reason)}`;
   if (reply.version >= wireVersions.lowest && reply.version <= wireVersions.highest)

@@ -84,7 +84,7 @@ const magic = 0x54_46_41_52;
 const refusedCode = 0;
 const acceptedCode = 1;
 
-/** Follows a rejection's reason if the connecting server was removed and must stop. */
+/** This code follows the reason in a rejection if the dialer was removed and must stop. */
 const removedCode = 1;
 
 /** Appends a hello as a frame body. */

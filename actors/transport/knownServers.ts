@@ -22,7 +22,10 @@ export interface PeerInfo {
   readonly configurationIndex: number;
 }
 
-/** The limit on admitted unknown servers: more than any cluster has, but few enough to dial. */
+/**
+ * Maximum number of unknown servers to admit. It exceeds the size of any cluster, but is low enough
+ * that all of them can be dialed.
+ */
 const unknownServersMax = 64;
 
 /** One server's peer table: addresses, store ids and feature levels. */
@@ -40,7 +43,7 @@ export class KnownServers {
   #retired: ReadonlySet<ServerId> = new Set();
   #isJoining: boolean;
   readonly #listensAtOwnAddress: boolean;
-  /** The log's addresses at startup. Set only if all servers were started at other addresses. */
+  /** The addresses in the log, if every server was started at a different one. Never dialed. */
   #abandonedAddresses: ReadonlyMap<ServerId, string> | undefined;
 
   constructor(options: TransportOptions) {
@@ -82,8 +85,8 @@ export class KnownServers {
   }
 
   /**
-   * Whether every member was given an address that differs from the log's. The servers have then
-   * all moved, or are copies whose originals may still run at the addresses in the log.
+   * Whether every member's startup address differs from its address in the log. Either all servers
+   * have moved, or they run on copied data and the originals may still be at the old addresses.
    */
   #isStartedElsewhere(): boolean {
     const hasMoved = ([id, address]: [ServerId, string]) =>
@@ -159,7 +162,9 @@ export class KnownServers {
     return true;
   }
 
-  /** Builds a peer's info from a reply. The known address and configuration index are kept. */
+  /**
+   * Builds a `PeerInfo` from a handshake reply, keeping the known address and configuration index.
+   */
   infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
     const { storeId, featureLevel } = reply;
     const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};

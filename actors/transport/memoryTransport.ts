@@ -47,9 +47,9 @@ export interface MemoryNetwork {
 export interface MemoryNetworkOptions {
   /** Runs its callback once, after the current call returns. */
   readonly defer: Clock['defer'];
-  /** The RxJS operator that the RPCs of each link pass through. Forwarded requests bypass it. */
+  /** An RxJS operator applied to each link's RPCs, e.g. to delay them. Requests bypass it. */
   readonly link?: Link | undefined;
-  /** The clock of the links' scheduler. Default: the system clock. */
+  /** The clock for the time operators in `link`. Default: the system clock. */
   readonly clock?: Clock | undefined;
 }
 
@@ -288,7 +288,7 @@ interface Receiver {
   receive(message: Message): void;
 }
 
-/** Delivers the messages and tasks of all links in order, once per tick, never synchronously. */
+/** Delivers all links' messages and tasks asynchronously and in order, one batch per tick. */
 class DeliveryQueue {
   readonly #defer: Clock['defer'];
   /** Messages and receivers are in parallel arrays, to avoid an allocation per message. */

@@ -4,7 +4,10 @@ import { quoted } from '../sanitizeText.js';
 
 /** What the connection itself proves about a peer, as opposed to what the peer claims. */
 export interface PeerIdentity {
-  /** The certificate's URIs: empty unless the server CA signed it, undefined without TLS. */
+  /**
+   * The URIs in the peer's certificate. Empty if not signed by the server CA; undefined without
+   * TLS.
+   */
   readonly names: ReadonlySet<string> | undefined;
   /** Why the certificate is invalid. Undefined if it is valid or if TLS is not used. */
   readonly certificateError: string | undefined;
@@ -14,7 +17,7 @@ export interface PeerIdentity {
   readonly isLocal?: boolean;
 }
 
-/** A peer without TLS. The server id that it claims is trusted without proof. */
+/** The identity of a peer without TLS. The server id that it claims is trusted without proof. */
 export const plainTextIdentity: PeerIdentity = {
   names: undefined,
   certificateError: undefined,

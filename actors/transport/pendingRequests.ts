@@ -2,7 +2,7 @@
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { ForwardAnswer } from './transport.js';
 
-/** A stream's default limit on pending requests. Further ones get `notDone` at once. */
+/** Default limit on a stream's pending requests. Further requests fail with `notDone`. */
 export const requestsMaxDefault = 65_536;
 
 /** Responses that the transport generates itself. */

@@ -2,16 +2,17 @@
  * Chooses the server that a client dials next, from its seed addresses and from the member
  * addresses that servers advertise.
  *
- * Servers advertise the addresses that they use among themselves. If the advertising server's own
- * address is the one that the client dialed, the list is verified and takes priority over the
- * seeds, which may be outdated. Otherwise a proxy or port mapping lies in between: the seeds come
- * first, and each advertised address is dropped after one failure.
+ * Servers advertise the addresses that they use among themselves. The list counts as verified if it
+ * contains the address at which the client reached the advertising server. A verified list takes
+ * priority over the seeds, which may be outdated. An unverified list implies a proxy or port
+ * mapping in between, so the seeds come first and each advertised address is dropped after one
+ * failure.
  */
 import type { Address } from './address.js';
 
 export class ServerAddresses {
   readonly #seeds: readonly Address[];
-  /** A random number in [0, 1) that rotates the lists, to spread clients over the servers. */
+  /** A random starting point in [0, 1) for the address lists, to spread clients over servers. */
   readonly #rotation: number;
   #advertisedAddresses: readonly Address[] = [];
   #isAdvertisedVerified = false;
@@ -42,7 +43,7 @@ export class ServerAddresses {
     return address;
   }
 
-  /** Whether the address comes only from a member list, and may be unreachable from here. */
+  /** Whether the address was only advertised by a server, and so may be unreachable from here. */
   isUnverified(address: Address): boolean {
     return !this.#isAdvertisedVerified && !includesAddress(this.#seeds, address);
   }

@@ -58,11 +58,14 @@ export interface TransportOptions {
    * cluster, and replies to the address that the other server announces in the handshake.
    */
   readonly isNewcomer?: boolean | undefined;
-  /** Whether the server listens at its address in `servers`, which shows that list to be in use. */
+  /** Whether the server listens at its own address in `servers`. If so, that list is current. */
   readonly listensAtOwnAddress?: boolean | undefined;
 }
 
-/** The membership in a server's log. After the first change it determines the peers. */
+/**
+ * The cluster membership according to a server's log. Once the membership has changed, it
+ * determines the transport's peers.
+ */
 export interface Reach {
   /** Addresses by server id, including this server's. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -117,9 +120,9 @@ export interface ForwardRequest {
   /** The session id for the log entry, an integer of up to 53 bits; 0 without a session. */
   readonly sessionId: number;
   /**
-   * The sequence number for the log entry. Without a session it is either 0 or a tag. The tag lets
-   * the forwarding server recognize its command when it applies the entry, so a long result need
-   * not be sent back to it.
+   * The command's sequence number within its session. Without a session, it is either 0 or a tag.
+   * The tag lets the forwarding server recognize its command when it applies the entry, so a long
+   * result need not be sent back to it.
    *
    * In a `members` request, this is the configuration index that the requester already knows.
    * Unless it is 0, the server responds only once its own index differs.
@@ -143,7 +146,7 @@ export interface Forwarded extends ForwardRequest {
   readonly term: number | undefined;
   /** Sends the response, unless one was sent already or the requester is gone. */
   answer(answer: ForwardAnswer): void;
-  /** Calls `run` once if the connection has ended, or ends, before the response is sent. */
+  /** Calls `run` once if the requester disconnects, or already has, before the response is sent. */
   whenGone(run: () => void): void;
   /**
    * Calls `run` when the requester can accept a response. Queries are evaluated only then, so
@@ -219,17 +222,17 @@ export interface Transport {
    * fragments.
    */
   readonly pieces$?: Observable<ServerId>;
-  /** Emits a peer whose incoming connection has ended and has not been replaced. */
+  /** Emits a peer's id when its incoming connection ends without being replaced by a new one. */
   readonly endings$?: Observable<ServerId>;
   /** Notices for the server and its operator. */
   readonly notices$: Observable<TransportNotice>;
   /** Each peer's feature level, from its latest handshake. Undefined if all run one release. */
   readonly featureLevels?: ReadonlyMap<ServerId, number> | undefined;
-  /** Returns undefined unless the transport has been opened. */
+  /** Returns statistics for monitoring, or undefined if the transport has not been opened. */
   statistics?(): TransportStatistics | undefined;
   /** Requests that other servers forward to this one. */
   readonly forwarded$: Observable<Forwarded>;
-  /** Native clients' requests, which may need forwarding. Silent if clients are not accepted. */
+  /** Requests from native clients. Never emits if the transport does not accept clients. */
   readonly clients$: Observable<Forwarded>;
   /**
    * Sends a message, best effort; never throws or blocks. The message is dropped if the transport
@@ -242,8 +245,8 @@ export interface Transport {
   send(to: ServerId, group: number, message: Message): void;
   /**
    * Subscribes to the server's outbound RPCs, for a transport that handles them as a stream. The
-   * server calls this once before `open`, and unsubscribes when it stops. Without this method, the
-   * transport's subscriber is `send`.
+   * server calls this once before `open`, and unsubscribes when it stops. If this method is absent,
+   * the server calls `send` for each RPC.
    */
   subscribeTo?(outbound$: Observable<OutboundRpc>): Unsubscribable;
   /** Opens a request stream to the server `to`, which is expected to be the leader of `term`. */

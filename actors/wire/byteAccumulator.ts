@@ -9,9 +9,11 @@ import { ByteWriter } from './bytes.js';
 
 /** Chunks below this size are copied at once, since retaining a chunk has a memory overhead. */
 const retainedChunkBytesMin = 4096;
-/** From this total size, the final buffer is allocated early. Below it, chunks are joined. */
+/** Minimum expected total size for which the final buffer is allocated before all chunks arrive. */
 const preallocateBytesMin = 1024 * 1024;
-/** The final buffer is allocated early only if it is at most this many times the bytes received. */
+/**
+ * The final buffer is allocated once the expected size is at most this times the bytes received.
+ */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {

@@ -8,9 +8,9 @@ const twoTo21 = 2 ** 21;
 /** From this length on, `Uint8Array.set` copies faster than a loop. */
 const bulkCopyBytesMin = 16;
 /**
- * A writer's buffer shrinks back to this size after `smallUsesMax` consecutive uses that fit in
- * this size. A single large write thus does not hold memory forever. Repeated large writes still
- * reuse the buffer, which avoids slow allocations.
+ * Size to which a writer's buffer shrinks after `smallUsesMax` consecutive uses that needed no
+ * more. A single large write thus does not hold memory forever. Repeated large writes still reuse
+ * the buffer, which avoids slow allocations.
  */
 const retainedBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
@@ -25,7 +25,7 @@ export class ByteWriter {
   /** A view of `#bytes`, used because one `setUint32` is a third faster than four byte stores. */
   #view: DataView;
   #length = 0;
-  /** How many times in a row the writer held at most `retainedBytesMax` bytes when it was reset. */
+  /** Number of consecutive resets at which the buffer held at most `retainedBytesMax` bytes. */
   #smallUseCount = 0;
 
   constructor(capacity = 1024) {
@@ -119,7 +119,7 @@ export class ByteWriter {
     return start;
   }
 
-  /** Grows to `lengthMin` plus headroom, so that a following small write needs no doubling. */
+  /** Grows the buffer to `lengthMin` plus headroom, so that the next small write still fits. */
   #grow(lengthMin: number): void {
     const withHeadroom = lengthMin + (lengthMin >>> 3);
     const largerBuffer = new Uint8Array(Math.max(withHeadroom, this.#bytes.length * 2));

@@ -25,7 +25,7 @@ export const frameParts = [
 
 export type FramePart = (typeof frameParts)[number];
 
-/** Receives a frame body. A partly received fragment is delivered as a fragment of its own. */
+/** Receives a frame body. A fragment that spans chunks is delivered as several smaller ones. */
 export type FrameHandler = (body: Uint8Array, part: FramePart) => void;
 
 /** The header word holds the length in its low 24 bits and the frame kind above them. */
@@ -84,7 +84,7 @@ export class FrameReader {
     }
   }
 
-  /** Reads a frame whose header lies within the chunk. If the body does too, it is not copied. */
+  /** Reads a frame whose header lies within the chunk. Copies the body only if it spans chunks. */
   #readFrame(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
     const bodyBytes = this.#parseHeader(loadU32(chunk, offset));
     const start = offset + frameHeaderBytes;

@@ -1,4 +1,4 @@
-/** Reassembles a fragmented message. Memory grows with the bytes received, not those announced. */
+/** Reassembles a fragmented message. It allocates for received bytes, not for an announced size. */
 
 import { ByteAccumulator } from './byteAccumulator.js';
 import { loadU32 } from './bytes.js';
@@ -82,7 +82,10 @@ export class FragmentAssembler {
 
 /** Size in bytes of a forwarded request's header. The header is everything except the command. */
 const requestHeaderBytes = 42;
-/** Offsets in a forwarded request: the session id, and the command length if that id is 0. */
+/**
+ * Byte offsets in a forwarded request: of the session id, and of the command's length, which is
+ * present only if the session id is 0.
+ */
 const sessionOffset = 18;
 const commandLengthOffset = 34;
 

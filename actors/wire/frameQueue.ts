@@ -14,7 +14,7 @@ const coalescedChunkBytes = 64 * 1024;
 const noBytes: Uint8Array = new Uint8Array(0);
 
 interface QueueItem {
-  /** Encoded frames, or the start of the body of one long message. */
+  /** Either complete encoded frames, or the first part of one long message. */
   readonly bytes: Uint8Array;
   /** The rest of a long message. It is not copied, so several connections can share it. */
   readonly payload: Uint8Array;

@@ -33,7 +33,7 @@ export const typeCodes: Readonly<Record<MessageType, number>> = {
   TimeoutNowRequest: 9,
 };
 
-/** Size of an AppendEntries with one empty entry. Other messages are smaller, except chunks. */
+/** Size of an AppendEntries with one empty entry. Only entries and snapshot chunks reach it. */
 export const entryMessageBytesMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
 
 /** Whether `body` is long enough to contain an entry. */
@@ -41,7 +41,10 @@ export function mayCarryEntries(body: Uint8Array): boolean {
   return body.length >= entryMessageBytesMin;
 }
 
-/** Larger payloads go to the socket uncopied. Copying would need a buffer per partial write. */
+/**
+ * Payloads of at least this size are passed to the socket without a copy. Copying them would need a
+ * new buffer for each partial write.
+ */
 export const largePayloadBytesMin = 64 * 1024;
 
 /** Returns the payload of a single-entry message that is large enough to send without a copy. */

@@ -50,7 +50,7 @@ export function runAndClose(load: Load, stop: StopCondition): Promise<LoadResult
 export interface LoadProtocol {
   /** Bytes to send before the first request. */
   readonly preface?: Uint8Array;
-  /** Encodes up to `count` requests and returns how many. The bytes must then stay unchanged. */
+  /** Encodes up to `count` requests. The returned bytes must not be modified afterwards. */
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
   /**
    * Parses a received chunk. For each response that the chunk completes, calls `onResponse` with

@@ -63,7 +63,7 @@ export async function run(print: Print): Promise<boolean> {
   return missedTargets.length === 0;
 }
 
-/** Runs all workloads on both systems. Returns a message for each target that `subject` misses. */
+/** Runs all workloads on both systems. Returns a message for each performance target missed. */
 async function compareContenders(
   subject: Contender,
   baseline: Contender,

@@ -64,7 +64,7 @@ function connectionPreface(): Uint8Array {
   ]);
 }
 
-/** Encodes the headers of a connection's first call. Four of them enter the HPACK table. */
+/** Encodes the headers of a connection's first call, adding four to the HPACK dynamic table. */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,
@@ -78,7 +78,7 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   ]);
 }
 
-/** Encodes later calls' headers as references to the HPACK table, whose newest index is 62. */
+/** Encodes the headers of later calls as references to the HPACK dynamic table (index 62 on). */
 export function repeatedHeaderBlock(): Uint8Array {
   const references = Uint8Array.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62);
   return concatenate([methodPost, schemeHttp, references]);
@@ -98,7 +98,7 @@ export type OnFrame = (
 export class FrameScanner {
   #partialFrame = new Uint8Array(0);
 
-  /** Reports each frame that `chunk` completes, without retaining it. Throws for a huge frame. */
+  /** Reports each frame that `chunk` completes. Keeps no view of `chunk`. Throws on oversize. */
   scan(chunk: Uint8Array, onFrame: OnFrame): void {
     const bytes =
       this.#partialFrame.length === 0 ? chunk : concatenate([this.#partialFrame, chunk]);
@@ -188,7 +188,10 @@ export function openGrpcLoad(
 const receiveWindowBytes = 2 ** 30;
 /** The initial send window (RFC 9113, section 6.9.2). */
 const sendWindowBytes = 65_535;
-/** Size of the ring buffers that track calls. The calls in flight must span fewer slots. */
+/**
+ * Size of the ring buffers that track calls in flight. It must exceed the distance between the
+ * oldest and the newest call in flight.
+ */
 const callSlotCount = 2 ** 16;
 const openingStreamId = 1;
 const headerBlockBytes = repeatedHeaderBlock().length;

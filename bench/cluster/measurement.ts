@@ -140,16 +140,16 @@ export function medianOf(rounds: readonly Measurement[]): Measurement {
   return Object.fromEntries(medians);
 }
 
-/** A workload, and the minimum ratio of the subject's throughput to the baseline's. */
+/** A workload, and the minimum throughput of the system under test relative to the baseline. */
 export interface RatioTarget extends Workload {
   readonly ratioMin: number;
 }
 
 export interface Comparison {
   readonly target: RatioTarget;
-  /** The subject's operations per second, divided by the baseline's. */
+  /** Throughput of the system under test, divided by that of the baseline system. */
   readonly throughputRatio: number;
-  /** The subject's operations per second of server CPU time, divided by the baseline's. */
+  /** Operations per CPU second of the system under test, divided by those of the baseline. */
   readonly cpuEfficiencyRatio: number;
   /** An error message, set if either ratio is below the target. */
   readonly missed: string | undefined;
@@ -170,7 +170,10 @@ export function compareWithTarget(
   return { target, throughputRatio, cpuEfficiencyRatio, missed: isMet ? undefined : message };
 }
 
-/** Runs the systems in turn, so noise hits all alike. Prints a table, and returns their medians. */
+/**
+ * Measures the systems in alternating rounds, so that noise affects them equally. Prints a table,
+ * and returns each system's medians.
+ */
 export async function measureAlternately(
   contenders: readonly Contender[],
   workload: Workload,
@@ -190,7 +193,7 @@ export async function measureAlternately(
   return measurements.map(medianOf);
 }
 
-/** CPU columns are average cores in use. `other CPU` covers the kernel and unrelated processes. */
+/** The table's header. CPU is in average cores; `other CPU` is the kernel and other processes. */
 const tableHeader = [
   '',
   'operations/s',

@@ -73,7 +73,10 @@ export interface RespOperation {
   readonly replyBytes: number;
 }
 
-/** Returns a generator that pipelines over up to `connections` sockets. It defaults to all keys. */
+/**
+ * Returns a load generator that pipelines over up to `connections` sockets. By default, it uses all
+ * benchmark keys.
+ */
 export function respGenerator(connections: number, keys?: readonly string[]): LoadGenerator {
   return {
     open: (port, kind, outstanding) =>

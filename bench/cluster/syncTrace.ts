@@ -32,7 +32,7 @@ function isWithin(inner: Interval, outer: Interval): boolean {
   return inner.startMs >= outer.startMs - toleranceMs && inner.endMs <= outer.endMs + toleranceMs;
 }
 
-/** Ticks of `Date.now()` to sample. The process may be preempted and see any one tick late. */
+/** Number of `Date.now()` ticks to sample. One is too few: preemption can delay seeing it. */
 const clockSampleCount = 10;
 
 /**

@@ -18,7 +18,7 @@ export const benchKeys: readonly string[] = Array.from({ length: benchKeyCount }
 
 /**
  * Pre-encoded requests of equal length, one per key, in a fixed scrambled order. Consecutive
- * requests are returned as one view, without copying. All connections of a load share one block.
+ * requests are returned as one view, without copying. All connections share one `RequestBlock`.
  */
 export class RequestBlock {
   readonly #bytes: Uint8Array;

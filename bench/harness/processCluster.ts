@@ -15,7 +15,7 @@ const lagEntriesMax = 8;
 /** Identifies a server of a cluster; the first is 0. */
 export type ServerIndex = number;
 
-/** A cluster of server processes. Every wait rejects if a member exits unexpectedly. */
+/** A cluster of server processes. Methods that wait reject if a member exits unexpectedly. */
 export abstract class ProcessCluster {
   /** The port on which each server accepts clients, by server index. */
   readonly clientPorts: readonly number[];
@@ -133,12 +133,12 @@ export async function withCluster<T>(cluster: ProcessCluster, use: () => Promise
   }
 }
 
-/** Maps `s1` to 0. */
+/** Returns the index for a server id: `s1` gives 0. */
 export function serverIndexOf(id: string): ServerIndex {
   return Number(id.slice(1)) - 1;
 }
 
-/** Maps 0 to `s1`. */
+/** Returns the server id for an index: 0 gives `s1`. */
 export function serverIdOf(server: ServerIndex): string {
   return `s${server + 1}`;
 }

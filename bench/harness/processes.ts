@@ -64,7 +64,7 @@ function registerCleanup(): void {
   }
 }
 
-/** Kills the processes and removes the folders. Synchronous, as an `exit` handler must be. */
+/** Kills the processes and removes the folders. It is synchronous because it runs on `exit`. */
 function cleanUp(): void {
   for (const child of runningProcesses) child.signal('SIGKILL');
   for (const folder of temporaryFolders) {

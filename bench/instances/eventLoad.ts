@@ -1,4 +1,4 @@
-/** The machine of the `instances` benchmark, and its closed-loop load. */
+/** Defines the XState machine of the `instances` benchmark, and the closed-loop load for it. */
 import type * as XState from 'xstate';
 
 export const inFlight = 256;
@@ -12,7 +12,10 @@ export interface LoadResult {
   readonly ms: number;
 }
 
-/** Every event changes the state and the context. `xstate` is the copy that the release uses. */
+/**
+ * Creates the benchmark's machine, using the XState module of the release under test. Every event
+ * changes both the state and the context.
+ */
 export function createTurnstile({ assign, createMachine }: typeof XState): XState.AnyStateMachine {
   const actions = assign({ turns: ({ context }) => (context.turns as number) + 1 });
   return createMachine({
@@ -25,7 +28,7 @@ export function createTurnstile({ assign, createMachine }: typeof XState): XStat
   });
 }
 
-/** Repeats `step` in several loops for `forMs`. `step` returns the number of its events. */
+/** Calls `step` in concurrent loops for `forMs`. `step` returns how many events it sent. */
 export async function repeat(
   loops: number,
   forMs: number,
@@ -43,14 +46,14 @@ export async function repeat(
   return { events, ms: performance.now() - startMs };
 }
 
-/** Returns a function that visits the benchmark's instances in turn. */
+/** Returns a function that yields the next of the benchmark's instances on each call. */
 export function roundRobin<T>(create: (key: string) => T): () => T {
   const items = Array.from({ length: instanceCount }, (_, index) => create(`gate${index}`));
   let position = 0;
   return () => items[position++ % instanceCount]!;
 }
 
-/** Sends bursts to one actor, and waits after each until the actor shows all its events. */
+/** Sends bursts of events to one actor. After each burst, waits until the actor has applied it. */
 export async function sendBursts(
   { createActor, waitFor }: typeof XState,
   logic: XState.AnyActorLogic,

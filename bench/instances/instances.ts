@@ -37,16 +37,16 @@ const loadNames: Readonly<Record<LoadKind, string>> = {
 
 interface Rate {
   readonly perSecond: number;
-  /** The CPU time of all processes for one event, in µs. */
+  /** CPU time per event, summed over all processes, in µs. */
   readonly cpuMicros: number;
 }
 
-/** The rates of one release, by source and kind of load. */
+/** The measured event rates of one release, keyed by the load's origin and kind. */
 type Rates = Map<`${(typeof sources)[number]} ${LoadKind}`, Rate>;
 
 type Methods = Required<ProcessMethods>;
 
-/** A process of `instancesProcess.ts`. It exits when the benchmark does. */
+/** A child process that runs `instancesProcess.ts`. It exits when the benchmark does. */
 class BenchProcess {
   readonly process: ManagedProcess;
   readonly ready: Promise<unknown>;
@@ -190,7 +190,7 @@ async function measureRate(
   return { perSecond: (events * 1_000) / ms, cpuMicros };
 }
 
-/** Returns the leader's memory for each idle instance, including its entry in the log. */
+/** Returns the bytes of leader memory per idle instance, including the instance's log entry. */
 async function measureIdleBytes({ leader, client }: BenchCluster, count: number): Promise<number> {
   const before = await leader.call('liveBytes');
   await client.call('create', count);

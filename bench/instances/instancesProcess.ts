@@ -20,7 +20,7 @@ import {
 import { openDatabase } from './sqlite.js';
 
 export interface ProcessOptions {
-  /** A server's id, `client` or `sqlite`. */
+  /** What this process runs: a server (given by its id), `client` or `sqlite`. */
   readonly role: string;
   readonly checkout: string;
   readonly folder: string;
@@ -32,7 +32,7 @@ export interface ProcessMethods {
   /** Creates `count` instances that stay idle. */
   create?(count: number): Promise<void>;
   isLeader?(): boolean;
-  /** The live memory of the process, once it has applied all committed entries. */
+  /** Returns the process's live memory in bytes, once it has applied all committed entries. */
   liveBytes?(): Promise<number>;
 }
 

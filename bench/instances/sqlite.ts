@@ -12,7 +12,7 @@ export interface Database {
   prepare(sql: string): { run(...values: string[]): unknown };
 }
 
-/** Version 13 needs Node 22. */
+/** The package to install. It is pinned to version 12, because version 13 needs Node 22. */
 const sqlitePackage = 'better-sqlite3@12';
 
 function requireIn(folder: string): NodeJS.Require {

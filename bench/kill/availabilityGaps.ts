@@ -10,7 +10,7 @@ export function gapMs({ fromMs, toMs }: Gap): number {
   return toMs - fromMs;
 }
 
-/** Returns the gaps of `gapMsMin` or more that end in (fromMs, toMs]. Times must ascend. */
+/** Returns the gaps of at least `gapMsMin` that end in (fromMs, toMs]. The input must be sorted. */
 export function gapsWithin(
   acknowledgedMs: readonly number[],
   fromMs: number,

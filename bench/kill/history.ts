@@ -1,7 +1,7 @@
 /** Records every append of a run, with its times and its outcome. */
 import type { AppendOutcome } from './appending/appender.js';
 
-/** One append of a tag to a key. */
+/** One append operation: a unique string (tag) that was appended to a key. */
 export interface SentTag {
   /** The appended string. It is unique and ends in a semicolon, which separates the tags. */
   readonly tag: string;
@@ -59,7 +59,7 @@ export class AppendHistory {
     return this.#lastAcknowledgedMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Counts the outcomes of workers whose name starts with `prefix`. Pending ones are `unknown`. */
+  /** Counts outcomes for the workers named `prefix`*. Appends in flight count as `unknown`. */
   countOutcomes(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;

@@ -57,7 +57,7 @@ export function parseRows(text: string): readonly KillRow[] {
   return lines.map((line) => JSON.parse(line) as KillRow);
 }
 
-/** Returns the number of histogram bins in a row. The next round may cut a row short. */
+/** Returns the number of histogram bins in a row. It is lower if the next round starts early. */
 function binCount(endedMs: number): number {
   return Math.floor((beforeMs + Math.min(endedMs, afterMs)) / binMs);
 }
@@ -79,8 +79,7 @@ const pixelsPerMs = (width - marginLeft - marginRight) / (beforeMs + afterMs);
 /** Returns a self-contained SVG, without external fonts, scripts or images. */
 export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
   const counts = kills.flatMap((kill) => kill.counts);
-  // Scale the plot to the 99th percentile, since the highest counts would make the others look
-  // flat.
+  // Scale the plot to the 99th percentile. Scaling to the maximum would flatten the other bars.
   const countMax = Math.max(1, percentile(Float64Array.from(counts).sort(), 99));
   const height = marginTop + kills.length * rowHeight + marginBottom;
   const { title, figures } = captionsOf(kills);

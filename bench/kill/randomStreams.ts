@@ -1,4 +1,4 @@
-/** Ids of the kill test's random streams for `draw`. They differ from those in sim/random.ts. */
+/** Names the kill test's independent random streams. The ids differ from those in sim/random.ts. */
 export const randomStreams = {
   quiet: 100,
   follower: 101,

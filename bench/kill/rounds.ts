@@ -45,7 +45,7 @@ export interface PlannedRound {
   readonly follower: number;
 }
 
-/** A round, which lasts from its fault to the next one. Times are those of the append history. */
+/** A completed round, from its fault to the next fault. Times use the append history's clock. */
 export interface Round extends PlannedRound {
   /** The time just before the fault's first signal was sent. */
   readonly beganMs: number;
@@ -58,7 +58,7 @@ export interface Round extends PlannedRound {
   readonly outage?: Outage;
   /** When all servers had caught up. */
   readonly recoveredMs: number;
-  /** The load generator's longest event-loop stall, which may explain part of a gap. */
+  /** The load generator's longest event-loop stall, which may explain a pause in responses. */
   readonly stallMs: number;
 }
 
@@ -92,7 +92,9 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
   }));
 }
 
-/** A shorter gap in acknowledgements is reported only if it is the longest of its round. */
+/**
+ * Minimum reported pause in acknowledgements, in ms. A round's longest pause is always reported.
+ */
 export const reportedMsMin = 100;
 /** Limit for the median gap in acknowledgements, over rounds that kill or suspend the leader. */
 export const medianMsMax = 500;
@@ -106,11 +108,11 @@ export interface RoundGaps {
   readonly reported: readonly Gap[];
 }
 
-/** Only these faults leave a majority up, so only their gaps are checked against limits. */
+/** The faults whose downtime is checked against limits. They leave a majority running. */
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 
-/** Returns the gaps that end in each round. `acknowledgedMs` must be ascending. */
+/** Returns each round's pauses in acknowledgements. `acknowledgedMs` must be ascending. */
 export function gapsOfRounds(
   rounds: readonly Round[],
   acknowledgedMs: readonly number[],
@@ -122,7 +124,7 @@ export function gapsOfRounds(
   }));
 }
 
-/** Returns the median gap over the rounds that killed or suspended the leader, if any did. */
+/** Returns the median downtime of the rounds that killed or suspended the leader, if any. */
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const gapsMs = gaps
     .filter(({ round }) => leaderFaults.has(round.fault))

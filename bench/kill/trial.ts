@@ -205,7 +205,7 @@ function leaderLabel({ id, term }: ServerStatus): string {
 
 const stallSampleMs = 5;
 
-/** Measures event-loop stalls of this process, during which the load neither sends nor receives. */
+/** Measures this process's event-loop stalls, during which the workers cannot send or receive. */
 export class StallMonitor {
   readonly #timer: NodeJS.Timeout;
   #lastTickMs = performance.now();

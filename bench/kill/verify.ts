@@ -24,7 +24,7 @@ interface TagOccurrence {
   readonly end: number;
 }
 
-/** Returns the guarantees that the appended tags violate. No tag may occur twice. */
+/** Checks the appended strings (tags) in the final values, and returns the violated guarantees. */
 export function verifyTags(
   sent: readonly SentTag[],
   values: ReadonlyMap<string, string>,

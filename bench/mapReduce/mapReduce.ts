@@ -17,7 +17,7 @@ import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
 const roundCount = 3;
-/** The required speedup from a second worker. It is lower when startup time dominates. */
+/** The required speedup from a second worker. It is lower for small inputs, due to startup time. */
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 
 /** Prints results, and returns whether all targets were met. Throws if word counts differ. */

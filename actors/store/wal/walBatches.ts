@@ -22,7 +22,7 @@ export interface Batch {
   readonly writer: ByteWriter;
   /** Number of records in the batch. */
   recordCount: number;
-  /** Sequence number of the last write that ends in this batch; 0 if there is none. */
+  /** Sequence number of the last write whose final record is in this batch; 0 if there is none. */
   lastWriteNumber: number;
   /** Highest index of an entry or a log reset in the batch; 0 if there is none. */
   indexMax: number;
@@ -67,7 +67,10 @@ export class WalBatches {
   #queue: Batch[] = [emptyBatch()];
   #reusableBatch: Batch | undefined;
 
-  /** Sizes batches to fit in a segment with a checkpoint, unless one record is too large. */
+  /**
+   * Limits batches so that one fits in a segment with a checkpoint. Only an oversized record can
+   * exceed that limit.
+   */
   constructor({ segmentBytes, segmentRecordsMax }: WalLimits, group = 0) {
     this.#group = group;
     this.#bytesMax = segmentBytes - segmentHeaderBytes;
@@ -87,7 +90,7 @@ export class WalBatches {
     return writer.finish();
   }
 
-  /** Sets the log state that further records build on, such as the recovered state. */
+  /** Sets the log state to which new records are added, for example the state after recovery. */
   resumeFrom(state: Checkpoint): void {
     Object.assign(this.state, state);
     this.#checkpointBytes = votedForBytesMax + this.encodeCheckpoint(state).length;
@@ -128,7 +131,7 @@ export class WalBatches {
     this.resumeFrom({ ...this.state, knownStores });
   }
 
-  /** Notes the commit index, which is written with the next batch. */
+  /** Remembers the commit index, which will be written with the next batch. */
   commit(index: number): void {
     if (index > this.#commitIndex) this.#commitIndex = index;
   }

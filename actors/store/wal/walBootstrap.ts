@@ -1,7 +1,7 @@
 /**
  * Bootstraps a data folder: writes the first batch durably, and only then the identity file. A
- * folder with an identity therefore always has a log, and a folder without one has acknowledged
- * nothing and can be bootstrapped again.
+ * folder with an identity therefore always has a log. A folder without an identity has never been
+ * used by a server, so it can safely be bootstrapped again.
  */
 import type { Entry } from '../../../machines/entry.js';
 import type { Disk } from '../disk.js';
@@ -126,7 +126,7 @@ function writeFirstBatch(
   });
 }
 
-/** Whether segments without an identity file hold only the one batch that a bootstrap writes. */
+/** Whether a folder that lacks an identity file holds only the batch that a bootstrap writes. */
 export function isInterruptedBootstrap(folder: string, segments: readonly SegmentImage[]): boolean {
   return segments.every(({ number, bytes }) => {
     const header = decodeSegmentHeader(`${folder}/${segmentName(number)}`, bytes);

@@ -138,7 +138,10 @@ export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFold
 
 type RepairCallback = (error: Error | undefined, current?: Segment, spare?: Segment) => void;
 
-/** Makes the recovered state durable, and opens two segments. On failure, closes all files. */
+/**
+ * Makes the recovered state durable, and opens the current and the spare segment. On failure,
+ * closes all files.
+ */
 export function repairFolder(disk: Disk, folder: WalFolder, done: RepairCallback): void {
   removeAll(disk, folder.partialSnapshots, (error) => {
     if (error === undefined) repairLog(disk, folder, done);
@@ -176,7 +179,7 @@ function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
   });
 }
 
-/** Opens the spare segment and zeroes any torn batch. Removes a segment without a header. */
+/** Opens the spare segment and zeroes any torn batch in it. Removes it if it has no header. */
 function repairSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
   const { spare, tornRange } = folder.log;
   if (spare === undefined) return done(undefined, undefined);

@@ -32,7 +32,7 @@ export const batchHeaderBytes = 40;
 export const idBytesMax = 200;
 
 const segmentMagic = new TextEncoder().encode('raftwal\n');
-/** Starts a batch. Its first byte, 0xC1, never occurs in UTF-8, so false matches are rare. */
+/** Marks the start of a batch. Its first byte, 0xC1, is invalid UTF-8, so text never matches. */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;
 const segmentCrcOffset = segmentHeaderBytes - 4;
@@ -169,7 +169,7 @@ export function readBatchHeader(
   };
 }
 
-/** Finds the first intact batch header from `startOffset` numbered `numberMin` or higher. */
+/** Finds the next intact batch header, from `startOffset` on, whose number is >= `numberMin`. */
 export function findBatch(
   bytes: Uint8Array,
   startOffset: number,

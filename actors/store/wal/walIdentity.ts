@@ -64,7 +64,9 @@ export class IdentityFile {
     this.#fail = fail;
   }
 
-  /** Sets the flag of `LogStore.membersChanged`. If the disk is full, the next call retries. */
+  /**
+   * Records in the file that the membership changed. If the disk is full, the next call retries.
+   */
   membersChanged(): void {
     if (this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;

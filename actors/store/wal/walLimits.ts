@@ -2,9 +2,9 @@
  * Size and record limits of a WAL segment.
  *
  * The smallest allowed segment holds its header and one batch. That batch has space for the longest
- * vote, and for a checkpoint of a dozen servers with ids of ordinary length. A spare segment
- * therefore keeps term and vote writable on a full disk. To get smaller segments, use the record
- * limit: that is slow, but exercises segment rotation constantly.
+ * vote record, and for a checkpoint of a dozen servers with ids of ordinary length. A spare segment
+ * therefore keeps term and vote writable on a full disk. To rotate segments even more often, lower
+ * the record limit. That is slow, but useful for testing rotation.
  */
 
 /** Capacity of a segment. */

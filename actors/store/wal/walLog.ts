@@ -52,7 +52,7 @@ export class WalLog {
   #lastBatch: BatchEnd;
   /** Whether the latest batch failed for lack of space and has not been rewritten yet. */
   #isOutOfSpace = false;
-  /** Rewrites the batch that failed for lack of space. Undefined unless such a batch waits. */
+  /** Rewrites the batch that failed for lack of space. Undefined if there is no such batch. */
   #retryWrite: (() => void) | undefined;
   #isClosed = false;
 
@@ -78,7 +78,7 @@ export class WalLog {
     this.identity = new IdentityFile(disk, identity, fail);
   }
 
-  /** Appends a batch that `segments.canAccept`, and syncs it. Calls must not overlap. */
+  /** Appends and syncs a batch. Requires `segments.canAccept(batch)`. Calls must not overlap. */
   write(batch: Batch, done: (error: Error | undefined) => void): void {
     this.segments.reserve(batch, (segment) => {
       const bytes = this.#seal(batch, segment);
@@ -98,7 +98,7 @@ export class WalLog {
     return this.#retryWrite !== undefined;
   }
 
-  /** Retries a write or segment creation that lacked space, and tells the listener the result. */
+  /** Retries any operation that failed on a full disk, and reports whether there is space now. */
   checkSpace(): void {
     const retryWrite = this.#retryWrite;
     this.#retryWrite = undefined;

@@ -24,7 +24,7 @@ export const smallRecordBytesMax = 512;
 /** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
 
-/** The log's state without entries. It starts each new segment, so old ones can be deleted. */
+/** A summary of the log's state. Each new segment starts with one, so old ones can be deleted. */
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;

@@ -217,7 +217,7 @@ class Recovery {
 
   #checkBatchOrder(segment: number, offset: number, { number, previous }: BatchHeader): void {
     if (this.#tornRange !== undefined) this.#throwCorruptBatch(segment, offset);
-    // The predecessor of the oldest remaining batch was in a deleted segment.
+    // Skip the check for the oldest remaining batch: its predecessor's segment has been deleted.
     if (this.#lastBatch === noBatch && segment > 1 && previous.segment === segment - 1)
       this.#lastBatch = { number: number - 1, ...previous };
     const previousBatch = this.#lastBatch;

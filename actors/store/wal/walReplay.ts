@@ -24,13 +24,13 @@ export class WalReplay {
   /** Number of records replayed since the last call of {@link takeSegmentStats}. */
   #recordCount = 0;
   #indexMax = 0;
-  /** The last entry named by the first checkpoint. Entries up to it may have been deleted. */
+  /** The log's last entry according to the first checkpoint. Entries up to it may be deleted. */
   #checkpointEntry = { index: 0, term: 0 };
   /** The group number that every record must have. */
   readonly group: number;
   #isInitialized = false;
 
-  /** Unless `isComplete` (no segment was deleted), the first record must be a checkpoint. */
+  /** `isComplete` means that no segment was deleted. If false, a checkpoint must come first. */
   constructor(isComplete = true, group = 0) {
     this.group = group;
     if (isComplete) {
@@ -182,8 +182,8 @@ export function reconcileWithSnapshot(
   const [first] = entries;
   if (first === undefined || first.index > snapshot.index)
     return { base: snapshot, entries, needsReset: false };
-  // Compaction deleted the entry before the log, so the first entry takes its place as the base.
-  // This keeps the entries before the snapshot available for lagging followers.
+  // Compaction deleted the entry before `entries`, so use the first entry as the base. Unlike using
+  // the snapshot as the base, this keeps older entries available for lagging followers.
   return { base: baseOf(first), entries: entries.slice(1), needsReset: false };
 }
 

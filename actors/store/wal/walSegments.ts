@@ -27,7 +27,7 @@ export interface Segment {
 
 /** Notifications from the segments to the store. */
 export interface SegmentListener {
-  /** Reports whether a spare segment fits. `wasRequested` marks a response to `checkSpace`. */
+  /** Reports whether there is space for a spare segment. `wasRequested`: `checkSpace` asked. */
   spaceChecked(hasSpace: boolean, wasRequested: boolean): void;
   /** Called if creating the spare segment failed for a reason other than lack of space. */
   failed(error: Error): void;
@@ -46,7 +46,7 @@ export interface WalSegmentsOptions {
 
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
-/** Preallocation may pause once the spare is this many times the current segment's used size. */
+/** Preallocation may pause once it has this many times the bytes used in the current segment. */
 const spareLeadFactor = 1.5;
 
 export class WalSegments {
@@ -145,7 +145,7 @@ export class WalSegments {
   readonly #mayThrottle: HasTime = (allocatedBytes) =>
     !this.#isSpareAwaited && allocatedBytes > spareLeadFactor * this.#current.offset;
 
-  /** Retries creating the spare, if necessary, and always notifies the listener. */
+  /** Retries creating the spare segment if needed. Always tells the listener if there is space. */
   checkSpace(): void {
     this.#isReportRequested = true;
     if (this.#spare === undefined) this.retrySpareCreation();
@@ -159,7 +159,7 @@ export class WalSegments {
     this.prepareSpare();
   }
 
-  /** Returns the oldest segment if every log index ever written to it is at most `index`. */
+  /** Returns the oldest segment if it can be deleted: it never held a log index above `index`. */
   oldestCoveredBy(index: number): UsedSegment | undefined {
     const [oldest] = this.#fullSegments;
     // Older segments are obsolete only once the current segment's checkpoint is durable.

@@ -105,7 +105,7 @@ export class SnapshotFiles {
     });
   }
 
-  /** Registers a file that is being opened. `close` waits for a call of the returned function. */
+  /** Registers a file that is being opened. `close` waits until the returned function is called. */
   #beginPendingOpen(): () => void {
     let onEnded = (): void => {};
     const handle: OpenHandle = {

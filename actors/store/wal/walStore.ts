@@ -280,7 +280,7 @@ class WalStore implements LogStore {
     this.#writeAndReport();
   }
 
-  /** Starts the next batch before reporting durable writes, so that the disk works meanwhile. */
+  /** Starts the next batch, and then reports durable writes. This order keeps the disk busy. */
   #writeAndReport(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#writeNextBatch();

@@ -75,7 +75,7 @@ export class TcpForwardSource implements ConnectionHandler {
     this.#applyBackpressure();
   }
 
-  /** Calls `run` once the send buffer has capacity, and never if the connection ends first. */
+  /** Calls `run` once the send buffer has capacity. Drops `run` if the connection ends first. */
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
     if (this.#hasCapacity && this.#capacityCallbacks.length === 0) run();
@@ -144,7 +144,7 @@ export class TcpForwardSource implements ConnectionHandler {
     return isOverLimit ? tooManyWatches(limits) : undefined;
   }
 
-  /** Pauses reading while the peer's unread responses or pending requests are too large. */
+  /** Pauses reading while too many bytes of responses are unsent or of requests are pending. */
   #applyBackpressure(): void {
     const connection = this.#connection;
     if (connection.isEnded) return;

@@ -23,18 +23,18 @@ type OnResolved = (resolution: Resolution) => void;
 export interface NameServices {
   /** Looks up a name with `getaddrinfo`, which occupies a thread of libuv's pool. */
   lookup(host: string, done: OnResolved): void;
-  /** Calls back when DNS responds for the name, or after `lateMs`. Occupies no thread. */
+  /** Sends a DNS query, which needs no thread. Calls back on a response or after `lateMs`. */
   probe(host: string, done: () => void): void;
 }
 
-/** A lookup counts as late after this many ms. */
+/** A lookup that takes longer than this many ms is late: callers then get the cached result. */
 export const lateMs = 200;
 
 /** The lookup state and the last result of one host name. */
 interface HostEntry {
-  /** The result for callers if the next lookup is late. Undefined until a lookup has ended. */
+  /** The cached result, used if the next lookup is slow. Undefined until a lookup has ended. */
   fallback: Resolution | undefined;
-  /** Whether the last lookup was late and failed. */
+  /** Whether the last lookup took longer than `lateMs` and then failed. */
   hasTimedOut: boolean;
   state: 'idle' | 'pending' | 'late';
   readonly waiters: OnResolved[];

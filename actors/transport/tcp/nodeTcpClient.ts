@@ -54,8 +54,8 @@ export interface TcpClientOptions {
    */
   readonly stayMs?: number;
   /**
-   * The client disconnects from a server that answers no pending request for this long. Default:
-   * 10,000.
+   * Timeout after which the client disconnects from a server that has responded to none of its
+   * pending requests. Default: 10,000.
    */
   readonly silenceMs?: number;
   /** Limit on unsent bytes. Beyond it, requests fail with `notDone`. Default: 16 MiB. */
@@ -292,8 +292,8 @@ class TcpClient implements TcpClientPort {
     if (remainingMs <= 0) {
       return stream.close(`no response to pending requests for ${silenceMs} ms`);
     }
-    // Check again after at most `#silenceMs`. A new request may be sent meanwhile, and a request
-    // times out sooner than the pending watches do.
+    // Check again after at most `#silenceMs`, even if only watches are pending. A request sent
+    // meanwhile has a shorter timeout than the watches.
     const nextCheckMs = Math.min(remainingMs, this.#silenceMs);
     this.#silenceTimer = setTimeout(() => this.#checkSilence(), nextCheckMs);
   }
@@ -305,7 +305,7 @@ class TcpClient implements TcpClientPort {
   }
 }
 
-/** Returns the voters' addresses in a members report, except those that the options forbid. */
+/** Returns the voters' addresses from a members report. Omits those that need TLS if it is off. */
 export function advertisedAddresses(report: Uint8Array, options: TcpClientOptions): Address[] {
   return membersIn(report).flatMap(({ address, role }) => {
     const parsed = role === 'voter' ? parseAddress(address) : undefined;
@@ -314,7 +314,7 @@ export function advertisedAddresses(report: Uint8Array, options: TcpClientOption
   });
 }
 
-/** Parses a report's members. A malformed report gives none, so the known addresses stay. */
+/** Parses the members from an encoded report. Returns an empty list if it is malformed. */
 function membersIn(report: Uint8Array): readonly MemberStatus[] {
   try {
     return decodeReport(report).members;

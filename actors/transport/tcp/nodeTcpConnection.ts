@@ -37,7 +37,7 @@ export interface ConnectionHandler {
 /** Idle time before TCP keepalive probes start, in ms. */
 const keepAliveMs = 10_000;
 
-/** Beyond this many buffered bytes, frames are queued. Urgent frames bypass the queue. */
+/** Once the socket buffers this many bytes, further frames are queued, except urgent ones. */
 const socketBytesMax = 512 * 1024;
 /** Limit on queued bytes written per event-loop tick, so that other connections get served. */
 const tickBytesMax = 512 * 1024;
@@ -94,12 +94,12 @@ export class TcpConnection {
     return this.#writer.length + this.#queue.bytes + this.#socket.writableLength;
   }
 
-  /** The number of unsent bytes that even an urgent frame would have to wait behind. */
+  /** The number of bytes that would be sent before a new urgent frame. */
   get urgentBytes(): number {
     return this.#writer.length + this.#socket.writableLength;
   }
 
-  /** The `beginFrame` tag of the oldest queued frame; Infinity if there is none. */
+  /** The tag that `beginFrame` was given for the oldest queued frame; Infinity if there is none. */
   get oldestQueuedTag(): number {
     return this.#queue.oldestTag;
   }
@@ -270,7 +270,9 @@ export class TcpConnection {
     } else this.handler.onMessage(assembler.end(body));
   };
 
-  /** Copies an oversized frame out of `#writer` for fragmentation, unless it is too large. */
+  /**
+   * Queues a long frame from `#writer` for fragmentation. Drops it if it exceeds the size limit.
+   */
   #extractLongFrame(bodyBytes: number): void {
     const buffered = this.#writer.finish();
     this.#writer = new ByteWriter();

@@ -1,14 +1,14 @@
 /** Detects two processes with one server id, which keep replacing each other's connection. */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** A connection replaced this often within `windowMs` means a duplicate id, not a flaky network. */
+/** If a peer's connection is replaced this many times in `windowMs`, its id is a duplicate. */
 const replacementsMax = 4;
 const windowMs = 30_000;
 
 export class DuplicateIdDetector {
   readonly #replacementTimes = new Map<ServerId, number[]>();
 
-  /** Records that `host` replaced an open connection. Returns a warning if that is frequent. */
+  /** Records that a server's connection was replaced. Returns a warning if that happens often. */
   recordReplacement(
     server: ServerId,
     previousHost: string,

@@ -1,7 +1,7 @@
 /** Translates listen errors and TLS errors into messages that say how to fix the problem. */
 import type { Address } from '../address.js';
 
-/** Wraps a listen error in one that says how to fix the problem, and keeps its `code`. */
+/** Wraps a listen error in an error that says how to fix the problem. The `code` is kept. */
 export function listenError(error: NodeJS.ErrnoException, { host, port }: Address): Error {
   return Object.assign(new Error(explainListenError(error, host, port)), { code: error.code });
 }

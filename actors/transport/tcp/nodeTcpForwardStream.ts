@@ -1,4 +1,4 @@
-/** Sends requests over a connection of their own, so a large command never delays a heartbeat. */
+/** Sends requests over a dedicated connection, so that a large command never delays a heartbeat. */
 
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
@@ -12,7 +12,7 @@ import type { OutgoingConnection } from './nodeTcpDial.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 import type { ConnectionLimits } from './nodeTcpOptions.js';
 
-/** Fails every request. Used for unknown servers and while the transport is not open. */
+/** A stream that fails every request. Used for unknown servers and if the transport is closed. */
 export const unopenedStream: ForwardStream = {
   request: (_request, onResponse) => respondAsync(onResponse, transportResponses.notConnected),
   close: () => {},
@@ -49,14 +49,14 @@ export class TcpForwardStream implements ForwardStream {
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
-  /** Requests that need a newer release. They wait for the peer's handshake to show its level. */
+  /** Requests that older releases do not support. They wait for the peer's feature level. */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
   #watchCount = 0;
   #backgroundCount = 0;
   #isEstablished = false;
   #isEnded = false;
 
-  /** Requests go to the leader of `term` (0 for any), and are buffered until the handshake. */
+  /** Requests are addressed to the leader of `term` (0: any), and buffered until the handshake. */
   constructor(
     outgoing: OutgoingConnection,
     handshake: DialerHandshake,
@@ -89,7 +89,7 @@ export class TcpForwardStream implements ForwardStream {
     return this.#watchCount;
   }
 
-  /** Sends a request. A background request may stay pending, and is not in `pendingCount`. */
+  /** Sends a request. A background request is a long poll, and `pendingCount` excludes it. */
   request(
     request: ForwardRequest,
     onResponse: ResponseCallback,

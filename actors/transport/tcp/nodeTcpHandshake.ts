@@ -57,7 +57,10 @@ export interface IncomingHandshake {
   readonly rejection: string | undefined;
 }
 
-/** Runs an incoming handshake and calls `done` once. `checkCapacity` may reject it. */
+/**
+ * Runs the handshake on an incoming connection, and calls `done` once. `checkCapacity` can reject
+ * the peer if there are too many connections.
+ */
 export function runListenerHandshake(
   connection: TcpConnection,
   context: TcpContext,
@@ -96,7 +99,7 @@ function startHandshakeTimeout(connection: TcpConnection, handshakeMs: number): 
   return setTimeout(() => connection.close(`no handshake within ${handshakeMs} ms`), handshakeMs);
 }
 
-/** Gives a rejected peer until the handshake timeout to read the reason and disconnect. */
+/** Lets a rejected peer read the reason and disconnect, until the handshake timeout expires. */
 function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
   return {
     onMessage: () => {},

@@ -14,7 +14,7 @@ import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
-/** A pause in sending restarts the silence timeout if it lasts this fraction of `silenceMs`. */
+/** If nothing is sent for this fraction of `silenceMs`, the timeout for a reply starts over. */
 const sendGapFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
@@ -34,7 +34,7 @@ export class TcpLink {
   #hasReceived = false;
   #retryTimer: NodeJS.Timeout | undefined;
   #backoffMs: number;
-  /** The time, in ms, since which this link has kept sending without hearing from the server. */
+  /** When this link began to send without receiving anything from the server, in ms. */
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
 
@@ -82,7 +82,10 @@ export class TcpLink {
     this.#context.errorReporter.forget(this.#peerId);
   }
 
-  /** Redials, dropping unsent data, if the preferred address changed or the one in use is gone. */
+  /**
+   * Updates the server's addresses. If the preferred address changed or the current one was
+   * removed, redials and drops any unsent data.
+   */
   setAddresses(addresses: CandidateAddresses): void {
     const addressIndex = addresses.findIndex((candidate) => isSameAddress(candidate, this.address));
     const isPreferredUnchanged = isSameAddress(addresses[0], this.#addresses[0]);
@@ -228,7 +231,7 @@ export class TcpLinks {
     for (const id of knownServers.servers) this.#ensureLink(id);
   }
 
-  /** After a connection from `id`: updates the outgoing link's address and skips its backoff. */
+  /** Called when `id` connects. Updates the address of the link to `id`, and redials it at once. */
   onIncomingConnection(id: ServerId): TcpLink | undefined {
     this.#ensureLink(id);
     const link = this.#links.get(id);

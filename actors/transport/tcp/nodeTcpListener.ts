@@ -43,7 +43,7 @@ export class TcpListener {
       context.credentials === undefined ? this.#createPlainServer() : this.#createTlsServer();
   }
 
-  /** Listens, and calls back once, with a one-line error on failure. `peers` are addresses. */
+  /** Starts listening, and calls back once. `peers` is used only to warn of a loopback address. */
   open(
     address: Address,
     peers: readonly Address[],
@@ -167,11 +167,17 @@ export class TcpListener {
   }
 }
 
-/** Sockets still in their handshake. The oldest is evicted, so slow ones cannot block servers. */
+/**
+ * The sockets that are still in their handshake. At the limit, the oldest is closed, so that slow
+ * connections cannot lock out real servers.
+ */
 class UnauthenticatedSockets {
   readonly #countMax: number;
   readonly #onEvict: () => void;
-  /** Oldest first, keyed by remote address and port: a TLS connection has two socket objects. */
+  /**
+   * The sockets, oldest first. The key is the remote address and port, because one TLS connection
+   * has two socket objects.
+   */
   readonly #sockets = new Map<string, Socket>();
 
   /** `onEvict` is called for each evicted connection. */

@@ -41,7 +41,7 @@ export interface TcpOptions {
   readonly queueBytesMax?: number;
   /** Maximum size of a message, sent or received. Must match on all servers. Default: 16 MiB. */
   readonly messageBytesMax?: number;
-  /** The limit on incomplete handshakes. Beyond it, the oldest is closed. Default: 256. */
+  /** Maximum number of incomplete handshakes. Beyond it, the oldest is closed. Default: 256. */
   readonly strangersMax?: number;
   /** Limit on pending watches per connection. Further ones fail with `notDone`. Default: 4,096. */
   readonly watchesMax?: number;

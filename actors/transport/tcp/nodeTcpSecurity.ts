@@ -1,4 +1,4 @@
-/** Restricts plain text to loopback unless allowed, and checks the clients' tokens. */
+/** Restricts unencrypted connections to loopback addresses by default, and checks client tokens. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Address, isLoopback } from '../address.js';
 import type { ClientTokenCheck } from '../handshake.js';
@@ -28,7 +28,7 @@ export function validatePlainText(
   return undefined;
 }
 
-/** Returns a function that admits or rejects a client without a certificate by its token. */
+/** Returns a function that checks the token of a client that has no certificate. */
 export function createTokenCheck({
   tls,
   clientToken,

@@ -193,8 +193,8 @@ class TcpTransport implements Transport {
       done(
         error ?? (this.#state === 'open' ? undefined : new Error('closed while it was opening')),
       );
-      // `done` may have passed the membership from the log to this transport, so the peers are
-      // dialed only after it has run.
+      // Dial the peers only after `done` has run, because `done` may give this transport the
+      // membership from the log.
       if (this.#state === 'open') this.#links!.reconcile();
     });
   }

@@ -27,15 +27,15 @@ export type TlsSource = TlsOptions | (() => TlsOptions);
 /** Minimum interval, in ms, between two reloads of the certificates from a `TlsSource` function. */
 const reloadIntervalMs = 10_000;
 
-/** How one kind of port uses its certificates. */
+/** The rules for the certificates of one kind of listening port. */
 export interface TlsRules {
-  /** What error messages call the certificates. */
+  /** The name of these certificates in error messages. */
   readonly name: string;
   readonly needsCa: boolean;
   readonly defectsOf: (material: TlsMaterial) => ReadonlyMap<string, string>;
 }
 
-/** Certificates that are reloaded from their source, and replaced only by usable ones. */
+/** Periodically reloads certificates from their source. Unusable new ones are ignored. */
 export class ReloadingTls {
   readonly #source: TlsParts | (() => TlsParts);
   readonly #onError: (message: string) => void;
@@ -46,9 +46,9 @@ export class ReloadingTls {
   #generation = 1;
 
   /**
-   * Throws if TLS cannot load the initial options. Lesser defects in them are only reported to
-   * `onError`, since some setups work anyway. If reloaded options cannot be loaded or have a new
-   * defect, the error is reported to `onError` and the previous certificates stay in use.
+   * Throws if TLS cannot load the initial options. Other defects are only reported to `onError`,
+   * since some setups work despite them. If reloaded options cannot be loaded or have a new defect,
+   * the error is reported to `onError` and the previous certificates stay in use.
    */
   constructor(
     source: TlsParts | (() => TlsParts),
@@ -74,7 +74,7 @@ export class ReloadingTls {
     return this.#generation;
   }
 
-  /** Checks the certificates with `validate`, and returns its error. Reloads are checked too. */
+  /** Runs `validate` on the certificates now and on every reload. Returns its error, if any. */
   require(validate: (material: TlsMaterial) => string | undefined): string | undefined {
     this.#validate = validate;
     return validate(this.#material);
@@ -175,7 +175,7 @@ export class TlsCredentials extends ReloadingTls {
     } as const;
   }
 
-  /** With these options, a server without a valid certificate is sent no handshake frame. */
+  /** Returns the options for dialing. TLS rejects an invalid server before any data is sent. */
   dialOptions(): ConnectionOptions {
     this.reloadIfDue();
     return {

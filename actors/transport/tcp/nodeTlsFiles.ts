@@ -14,7 +14,7 @@ export interface TlsOptions {
   readonly clientCa?: string | undefined;
 }
 
-/** Certificates and a key, as PEM text, of a port whose clients check host names. */
+/** PEM certificates and key for a listener whose clients verify its host name. */
 export interface ListenerTlsOptions {
   /** The server's certificate, followed by any intermediates. */
   readonly cert: string;
@@ -25,7 +25,7 @@ export interface ListenerTlsOptions {
 
 type TlsPart = keyof TlsOptions;
 
-/** The certificates of any listener. One that does not dial needs no `ca`. */
+/** The certificates and key of any kind of listener. `ca` is needed only if it also dials. */
 export type TlsParts = { readonly [Part in TlsPart]?: string | undefined };
 
 /** Maps loaded options to the paths of their files, so that error messages can name the files. */
@@ -148,9 +148,9 @@ function isTruncated(text: string): boolean {
 }
 
 /**
- * Finds the defects that TLS would not notice until it connects, and returns a message for each
- * kind. Some setups work despite a defect: a client may have a token, and peers may trust different
- * CAs than this side does.
+ * Finds configuration defects that would show only when TLS connects, and returns one message per
+ * kind of defect. Some setups work despite a defect: a client may have a token, and peers may trust
+ * different CAs than this side does.
  */
 export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyMap<string, string> {
   const { options, chain, serverCas, clientCas } = material;

@@ -1,4 +1,4 @@
-/** The kill test's appending clients: ioredis, the native `Clerk`, and an etcd client. */
+/** The kill test's clients, which append to keys through ioredis, the native `Clerk` or etcd. */
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
@@ -44,7 +44,7 @@ export interface FailoverOptions {
   readonly ports: () => readonly number[];
   /** Picks the server to try next, and returns its index, which must be less than `count`. */
   readonly choose: (count: number) => number;
-  /** Without a response in this time, the outcome is unknown and the connection is closed. */
+  /** Response timeout, in ms. On timeout, the outcome is unknown and the connection is closed. */
   readonly responseTimeoutMs: number;
 }
 
@@ -92,7 +92,7 @@ export class FailoverAppender implements Appender {
   }
 }
 
-/** etcd has no append, so this appender overwrites. The test uses only its response times. */
+/** Overwrites keys, because etcd has no append. The test uses only its response times. */
 export class EtcdAppender extends FailoverAppender {
   constructor(options: FailoverOptions) {
     super(connectEtcd, options);
@@ -166,7 +166,7 @@ export class RedisAppender extends FailoverAppender {
   }
 }
 
-/** Connects a client that never resends, with `timeoutMs` per response. Undefined on failure. */
+/** Connects a Redis client that never resends commands. Returns undefined if that fails. */
 export async function connectRedis(port: number, timeoutMs: number): Promise<Redis | undefined> {
   const client = new Redis({ ...noRetryOptions, port, commandTimeout: timeoutMs });
   // Error events can be ignored, because every error also fails the pending command.

@@ -83,7 +83,7 @@ export function addAppenders(workers: Workers, cluster: NamedCluster, seed: numb
   return `${redisWorkerCount} connections of ioredis and ${clerkWorkerCount} clerks append`;
 }
 
-/** Starts etcd workers that match those of `addAppenders`, and returns their description. */
+/** Starts the same workload as `addAppenders` against etcd, and returns a description of it. */
 export function addEtcdAppenders(workers: Workers, cluster: ProcessCluster, seed: number): string {
   const count = redisWorkerCount + clerkWorkerCount;
   for (let worker = 0; worker < count; worker++) {

@@ -15,14 +15,14 @@ export interface KillCase {
   /** A module that Node preloads in each raftchart server. */
   readonly preload?: URL;
   readonly startBackground?: (context: BackgroundContext) => Promise<BackgroundLoad>;
-  /** Returns how to run etcd under the same condition, as far as possible. */
+  /** Returns the etcd setup that comes closest to this case's adverse condition. */
   readonly etcd: () => EtcdSetup;
 }
 
 export interface EtcdSetup extends EtcdOptions {
   /** Why etcd cannot run under the adverse condition. If set, etcd runs without it. */
   readonly unsupportedReason?: string;
-  /** Whether running etcd without the condition makes the comparison meaningless. */
+  /** Whether the comparison is meaningless because etcd runs without the adverse condition. */
   readonly isUnfair?: boolean;
 }
 
@@ -42,7 +42,7 @@ export interface SystemClient {
 }
 
 export interface BackgroundLoad {
-  /** The keys that the load wrote. The test reads them at the end. */
+  /** The keys that the background load wrote. The test reads them at the end. */
   readonly keys: readonly string[];
   readonly stop: () => Promise<void>;
   /** Checks the final values of the load's keys, and returns a message for each wrong one. */

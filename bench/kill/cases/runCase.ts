@@ -1,4 +1,4 @@
-/** One case of the kill test: kills leaders of raftchart, then of etcd, in adverse conditions. */
+/** Runs one kill test case: kills raftchart leaders, then etcd leaders, in an adverse condition. */
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
@@ -129,15 +129,14 @@ const etcdClient: SystemClient = {
 };
 
 /**
- * Maximum ratio of raftchart's gap (time without acknowledgements) to etcd's. Both systems pick
- * random election timeouts in [t, 2t], so over a few kills their gaps can differ by a factor of two
- * purely by chance.
+ * Maximum ratio of raftchart's downtime to etcd's. Both systems pick random election timeouts in
+ * [t, 2t], so over a few kills their downtimes can differ by a factor of two purely by chance.
  */
 const gapRatioMax = 2;
 
 /** The longest gaps of a trial: intervals in which no write was acknowledged. */
 export interface Interruptions {
-  /** The longest gap in acknowledgements that began between a leader kill and full recovery. */
+  /** The longest time without an acknowledgement between a leader kill and full recovery. */
   readonly afterKillMs: number;
   /** The longest time without an acknowledgement in the whole trial. */
   readonly overallMs: number;

@@ -1,4 +1,4 @@
-/** A raftchart cluster whose membership changes. Servers are started as a user would do it. */
+/** A raftchart cluster whose membership changes. Servers start with the commands a user runs. */
 import { join } from 'node:path';
 import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
@@ -92,9 +92,8 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async waitForExit(server: ServerIndex): Promise<void> {
-    // Remove the server from `#runningServers` both before and after any restart in progress,
-    // because that restart would add it again. The restarted server then learns that it was removed
-    // from the cluster.
+    // Remove the server from `#runningServers` twice: now, and after any restart in progress, which
+    // would add it again. A restarted server learns by itself that it was removed from the cluster.
     this.#runningServers.delete(server);
     await this.#lastRestart;
     this.#runningServers.delete(server);

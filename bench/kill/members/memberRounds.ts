@@ -1,4 +1,4 @@
-/** The kill test's membership changes, and the check of how long each interrupts the clients. */
+/** Plans the kill test's membership changes, and checks how long each one stalls the clients. */
 
 import { maxOf } from '../../../machines/arrays.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
@@ -24,7 +24,7 @@ export const stepsPerCycle = changeCycle.length;
 
 const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 0, add: 2 };
 
-/** Returns change number `index`, from 0. Removals alternate between leader and follower. */
+/** Returns the membership change at `index`. Removals alternate between leader and follower. */
 export function memberStep(index: number): MemberStep {
   const kindOf = (i: number): StepKind => changeCycle[i % changeCycle.length]!;
   const kind = kindOf(index);
@@ -76,7 +76,7 @@ export interface MemberRound {
  */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
-/** The allowance for noise, as a multiple of the longest gap before the first change. */
+/** Allowance for machine noise, as a multiple of the longest response gap before any change. */
 const noiseFactor = 3;
 
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {

@@ -24,7 +24,7 @@ import {
   verifyMemberGaps,
 } from './memberRounds.js';
 
-/** The warm-up, and the period that measures the baseline before the first membership change. */
+/** Duration of the warm-up, in ms. The baseline is measured next, before any membership change. */
 const warmUpMs = 2_000;
 const baselineMs = 5_000;
 
@@ -69,7 +69,7 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
   });
 }
 
-/** Runs one undisturbed cycle of changes, then more while servers are killed, until time is up. */
+/** Runs one cycle of membership changes without kills, then more with kills until time is up. */
 async function runChanges(context: RunContext, options: KillOptions) {
   const { cluster, history, print } = context;
   const rounds: MemberRound[] = [];
