@@ -51,7 +51,7 @@ interface SimulatorSpeed {
   readonly timesRealTime: number;
 }
 
-/** Simulates the schedule and returns its speed in CPU time, which other load affects little. */
+/** Simulates the schedule and returns its speed. Uses CPU time, which other load barely affects. */
 function measureSpeed(schedule: Schedule<number>): SimulatorSpeed {
   const before = process.cpuUsage();
   const result = simulate({ schedule, seed: 1, stateMachine: sumStateMachine, laws: raftLaws });

@@ -1,4 +1,4 @@
-/** The baseline: one process streams the file in its argument and counts words in a Map. */
+/** The baseline: one process streams the file given as its argument, and counts words in a Map. */
 import { createReadStream } from 'node:fs';
 import process from 'node:process';
 import { createInterface } from 'node:readline';

@@ -1,4 +1,4 @@
-/** Word count without `combine`. A pair for each word maximizes the data spilled to disk. */
+/** A word count without `combine`. It emits one pair per word, to maximize spilling to disk. */
 import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 
 export const wordCountUncombined: MapReduceApp<number> = {

@@ -21,7 +21,7 @@ interface Load {
   readonly count: number;
   /** Runs one round, and returns the operations per second. */
   readonly run: (port: number, count: number) => Promise<number>;
-  /** The lowest acceptable ratio to Redis, or to raftchart's own SET. */
+  /** The minimum throughput, as a ratio to that of Redis or to that of raftchart's own SET. */
   readonly target: readonly [ratioMin: number, baseline: 'Redis' | 'own SET'];
 }
 
@@ -150,7 +150,7 @@ async function compare(systems: readonly System[], scale: number, print: Print):
   return rows.every((row) => row.at(-1) === 'met');
 }
 
-/** Returns each system's median round, after a shorter round that warms it up. */
+/** Warms up each system with a short round, and then returns each system's median round. */
 async function measure(systems: readonly System[], load: Load, count: number): Promise<Round[]> {
   for (const { port } of systems) await load.run(await port(), Math.ceil(count / 4));
   const rounds = systems.map((): Round[] => []);

@@ -1,7 +1,7 @@
 /**
- * Benchmarks each type of collection in one state machine, with 10 and with a million elements (or
- * the size argument): the CPU time of an update, the memory that `maxmemory` counts, and the
- * longest event-loop pause of a snapshot, a restore and a move.
+ * Benchmarks each collection type in one state machine, with 10 elements and with a million (or the
+ * size argument). Measures the CPU time of an update and the memory that `maxmemory` counts. Also
+ * measures the longest event-loop pause during a snapshot, a restore and a shard move.
  */
 
 import { latin1 } from '../../services/kv/protocol/latin1.js';
@@ -27,7 +27,7 @@ interface Workload {
   readonly name: string;
   /** The command that adds element number `n`. */
   readonly add: (n: number) => string;
-  /** The commands of update number `n` on `element`. They leave the collection's size unchanged. */
+  /** Returns the commands for the `n`th update, of `element`. They keep the collection's size. */
   readonly update: (n: number, element: number, size: number) => readonly string[];
 }
 
@@ -151,7 +151,7 @@ function* chunksOf(machine: Machine): Generator<Uint8Array> {
   } while (cursor !== undefined);
 }
 
-/** Takes one item in each event-loop tick, and returns the longest tick in ms. */
+/** Consumes one item per event-loop tick, and returns the duration of the longest tick in ms. */
 async function longestStep<T>(items: Iterable<T>, use?: (item: T) => void): Promise<number> {
   const pauses = new LoopPauses();
   for (const item of items) {

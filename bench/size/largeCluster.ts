@@ -93,7 +93,7 @@ async function writeDuring(load: Load, activity: Promise<unknown>): Promise<Writ
   return { perSecond: operations / seconds, p99Ms, fromMs, toMs: epochMs() };
 }
 
-/** Returns the current time on the clock of the servers' reports. */
+/** Returns the current time in ms since the Unix epoch, as in the servers' reports. */
 function epochMs(): number {
   return performance.timeOrigin + performance.now();
 }
@@ -200,7 +200,7 @@ export class JoinTrial {
     return this.#printPauses(print, this.#servers, statsDuring);
   }
 
-  /** Starts the joining server and injects the fault. Returns when it caught up, in Unix ms. */
+  /** Starts the joining server and injects the fault. Returns the Unix ms at which it caught up. */
   async #startJoiner(): Promise<number> {
     const joiner = this.#joiner;
     joiner.start();

@@ -85,7 +85,7 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
   };
 }
 
-/** Returns the time at which the server leads and has applied at least `entries` entries. */
+/** Waits until the server leads and has applied `entries` entries, and returns that time. */
 function waitUntilApplied(server: MonitoredServer, entries: number): Promise<number> {
   return server.waitForStatus(
     'all entries to be applied',

@@ -76,7 +76,9 @@ export function peakMemoryWithin(reports: Reports, fromMs: number, toMs: number)
   return maxOf([0, ...inRange.map(({ rssBytes }) => rssBytes)]);
 }
 
-/** Returns when a follower first applied its leader's last reported commit index, if it did. */
+/**
+ * Returns the time at which a follower first applied all that its leader had committed, if ever.
+ */
 export function caughtUpMs(follower: Reports, leader: Reports): number | undefined {
   let nextLeaderIndex = 0;
   const caughtUpReport = follower.find(({ atMs, status }) => {

@@ -115,7 +115,7 @@ export class CrossGroupKeys {
     });
   }
 
-  /** Returns `key` and later benchmark keys, `groups` in all, each from a different group. */
+  /** Returns `groups` benchmark keys, starting with `key`, that all belong to different groups. */
   acrossGroups(key: string, groups: number): readonly string[] {
     if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);
     const keyByGroup = new Map<number, string>();
@@ -216,7 +216,7 @@ const contendingClientCount = 16;
 const hotKeyCount = 4;
 const contentionMs = 5_000;
 
-/** Returns a missed-target message if a client starves while transactions contend for few keys. */
+/** Runs transactions that contend for a few keys. Returns an error message if a client starves. */
 async function measureContention(ports: readonly number[], print: Print): Promise<string[]> {
   const endMs = performance.now() + contentionMs;
   const results = await Promise.all(

@@ -21,7 +21,10 @@ export function fetchStatus(port: number): Promise<ServerStatus | undefined> {
   );
 }
 
-/** Each wait resolves with the leader's status, and rejects on timeout or if a fetch throws. */
+/**
+ * Polls a cluster until a condition holds. Each method resolves with the leader's status, and
+ * rejects on timeout or if fetching a status throws.
+ */
 export class ClusterPoller {
   readonly #fetchStatuses: () => Promise<ClusterStatus>;
   readonly #timeoutMs: number;
@@ -38,8 +41,8 @@ export class ClusterPoller {
 
   /** Waits until no server has more than `lagMax` committed entries left to apply. */
   caughtUp(lagMax = 0): Promise<ServerStatus> {
-    // Compare the servers' current statuses with the leader's earlier status, so that they can
-    // catch up even while writes continue.
+    // Compare with the leader's status from before the fetch. Against its latest status, the
+    // servers might never catch up while writes continue.
     return this.#waitFor('all servers to catch up', async (leader) =>
       areCaughtUp(await this.#fetchStatuses(), leader, lagMax),
     );

@@ -1,4 +1,4 @@
-/** Displays `raftchart start`: a live table on a terminal, otherwise a line per new leader. */
+/** Displays `raftchart start`: a live table on a terminal, or else a line per leader change. */
 
 import type { TerminalOutput } from '../terminal/redrawLines.js';
 import { ThrottledLines } from '../terminal/throttledLines.js';
@@ -80,7 +80,7 @@ class LeaderChangePrinter implements Display {
   close(): void {}
 }
 
-/** Returns the leader with the highest term, since a deposed one may still claim the role. */
+/** Returns the leader with the highest term. A deposed leader may still report itself as leader. */
 export function leaderRow(rows: readonly ServerRow[]): ServerRow | undefined {
   const leaders = rows.filter((row) => roleText(row) === 'leader');
   return leaders.sort((a, b) => b.status!.term - a.status!.term)[0];

@@ -74,7 +74,7 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
       folder,
     });
   }
-  // Bootstrap group 1 after the others, because a waiting server starts as soon as it exists.
+  // Bootstrap group 1 last: a server with `--wait-for-init` starts as soon as group 1 exists.
   for (const group of newGroups.toReversed())
     await promisify(foundKvServer)(group).catch(throwAsCliError);
   if (newGroups.length > 0) return newGroups.map((group) => group.cluster);

@@ -24,7 +24,7 @@ export interface ClusterPlan {
   readonly servers: readonly PlannedServer[];
   /** Number of Raft groups that each process hosts. Default: 1. */
   readonly groups?: number;
-  /** The Raft addresses of members that are not started, as `folder` has no data for them. */
+  /** The Raft addresses of the members that are not started because their data is missing. */
   readonly absent?: Readonly<Record<ServerId, string>>;
   /** Ids of removed servers, which cannot be reused. */
   readonly retired?: readonly ServerId[];
@@ -58,7 +58,7 @@ export function clusterPlan({
   return { cluster, folder: dataFolder, servers: planned };
 }
 
-/** Gives the servers consecutive HTTP ports from `first` on. Throws if there are too few. */
+/** Assigns consecutive HTTP ports to the servers, starting at `first`. Throws if ports run out. */
 export function planWithHttp(plan: ClusterPlan, first: Address | undefined): ClusterPlan {
   if (first === undefined) return plan;
   const servers = plan.servers.map((server, i) => ({
@@ -78,7 +78,7 @@ export function raftAddresses({
   return { ...absent, ...Object.fromEntries(presentEntries) };
 }
 
-/** Returns the plan with the `lost` servers marked as absent. */
+/** Returns the plan with the `lost` servers, whose data is missing, moved to `absent`. */
 export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): ClusterPlan {
   const absent = raftAddresses({ ...plan, servers: lost });
   return { ...plan, absent, servers: plan.servers.filter((server) => !lost.includes(server)) };

@@ -12,10 +12,10 @@ import { encodeCommands, type RedisCommand, type RedisReply, ReplyParser, textOf
 
 export type { RedisReply };
 
-/** The default reply timeout. A server gives up on a command after 5,000 ms. */
+/** The default reply timeout. It exceeds the 5,000 ms after which a server fails a command. */
 export const defaultReplyTimeoutMs = 10_000;
 
-/** The exit code for a request that is not known to have succeeded or failed. */
+/** The exit code for a request whose outcome is unknown. */
 export const undecidedExitCode = 3;
 
 /** How to log in to a server, and whether to use TLS. */
@@ -37,8 +37,8 @@ export function loadClientTls({ tlsCa, tlsCert, tlsKey }: ClientTlsOptions): Red
 }
 
 /**
- * Sends the commands as one pipeline on a connection of their own. Rejects with a {@link CliError}
- * on failure, or when `signal` aborts. A string for `access` is the default user's password.
+ * Sends the commands as one pipeline on a new connection. Rejects with a {@link CliError} on
+ * failure, or when `signal` aborts. If `access` is a string, it is the default user's password.
  */
 export async function sendRedisCommands(
   address: Address,
@@ -85,7 +85,7 @@ export function replyError(address: Address, text: string): CliError {
 
 /** A server could not be reached, or its connection ended before it replied. */
 export class ConnectionError extends CliError {
-  /** The cause alone, without the address and the advice. */
+  /** The cause of the failure, without the address and the advice that `message` adds. */
   readonly reason: string;
 
   constructor(message: string, reason: string) {
@@ -101,7 +101,9 @@ interface Pipeline {
   readonly reject: (error: CliError) => void;
 }
 
-/** A connection, which dials and logs in at once. After a failure, every request rejects. */
+/**
+ * A Redis connection. It connects and logs in when created. After a failure, all requests reject.
+ */
 export class RedisConnection {
   readonly address: Address;
   readonly #socket: Socket;
@@ -133,7 +135,7 @@ export class RedisConnection {
       this.#fail('it closed the connection');
     });
     socket.on('data', (chunk) => this.#onData(chunk));
-    // Each connection listens to the signal, and a cluster may have many processes.
+    // Lift the listener limit: every connection listens to this signal, and there may be many.
     if (signal !== undefined) setMaxListeners(0, signal);
     signal?.addEventListener('abort', onAbort);
     if (signal?.aborted) onAbort();

@@ -27,7 +27,7 @@ const serverOptions = [
   ],
 ] as const;
 
-/** Adds the options of a command that runs servers. */
+/** Adds the options that secure the Redis port to a command that runs servers. */
 export function addRedisProtection(command: Command): Command {
   for (const [, flag, description] of serverOptions) command.option(`${flag} <file>`, description);
   return command.hook('preAction', () => {
@@ -38,7 +38,7 @@ export function addRedisProtection(command: Command): Command {
   });
 }
 
-/** Returns the arguments that give the same options to another server. */
+/** Converts the Redis security options back to arguments, to pass them to a server process. */
 export function redisProtectionArguments(options: RedisProtectionOptions): readonly string[] {
   return serverOptions.flatMap(([name, flag]) =>
     options[name] === undefined ? [] : `${flag}=${options[name]}`,

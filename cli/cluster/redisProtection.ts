@@ -13,7 +13,7 @@ interface CommandOptions extends RedisProtectionOptions {
   readonly redisWithoutPassword?: boolean;
 }
 
-/** Reads the files at once, and throws a `CliError` if a server could not start with them. */
+/** Loads the user and TLS files now. Throws a `CliError` if a server could not start with them. */
 export function loadRedisProtection(
   options: CommandOptions,
 ): Pick<KvServerOptions, 'password' | 'acl' | 'redisTls' | 'noPasswordBeyondLoopback'> {

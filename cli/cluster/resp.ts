@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 
 export type RedisCommand = readonly (string | Uint8Array)[];
 
-/** Simple strings and integers are both `text`. */
+/** A parsed RESP2 reply. Simple strings and integers both have the type `text`. */
 export type RedisReply =
   | { readonly type: 'text' | 'error'; readonly text: string }
   | { readonly type: 'bytes'; readonly bytes: Uint8Array }
@@ -44,7 +44,7 @@ const notRedis = 'it does not speak the Redis protocol';
 /** Parses replies from a stream of chunks. The bytes in a reply are views of the chunks. */
 export class ReplyParser {
   readonly replies: RedisReply[] = [];
-  /** The chunks of an incomplete line or string, their total length, and the length needed. */
+  /** The chunks received so far of an incomplete line or bulk string. */
   #chunks: Uint8Array[] = [];
   #length = 0;
   #neededLength = 0;

@@ -8,11 +8,11 @@ import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
 import { CliError } from '../cliError.js';
 
 export interface ProtectionOptions {
-  /** The certificate file of the servers' CA. The next two fields are this process's files. */
+  /** Path of the certificate of the CA that signs the servers' certificates. */
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  /** For servers only: the certificate file of the CA of native (non-Redis) clients. */
+  /** Path of the certificate of the CA that signs native (non-Redis) clients. For servers only. */
   readonly tlsClientCa?: string;
   /** Path of the file with the token that native clients must present. */
   readonly clientTokenFile?: string;

@@ -38,7 +38,7 @@ import { statusIntervalMs } from './supervisorMessages.js';
 /** Extra time after `drainMs` in which a shutdown may transfer leadership and sync the log. */
 const shutdownGraceMs = 5_000;
 
-/** What the log calls a server whose id is not known yet. */
+/** The placeholder in log lines for a server whose id is not known yet. */
 const unknownId = '?';
 
 export interface ResolvedServeOptions
@@ -52,7 +52,9 @@ export interface ResolvedServeOptions
   /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
   readonly redis: Address;
-  /** The Redis address for cluster clients and the CLI. Its port defaults to that of `redis`. */
+  /**
+   * The Redis address to advertise to cluster clients and the CLI. Default port: that of `redis`.
+   */
   readonly announce?: AnnouncedAddress;
   readonly password?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
@@ -79,10 +81,10 @@ export interface ResolvedServeOptions
   readonly waitForInit?: boolean;
 }
 
-/** The options while the id may be unknown. `--wait-for-init` reads it from the data folder. */
+/** The options as given. With `--wait-for-init`, `id` may be absent and comes from the folder. */
 export type ServeOptions = Omit<ResolvedServeOptions, 'id'> & { readonly id?: ServerId };
 
-/** The parts of the process around the server. */
+/** The process-level services that a server uses: supervisor, HTTP port, logging and signals. */
 interface Surroundings {
   readonly supervisor: Supervisor;
   readonly http: HttpPort | undefined;
@@ -105,7 +107,8 @@ export async function serve(options: ServeOptions): Promise<void> {
       const record = { level, server: id, group, isProcessWide: true, message, ...details };
       supervisor.report({ type: 'log', record });
     },
-    // Nothing needs a shutdown yet. Exit explicitly, since PID 1 has no default signal handler.
+    // There is nothing to shut down yet. Exit explicitly: as PID 1, the process would ignore
+    // signals.
     onStopRequest: () => process.exit(0),
   };
   supervisor.onStopRequest((mode) => surroundings.onStopRequest(mode));
@@ -257,7 +260,7 @@ async function runUntilStopped(
   await start().catch((error) => isStopping || throwAsCliError(error));
   const stopReporting = reportStatusChanges(server, supervisor);
   if (server.status().members.length === 0) {
-    // In a text log the lines have no prefix, so that the command can be copied.
+    // Print the instructions without a log prefix, so that the commands in them can be copied.
     if (options.logFormat !== 'json') for (const line of instructions) console.log(line);
     else if (instructions.length > 0) log('warn', instructions.join(''), { isState: true });
   }
@@ -276,7 +279,10 @@ function forceExitAfter(timeoutMs: number, log: Surroundings['log']): void {
   setTimeout(exit, timeoutMs).unref();
 }
 
-/** Reports role, term and leader at once, and log indexes on a timer. Returns a stop function. */
+/**
+ * Reports changes of role, term and leader immediately, and log indexes periodically. Returns a
+ * function that stops the reports.
+ */
 function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => void {
   let lastReported = '';
   const reportStatus = (): void => {

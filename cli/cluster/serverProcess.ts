@@ -30,7 +30,7 @@ export interface ServerSettings {
   readonly liveView?: LiveViewFlags;
   /** The password for Redis clients, if any. */
   readonly password: string | undefined;
-  /** The arguments for the users and the TLS of the Redis port. */
+  /** The command-line arguments that configure users and TLS on the Redis port. */
   readonly protection?: readonly string[];
   /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster: boolean;

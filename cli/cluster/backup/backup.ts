@@ -1,4 +1,4 @@
-/** `raftchart backup`: fetches a backup through one process, and verifies it while it writes it. */
+/** `raftchart backup`: downloads a backup through one process, and verifies it while writing. */
 import { createHash } from 'node:crypto';
 import type { Address } from '../../../actors/transport/address.js';
 import { verifyBackup } from '../../../services/backup/backup.js';
@@ -13,20 +13,25 @@ import { sizeText } from '../shards/shardsTable.js';
 import { interruptibly, isPipe, openInput, Progress, writeOutput } from './streams.js';
 
 export interface BackupCommandOptions extends ServersOptions {
-  /** Whether to check an existing file instead. */
+  /** Whether to verify an existing backup file instead of taking a backup. */
   readonly verify?: boolean;
 }
 
-/** Timeout for the capture. A process retries for 10 s, and its final attempt has several steps. */
+/**
+ * Timeout for the cluster to capture its state. It allows for 10 s of retries and a final attempt.
+ */
 const captureTimeoutMs = 45_000;
 const readTimeoutMs = 15_000;
-/** How often a backup starts over after it has been interrupted. */
+/** Maximum number of times that an interrupted backup starts over. */
 const restartsMax = 3;
 
-/** A process has reported that it lost a server in the middle of a backup. */
+/** The process that serves the backup lost its connection to a server during the download. */
 class BackupInterrupted extends CliError {}
 
-/** Rejects with a {@link CliError} on failure. A file that exists is then unchanged. */
+/**
+ * Writes a backup to `file`. On failure, rejects with a {@link CliError} and leaves any existing
+ * file unchanged.
+ */
 export async function backUp(file: string, options: BackupCommandOptions): Promise<void> {
   if (options.verify === true) return verify(file);
   const isPiped = await isPipe(file);
@@ -36,7 +41,7 @@ export async function backUp(file: string, options: BackupCommandOptions): Promi
   else console.log(summary);
 }
 
-/** Tries one address after another, until a backup succeeds or none of them can start one. */
+/** Tries the `--connect` addresses in turn, until a backup succeeds or none can start a backup. */
 async function tryProcesses(
   file: string,
   isPiped: boolean,
@@ -76,7 +81,7 @@ async function tryProcesses(
   }
 }
 
-/** One attempt at a backup. */
+/** One attempt to download a backup from one process. */
 class Download {
   readonly progress = new Progress();
   bytes = 0;

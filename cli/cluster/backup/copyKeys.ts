@@ -1,8 +1,10 @@
 /**
- * Reads all keys of a server that speaks the Redis protocol, with ordinary commands, and passes on
- * the commands that recreate them. `import` sends these to a cluster, and `export` to a file.
+ * Reads all keys of a Redis-compatible server with ordinary commands, and produces the commands
+ * that recreate them. `import` sends those commands to a cluster, and `export` writes them to a
+ * file.
  *
- * The copy is not a point-in-time view: as with SCAN, it has every key that exists throughout.
+ * The copy is not a point-in-time view. As with SCAN, only keys that exist during the whole copy
+ * are sure to be included.
  */
 import { Buffer } from 'node:buffer';
 import { type Address, parseAddress } from '../../../actors/transport/address.js';
@@ -30,16 +32,17 @@ export interface KeySource {
 }
 
 export interface KeySink {
-  /** Longer strings are reported without being read. */
+  /** Maximum size of a string value. A longer one is not read, and is reported as not copied. */
   readonly stringBytesMax: number;
   /**
-   * Resolves with the reason for each command that was rejected, by position. Rejects with {@link
-   * WriteUncertain} if the commands may have been run in part. The second word is always the key.
+   * Runs the commands, each of which has its key as the first argument. Resolves with the error of
+   * each rejected command, by position. Rejects with {@link WriteUncertain} if only some may have
+   * run.
    */
   write(commands: readonly RedisCommand[]): Promise<ReadonlyMap<number, string>>;
 }
 
-/** A write may or may not have taken effect. Its keys are then copied again from scratch. */
+/** The error for a write with an unknown outcome. Its keys are then copied again from scratch. */
 export class WriteUncertain extends CliError {}
 
 interface ScannedKey {
@@ -60,7 +63,7 @@ export class KeyCopier {
   keyCount = 0;
   readonly #source: KeySource;
   readonly #sink: KeySink;
-  /** What was not copied: the number of keys and some of their names, by reason. */
+  /** For each reason why keys were not copied, the number of such keys and a few of their names. */
   readonly #omissions = new Map<string, { count: number; readonly examples: string[] }>();
 
   constructor(source: KeySource, sink: KeySink) {
@@ -76,7 +79,7 @@ export class KeyCopier {
       if (nodes === undefined) return await this.#copyNode(connection);
       for (const address of nodes.primaries) {
         const node = new RedisConnection(address, access, signal);
-        // After this command, a raftchart process lists only its own keys, as a node of Redis does.
+        // READWRITE makes a raftchart process list only its own keys, like a Redis Cluster node.
         await node.send([['READWRITE']]);
         await this.#copyNode(node).finally(() => node.close());
       }
@@ -87,7 +90,7 @@ export class KeyCopier {
     }
   }
 
-  /** Prints what was not copied. If there is any, throws a {@link CliError}. */
+  /** Prints what was not copied, and throws a {@link CliError} if the copy is incomplete. */
   reportOmissions(): void {
     for (const [reason, { count, examples }] of this.#omissions) {
       const names = `${examples.join(', ')}${count > examples.length ? ', ...' : ''}`;
@@ -121,7 +124,10 @@ export class KeyCopier {
     } while (cursor !== '0');
   }
 
-  /** Reports data outside the keys of the database. Returns whether the node has PEXPIRETIME. */
+  /**
+   * Records the node's data that cannot be copied, such as other databases. Returns whether the
+   * node supports PEXPIRETIME.
+   */
   async #survey(node: RedisConnection): Promise<boolean> {
     const [keyspace, libraries, expireTime] = await node.send([
       ['INFO', 'keyspace'],
@@ -239,7 +245,7 @@ export class KeyCopier {
     progress.update(() => `copied ${countText(this.keyCount, 'key')} in ${progress.seconds} s`);
   }
 
-  /** If the reply to a read is an error, records it and returns true. */
+  /** If a read's reply is an error, records the key as not copied and returns true. */
   #isError(reply: RedisReply, key: Uint8Array): boolean {
     if (reply.type === 'error') this.#omit(readError(reply).message, key);
     return reply.type === 'error';
@@ -268,7 +274,10 @@ async function requestOrFail(node: RedisConnection, command: RedisCommand): Prom
   return reply!;
 }
 
-/** For a cluster that is read node by node, returns its primaries and a text naming their slots. */
+/**
+ * Returns the primaries of a Redis cluster, and its slot assignment as a comparable string. Returns
+ * undefined if `node` alone serves all keys.
+ */
 async function clusterNodes(
   node: RedisConnection,
 ): Promise<{ readonly primaries: readonly Address[]; readonly layout: string } | undefined> {
@@ -288,13 +297,15 @@ async function clusterNodes(
   return { primaries: [...primaries.values()], layout: layout.join() };
 }
 
-/** Returns an address that a cluster has named. Without a host, it is that of the node `via`. */
+/** Parses a node address reported by the node at `via`. A missing host means the host of `via`. */
 export function nodeAddress(host: string, port: string, via: Address): Address {
   if (host === '' || host === '?') return { host: via.host, port: Number(port) };
   return parseAddress(`${host}:${port}`) ?? { host, port: Number(port) };
 }
 
-/** Removes duplicates. SCAN may return a key twice, and concurrent copies of a list would mix. */
+/**
+ * Removes duplicate keys. SCAN may return a key twice, and copying a list twice would corrupt it.
+ */
 function distinct(keys: readonly Uint8Array[]): readonly Uint8Array[] {
   return [...new Map(keys.map((key) => [Buffer.from(key).toString('latin1'), key])).values()];
 }

@@ -13,7 +13,7 @@ export interface ExportOptions extends ServersOptions {
 
 const noRejections: ReadonlyMap<number, string> = new Map();
 
-/** Rejects with a `CliError` on failure, or if the copy is incomplete. */
+/** Writes all keys to `file`. Rejects with a `CliError` on failure or if the copy is incomplete. */
 export function exportKeys(file: string, options: ExportOptions): Promise<void> {
   return interruptibly(async (signal) => {
     const connection = await connectToAny(options.connect, options, signal);
@@ -29,7 +29,8 @@ export function exportKeys(file: string, options: ExportOptions): Promise<void> 
     };
     const source = { connection, access: options, database: 0, match: options.match, signal };
     const copier = new KeyCopier(source, sink);
-    // The copy starts only once the output is open, and its failure ends the output.
+    // Use a generator so that copying starts only once the output is open, and errors abort the
+    // output.
     async function* chunks(): AsyncGenerator<Uint8Array> {
       copier.run().then(
         () => output.end(),

@@ -24,13 +24,13 @@ import { interruptibly } from './streams.js';
 export interface ImportOptions extends ServersOptions {
   readonly match?: string;
   readonly sourcePassword?: string;
-  /** Paths of PEM files. */
+  /** Path of the PEM file with the CA that signed the source's certificate. */
   readonly sourceCa?: string;
   readonly sourceCert?: string;
   readonly sourceKey?: string;
 }
 
-/** Rejects with a {@link CliError} on failure, or if the copy is incomplete. */
+/** Copies the keys from `url`. Rejects with a {@link CliError} on failure or an incomplete copy. */
 export async function importKeys(url: string, options: ImportOptions): Promise<void> {
   const { address, access, database } = await parseSource(url, options);
   await interruptibly(async (signal) => {
@@ -58,7 +58,7 @@ export async function importKeys(url: string, options: ImportOptions): Promise<v
   });
 }
 
-/** Error messages do not repeat the URL, because it may contain a password. */
+/** Parses the source URL. Error messages omit the URL, because it may contain a password. */
 async function parseSource(
   text: string,
   options: ImportOptions,
@@ -84,7 +84,7 @@ async function parseSource(
     throw usageError('--source-ca, --source-cert and --source-key need a rediss:// source');
   const read = (path?: string) => (path ? readFile(path).catch(throwAsCliError) : undefined);
   const [ca, cert, key] = await Promise.all([read(sourceCa), read(sourceCert), read(sourceKey)]);
-  // As for redis-cli, a single word before the `@` is the password.
+  // As in redis-cli, if the part before `@` has no colon, it is the password.
   const login =
     sourcePassword === undefined ? { password: user } : { user, password: sourcePassword };
   return {
@@ -94,9 +94,9 @@ async function parseSource(
   };
 }
 
-/** Errors after which the command was not run, and may succeed later. */
+/** Matches the errors which mean that the command did not run, and may succeed on a retry. */
 const transientError = /^(?:TRYAGAIN|CLUSTERDOWN|LOADING|BUSY|MOVED) /u;
-/** Errors that every further write would get too. */
+/** Matches the errors that would also fail every later write, and so end the import. */
 const fatalError = /^(?:OOM|NOAUTH|READONLY) /u;
 const retryDelayMs = 500;
 
@@ -106,7 +106,7 @@ class ClusterSink implements KeySink {
   readonly #options: ServersOptions;
   readonly #signal: AbortSignal;
   #default: Promise<RedisConnection>;
-  /** The processes that redirects have named, by slot and by address. */
+  /** Connections learned from MOVED redirects, by slot. `#byAddress` has them by address. */
   readonly #bySlot = new Map<number, RedisConnection>();
   readonly #byAddress = new Map<string, RedisConnection>();
 
@@ -147,7 +147,7 @@ class ClusterSink implements KeySink {
     return rejections;
   }
 
-  /** Resolves with the error replies by position. */
+  /** Sends the commands, and resolves with the position and text of each error reply. */
   async #send(
     connection: RedisConnection,
     commands: readonly RedisCommand[],

@@ -2,27 +2,27 @@
 import type { RedisConnection } from '../redisClient.js';
 import { itemsOf, type RedisCommand, type RedisReply, textOf } from '../resp.js';
 
-/** A key cannot be copied. The message is the reason, which other keys may share. */
+/** The error for a key that cannot be copied. The report groups such keys by this message. */
 export class KeySkipped extends Error {}
 
 export interface CollectionSource {
   readonly connection: RedisConnection;
   readonly key: Uint8Array;
-  /** Reports a part of the key that is not copied. */
+  /** Reports that a part of the key's value is not copied. */
   readonly onOmitted: (what: string) => void;
 }
 
 type Words = readonly Uint8Array[];
 type CollectionReader = (source: CollectionSource) => AsyncGenerator<readonly RedisCommand[]>;
 
-/** The number of elements in the first page, and the most in any page. */
+/** The number of elements to read in the first page, and the maximum for any page. */
 const [firstPageSize, pageSizeMax] = [64, 1_000];
-/** The size of one write, unless a single element is larger. Page sizes are adjusted to match. */
+/** Target size of one write, in bytes. Page sizes adapt to it; one element may exceed it. */
 export const batchBytes = 1024 * 1024;
 /** Timeout for reading one page, in ms. A busy server is slow to return a large page. */
 export const pageTimeoutMs = 60_000;
 
-/** The reader for each type that TYPE reports. A reader yields nothing if its key has vanished. */
+/** The reader for each type that TYPE reports. A reader yields nothing if the key is gone. */
 export const collectionReaders: ReadonlyMap<string, CollectionReader> = new Map([
   ['hash', (source) => scan(source, 'HSCAN', 'HSET', (words) => pairsOf(words))],
   ['set', (source) => scan(source, 'SSCAN', 'SADD', (words) => words.map((word) => [word]))],
@@ -86,13 +86,13 @@ async function* readStream(source: CollectionSource): AsyncGenerator<readonly Re
     pairsOf(itemsOf(infoReply)).map((pair) => pair.map(textOf) as [string, string]),
   );
   if (Number(info.get('groups')) > 0) source.onOmitted('consumer groups of a stream');
-  // The last id may belong to a deleted entry. It still matters: new entries need higher ids.
+  // Keep the stream's last id even if that entry was deleted: new entries need higher ids.
   const generatedId = info.get('last-generated-id') ?? '0-0';
   if (lastId === undefined) yield [['XADD', key, 'MAXLEN', '0', '0-1', 'field', 'value']];
   if (generatedId !== (lastId ?? '0-1')) yield [['XSETID', key, generatedId]];
 }
 
-/** Returns the lowest id above `id`, if there is one. Redis has exclusive ranges only from 6.2. */
+/** Returns the next possible stream id, if any. Redis before 6.2 has no exclusive ranges. */
 function idAfter(id: string): string | undefined {
   const [time = 0n, sequence = 0n] = id.split('-').map(BigInt);
   if (sequence < idPartMax) return `${time}-${sequence + 1n}`;
@@ -105,7 +105,7 @@ async function request({ connection }: CollectionSource, command: RedisCommand) 
   return reply!;
 }
 
-/** Returns the reason for an error reply to a read. */
+/** Converts the error reply of a read into the reason why the key is skipped. */
 export function readError(reply: RedisReply): KeySkipped {
   const text = textOf(reply);
   if (text.startsWith('WRONGTYPE')) return new KeySkipped('the type changed during the copy');
@@ -115,7 +115,7 @@ export function readError(reply: RedisReply): KeySkipped {
   );
 }
 
-/** Divides elements among commands of about {@link batchBytes}. */
+/** Returns commands that write the elements, each command of about {@link batchBytes}. */
 function writeCommands(
   name: string,
   key: Uint8Array,
@@ -124,7 +124,7 @@ function writeCommands(
   return batchesOf(elements, sizeOf).map((batch) => [name, key, ...batch.flat()]);
 }
 
-/** Divides items into runs of at most {@link batchBytes}, or of a single item. */
+/** Splits items into batches of at most {@link batchBytes}. A larger item gets its own batch. */
 export function batchesOf<T>(items: readonly T[], bytesOf: (item: T) => number): readonly T[][] {
   const batches: T[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

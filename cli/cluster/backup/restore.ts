@@ -1,9 +1,8 @@
 /**
  * `raftchart restore`: bootstraps one server of a new cluster from a backup.
  *
- * The server's folders are written beside their final place, and the first group's identity file
- * is moved there last. So an interrupted restore never leaves a server that starts with a part of
- * the data.
+ * The data is written to a staging folder and then moved into place. The first group's identity
+ * file is moved last, so a server cannot start from the partial data of an interrupted restore.
  */
 import { createWriteStream } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
@@ -27,7 +26,7 @@ import { interruptibly, isPipe, openInput, Progress } from './streams.js';
 type Servers = InitOptions['servers'];
 
 export interface RestoreOptions extends Omit<InitOptions, 'groups'> {
-  /** The servers of the groups that do not run on `servers`, by their new names. */
+  /** Per-group overrides of `servers`, keyed by the group's name in the new cluster. */
   readonly place?: Readonly<Record<string, Servers>>;
 }
 
@@ -40,7 +39,9 @@ interface PlacedGroup {
 
 const stagingName = 'restore.part';
 
-/** Rejects with a {@link CliError} on failure, and then leaves the folder as it was. */
+/**
+ * Restores a backup. On failure, rejects with a {@link CliError} and leaves the folder as it was.
+ */
 export async function restore(file: string, options: RestoreOptions): Promise<void> {
   await assertEmpty(options.data);
   await interruptibly(async (signal) => {
@@ -123,7 +124,10 @@ async function* readWithProgress(
   }
 }
 
-/** Returns the groups by ascending number. They keep their numbers, and use the ports of `init`. */
+/**
+ * Assigns each group of the backup its new name and servers, in order of group number. Groups keep
+ * their numbers, and get the same ports as with `init`.
+ */
 function placeGroups(header: BackupHeader, options: RestoreOptions): readonly PlacedGroup[] {
   const { cluster, servers, place = {} } = options;
   if (header.service !== 'kv')

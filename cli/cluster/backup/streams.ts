@@ -1,4 +1,4 @@
-/** The files, pipes and progress reports of the commands that move all data. */
+/** File and pipe I/O and progress reports for `backup`, `restore`, `import` and `export`. */
 import { once } from 'node:events';
 import { createReadStream, createWriteStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { writeAtomically } from '../../../services/backup/nodeBackupFile.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
 
-/** Whether a name stands for a pipe or a device, whose bytes cannot be read or written twice. */
+/** Whether `file` is a pipe or a device, which can be read or written only once. */
 export async function isPipe(file: string): Promise<boolean> {
   if (file === '-') return true;
   const stats = await stat(file).catch(() => undefined);
@@ -75,7 +75,7 @@ export class Progress {
     process.stderr.write(this.#isShown ? `\r\x1b[K${line()}` : `${line()}\n`);
   }
 
-  /** Removes the line from a terminal, before other output. */
+  /** Erases the progress line from the terminal. Call it before printing other output. */
   clear(): void {
     if (this.#isShown) process.stderr.write('\r\x1b[K');
     this.#isShown = false;

@@ -1,6 +1,6 @@
 /**
- * Finds the servers of all groups, starting from the processes that `--connect` names. A cluster of
- * one group that has never had a plan consists of the named processes only.
+ * Discovers the servers of all groups, starting from the processes given with `--connect`. For a
+ * single-group cluster that has never had a shard plan, only the given processes are used.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
@@ -19,20 +19,20 @@ import {
   type ServersOptions,
 } from '../serverReports.js';
 
-/** A process that was asked for its status. */
+/** The result of asking one process for its status. */
 export interface ProcessResult extends ReportResult {
   /** The membership of the process's first group. Undefined for release 0.1.0. */
   readonly members: MembersReport | undefined;
-  /** Whether `--connect` names the process. */
+  /** Whether the process was given with `--connect`. */
   readonly isNamed: boolean;
 }
 
 /** One server of a group. */
 export interface GroupServer {
   readonly id: ServerId | undefined;
-  /** Undefined if the server's Redis address is unknown, or unusable from this machine. */
+  /** The server's process. Undefined if its Redis address is unknown or unusable from here. */
   readonly process: ProcessResult | undefined;
-  /** Undefined if the server did not respond. */
+  /** The server's status report. Undefined if the server did not respond. */
   readonly report: KvReport | undefined;
 }
 
@@ -44,16 +44,19 @@ export interface GroupView {
 }
 
 export interface ClusterView {
-  /** The processes that `--connect` names, in that order. */
+  /** The processes given with `--connect`, in that order. */
   readonly named: readonly ProcessResult[];
-  /** Empty for a cluster that is not sharded. */
+  /** The cluster's Raft groups. Empty if the cluster is not sharded. */
   readonly groups: readonly GroupView[];
 }
 
-/** The reply of RAFTCHART GROUPS, without the addresses that this machine cannot use. */
+/**
+ * The reply of RAFTCHART GROUPS: all groups and their servers. Addresses that this machine cannot
+ * use are left out.
+ */
 export type Directory = GroupDirectory | undefined;
 
-/** Queries the named processes, and then all others that they know of. */
+/** Queries the `--connect` processes, and then all other processes that they know of. */
 export async function fetchClusterView(
   options: ServersOptions,
   timeoutMs = defaultReplyTimeoutMs,
@@ -77,7 +80,7 @@ export function queryProcesses(
   return Promise.all(options.connect.map(query));
 }
 
-/** Returns the directory of the first process that has one. Release 0.2.0 has none. */
+/** Fetches the list of groups from the first process that has it. Release 0.2.0 has none. */
 export async function fetchDirectory(
   options: ServersOptions,
   named: readonly ProcessResult[],
@@ -96,7 +99,7 @@ export async function fetchDirectory(
   return undefined;
 }
 
-/** Queries the directory's processes that are not named, and sorts all servers into groups. */
+/** Queries the remaining processes in `directory`, and returns all servers arranged by group. */
 export async function completeView(
   options: ServersOptions,
   named: readonly ProcessResult[],
@@ -121,7 +124,8 @@ export async function completeView(
         process: findProcess(processes, name, id, front),
       }),
     );
-    // Add the processes whose server is not a member yet, or whose group is not in the plan.
+    // Add the servers that the directory lacks: those still joining, or in a group outside the
+    // plan.
     const unlisted = processes
       .filter((process) => hostedGroups(process).includes(name))
       .filter((process) => !members.some((member) => member.process === process))
@@ -135,7 +139,7 @@ export async function completeView(
   return { named, groups: groups.toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name)) };
 }
 
-/** Returns the named group. Throws a {@link CliError} if none of its servers responds. */
+/** Returns the group called `name`. Throws a {@link CliError} if none of its servers responds. */
 export function respondingGroup({ named, groups }: ClusterView, name: string): GroupView {
   if (named.every(({ report }) => report === undefined)) throw firstError(named)!;
   const group = groups.find((candidate) => candidate.name === name);
@@ -171,7 +175,7 @@ function reportOf(process: ProcessResult, group: string): KvReport | undefined {
   return process.report!.groups?.[group] ?? process.report;
 }
 
-/** Finds a server's process. Ids are tried first, as the cluster may know another address. */
+/** Finds a server's process by id, or else by address. One process may have several addresses. */
 function findProcess(
   processes: readonly ProcessResult[],
   group: string,
@@ -184,7 +188,7 @@ function findProcess(
   );
 }
 
-/** Treats a process of another cluster as not responding. It may have taken a dead one's port. */
+/** Marks a process of another cluster as unreachable. It may reuse a stopped server's port. */
 function rejectForeign(process: ProcessResult, { groups, left }: GroupDirectory): ProcessResult {
   const { members, address } = process;
   if (members === undefined || left.includes(members.cluster)) return process;
@@ -212,7 +216,7 @@ async function fetchJson<T>(
     );
     return reply?.type === 'bytes' ? JSON.parse(new TextDecoder().decode(reply.bytes)) : undefined;
   } catch {
-    // The process's status report shows why it does not respond.
+    // Ignore the error: the process's status report already says why it does not respond.
     return undefined;
   }
 }

@@ -8,7 +8,7 @@ export function isGroupRemoved(folder: string): boolean {
   return existsSync(join(folder, markerName));
 }
 
-/** Writes the marker before the server stops. Returns a notice for the operator if that fails. */
+/** Writes a file that marks the group's folder as removed. Returns a message if that fails. */
 export function markGroupRemoved(group: string, folder: string): string | undefined {
   try {
     writeFileSync(join(folder, markerName), `${removedGroupText(group, folder)}\n`, {

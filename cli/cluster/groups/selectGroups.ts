@@ -46,14 +46,15 @@ export async function selectGroups<T extends GroupOptions>(
   );
 }
 
-/** Whether a group is the first that its processes host. Such a group runs as long as they do. */
+/** Whether a group is the first group of its processes. Such a group runs until they exit. */
 function ownsFolders({ name, servers }: GroupView): boolean {
   return servers.some(({ process }) => process !== undefined && hostedGroups(process)[0] === name);
 }
 
 /**
- * Groups on separate machines may use the same server ids. So the named processes' groups take
- * precedence, and other groups are selected only if they alone know the server.
+ * Returns the groups to which a change applies. Groups on separate machines may use the same server
+ * ids, so the groups of the `--connect` processes take precedence. Other groups are selected only
+ * if none of those knows the affected server.
  */
 function groupsToChange(
   { groups }: ClusterView,
@@ -85,7 +86,7 @@ function colocatedGroups(groups: readonly GroupView[]): readonly (readonly Group
   }, []);
 }
 
-/** Translates the ports in a membership change from the first group to `group`. */
+/** Rewrites a membership change, given with the first group's ports, to the ports of `group`. */
 export function changeForGroup(group: string | undefined, change: MembersChange): MembersChange {
   const targetGroupNumber = groupNumber(group ?? '');
   const translatePorts = (servers: Readonly<Record<ServerId, string>> | undefined) =>

@@ -49,8 +49,8 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
     const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
     if (error !== undefined) throw new CliError(error);
   }
-  // Initialize the first group last, so that its data exists only once all other groups are
-  // initialized.
+  // Initialize the first group last. If it has data, all other groups are then known to be
+  // initialized too.
   for (const { id, cluster, data } of allGroups.toReversed()) {
     await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(
       throwAsCliError,
@@ -60,8 +60,8 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
 }
 
 /**
- * Fetches the membership of the additional groups that the first group's processes host. If the
- * first group was removed, its plan is outdated, so the newest plan of any of these groups counts.
+ * Fetches the membership of the additional groups that run in the first group's processes. Uses the
+ * newest shard plan that any of the groups has, because a removed first group has an outdated one.
  */
 async function fetchColocatedGroups(
   options: JoinClusterOptions,

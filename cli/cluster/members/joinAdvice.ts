@@ -61,7 +61,7 @@ function memberCommand(
   return `raftchart member ${change} ${newMember} --connect ${shellWord(redis)}`;
 }
 
-/** Returns the Redis address of the reporting member, unless it is being replaced. */
+/** Returns the Redis address of the member that sent `report`, unless it is being replaced. */
 function reportedRedisAddress(
   { members, fronts = {} }: MembersReport,
   replacedId: ServerId | undefined,
@@ -74,7 +74,7 @@ function reportedRedisAddress(
   return addressText({ ...redisAddress, host });
 }
 
-/** Guesses a member's Redis address from its Raft address, by the port layout of `start`. */
+/** Guesses a member's Redis address from its Raft address, assuming the ports of `start`. */
 function likelyRedisAddress({ join, address }: JoiningServer): string {
   const contactAddress =
     join.find((other) => !isSameAddress(addressText(other), address)) ?? join[0]!;

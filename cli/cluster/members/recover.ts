@@ -71,7 +71,8 @@ async function recoverGroup(
     print(lossLines(surveyed));
     if (!acceptLoss) return print(adviceLines(surveyed));
   }
-  // Recover even a sole member: its folder may be an old copy, whose slots need reconciling.
+  // Recover even if this is the only member. Its folder may be an old copy, in which case its slots
+  // must be reconciled with the other groups.
   if (acceptLoss && !isAwaitingRestart(survey)) {
     await promisify(recoverAsSoleMember)(walStore({ disk: nodeDisk(folder) }), survey).catch(
       throwAsCliError,

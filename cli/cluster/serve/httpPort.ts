@@ -1,4 +1,4 @@
-/** The port of `--http`. It opens before the server exists, so that probes pass from the start. */
+/** The HTTP listener of `--http`. It opens before the server starts, to answer health probes. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Address } from '../../../actors/transport/address.js';
@@ -6,7 +6,7 @@ import type { MonitoringHandler } from '../../../services/monitoring/nodeMonitor
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 
-/** Limits that keep HTTP clients from using up the process's file descriptors. */
+/** Maximum number of HTTP connections, so that clients cannot use up the file descriptors. */
 export const connectionsMax = 128;
 const requestTimeoutMs = 10_000;
 
@@ -25,7 +25,7 @@ export class HttpPort {
     this.#server.on('connection', (socket) => this.#track(socket));
   }
 
-  /** Rejects with a {@link CliError} if the port cannot be opened. */
+  /** Starts listening. Rejects with a {@link CliError} if the port cannot be opened. */
   listen(address: Address): Promise<void> {
     return new Promise((resolve, reject) => {
       // This listener is never removed, because a failed `accept` must not end the process.
@@ -51,7 +51,9 @@ export class HttpPort {
     response.end(`the server ${this.activity}\n`);
   }
 
-  /** Tracks a socket. At the limit, closes the oldest, so that idle ones cannot block a probe. */
+  /**
+   * Tracks a socket. At the limit, closes the oldest so that idle ones cannot block health probes.
+   */
   #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));

@@ -1,4 +1,4 @@
-/** The options of the live view, which `--http` serves. */
+/** The command-line options of the live view, the web page that `--http` serves. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Address } from '../../../actors/transport/address.js';
 import type { LiveViewOptions } from '../../../services/monitoring/live/nodeLiveRoutes.js';
@@ -16,7 +16,7 @@ export function addLiveViewOptions(command: Command): void {
     .addOption(new Option('--http-token <token>', description).env('RAFTCHART_HTTP_TOKEN'))
     .option('--http-hosts <names>', 'host names under which viewers reach it', hostsValue)
     .hook('preAction', () => {
-      // A parser's message would repeat the token.
+      // Validate here, not in an option parser, whose error message would print the token.
       const { httpToken } = command.opts<LiveViewFlags>();
       if (httpToken && !/^[\w.~-]{16,}$/u.test(httpToken))
         command.error('error: --http-token needs at least 16 letters, digits or any of . _ ~ -');
@@ -41,7 +41,10 @@ export function liveViewOptionsOf(http: Address, flags: LiveViewFlags): LiveView
   };
 }
 
-/** Returns the flags for a server of `start`, except the token, which goes in the environment. */
+/**
+ * Returns the live view flags for a server that `start` spawns. The token is not among them,
+ * because it is passed in the environment.
+ */
 export function liveViewArguments({ httpHosts = [], httpPeers = [] }: LiveViewFlags): string[] {
   return [
     ...(httpHosts.length > 0 ? [`--http-hosts=${httpHosts.join()}`] : []),

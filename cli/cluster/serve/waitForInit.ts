@@ -11,10 +11,12 @@ import { throwAsCliError } from '../../cliError.js';
 import { readFolderContent } from '../bootstrapCluster.js';
 
 const pollIntervalMs = 200;
-/** How long `init` may keep the folder locked after it has written the identity, in polls. */
+/** Maximum number of polls to wait for `init` to unlock the folder once the identity exists. */
 const lockPollsMax = 50;
 
-/** Resolves with the id of the server in `folder`. Calls `onWaiting` first if there is none yet. */
+/**
+ * Resolves with the server id stored in `folder`. Calls `onWaiting` if it has to wait for `init`.
+ */
 export async function waitForInit(folder: string, onWaiting: () => void): Promise<ServerId> {
   let content = await readFolderContent(folder);
   if (content.type === 'founded') return content.id;
