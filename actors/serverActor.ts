@@ -381,9 +381,7 @@ export class ServerActor {
     return this.#context === undefined ? undefined : this.#members.report(this.#context);
   }
 
-  /**
-   * Calls `done` once the log has a configuration entry after `index`. Returns a cancel function.
-   */
+  /** Calls `done` once the log has a configuration after `index`. Returns a cancel function. */
   whenMembersChange(index: number, done: ReadCallback): () => void {
     if (!this.#isStopped) return this.#members.whenConfigurationAfter(index, done);
     done('the server stopped');

@@ -23,9 +23,7 @@ import { type SessionLimits, SessionTable } from './sessions.js';
 import { DeferredResult, type Steps } from './slicing.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
-/**
- * Time limit for one call of `apply`, in ms. It is checked every `entriesPerClockCheck` entries.
- */
+/** Time limit for one call of `apply`, in ms. It is checked once per batch of entries. */
 const sliceMsMax = 4;
 const entriesPerClockCheck = 8;
 
@@ -151,9 +149,7 @@ export class Applier {
     this.#bytesSinceSnapshot = 0;
   }
 
-  /**
-   * Precomputes a slow entry's effect until the deadline. Returns whether it can be applied now.
-   */
+  /** Precomputes a slow entry's effect until the deadline. Returns whether that work is done. */
   #prepare(entry: Entry, deadlineMs: number): boolean {
     const { stateMachine, monotonicMs, entriesPerTurnMax } = this.#options;
     if (stateMachine.slicing === undefined) return true;

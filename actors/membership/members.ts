@@ -284,9 +284,7 @@ export class MembershipManager {
     return config.founding || this.#options.fingerprint();
   }
 
-  /**
-   * Returns an error if a server that stays in the cluster might not support membership changes.
-   */
+  /** Returns an error if a server that stays might be too old to support membership changes. */
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;

@@ -16,7 +16,7 @@ export interface Stream<T> extends AsyncIterable<T> {
   subscribe(observer: Observer<T> | ((value: T) => void)): Subscription;
 }
 
-/** Maximum number of values buffered for a `for await` loop. Beyond it: RAFT_SLOW_CONSUMER. */
+/** Buffer limit of a `for await` loop. A loop that exceeds it fails with RAFT_SLOW_CONSUMER. */
 const bufferedValuesMax = 1_024;
 
 export function toStream<T>(source: Observable<T>): Stream<T> {

@@ -25,9 +25,7 @@ export type BackupStep =
    * the state, and returns the position of the last entry that the view includes.
    */
   | { readonly type: 'catchUp' | 'freeze'; readonly index: number; readonly ms: number }
-  /**
-   * Reads the view sequentially: `offset` must follow the last read. Returns nothing at the end.
-   */
+  /** Reads the view in order: `offset` must follow the last read. An empty result ends it. */
   | { readonly type: 'read'; readonly offset: number; readonly bytesMax: number }
   | { readonly type: 'close' };
 
@@ -163,9 +161,7 @@ export class BackupRequests {
     return { type: 'done', index: 0, bytes: bytes.subarray(0, length) };
   }
 
-  /**
-   * Calls `run`, and turns a thrown error into a response. Only the backup fails, not the server.
-   */
+  /** Calls `run`, and returns a thrown error as a response, so that only the backup fails. */
   #guarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
     try {
       return run();

@@ -93,8 +93,7 @@ export class QueryEvaluator {
       whenRoom(() => {
         const response = this.#runQuery(query);
         if (!('type' in response)) {
-          // If another slow read is running, start over later: the client's buffer may be full by
-          // then.
+          // If another slow read is running, wait and start over, to recheck backpressure.
           if (this.#stepRunner.isBusy)
             this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
           else this.compute(response, this.#options.actor.lastApplied, respond);

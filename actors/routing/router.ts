@@ -51,9 +51,7 @@ interface Route {
   readonly term: number;
   readonly stream: ForwardStream | undefined;
   readonly inFlight: SequenceMap<RoutedRequest>;
-  /**
-   * Requests that the leader rejected. To keep order, they are retried once nothing is in flight.
-   */
+  /** Requests that the leader rejected. To keep order, retries wait until none are in flight. */
   readonly rejected: RoutedRequest[];
   /** Whether the route is closing: it accepts no new requests, and waits for those in flight. */
   isDraining: boolean;

@@ -63,9 +63,7 @@ export interface Recovered {
   readonly votedFor: ServerId | undefined;
   /** Last included entry of the newest durable snapshot; undefined if there is no snapshot. */
   readonly snapshot: LogBase | undefined;
-  /**
-   * The entry just before `entries`. Its index is 0 in a new log, and never above the snapshot's.
-   */
+  /** The entry just before `entries`. Its index starts at 0, and never exceeds the snapshot's. */
   readonly base: LogBase;
   /** The consecutive entries after `base`. */
   readonly entries: readonly Entry[];

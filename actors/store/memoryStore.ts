@@ -42,7 +42,7 @@ class MemoryStore implements LogStore {
   readonly #snapshots: MemoryStoreSnapshots;
   readonly #knownStores = new Map<ServerId, string>();
   #listener: StoreListener | undefined;
-  /** Sequence number of the last write. The next field has that of the last reported write. */
+  /** Sequence number of the latest write. */
   #lastWriteNumber = 0;
   #lastReportedNumber = 0;
   /** Whether a `persisted` notification is scheduled. Writes made in the meantime share it. */

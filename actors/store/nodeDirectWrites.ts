@@ -101,9 +101,7 @@ export class DirectWrites {
     fs.close(this.#descriptor, () => done());
   }
 
-  /**
-   * Moves the cached window to the blocks from `start` to `end`. Calls back with whether it could.
-   */
+  /** Caches the blocks from `start` to `end`. Calls back with whether that succeeded. */
   #moveWindow(
     start: number,
     end: number,

@@ -127,9 +127,7 @@ class NodeReadableFile implements ReadableFile {
     fs.close(this.#descriptor, () => done());
   }
 
-  /**
-   * Reads until `bytes` is full. Stops early if the file was truncated and a read returns nothing.
-   */
+  /** Reads until `bytes` is full. Stops early if the file has been truncated. */
   #readUntilFull(
     bytes: Uint8Array,
     filledBytes: number,

@@ -24,7 +24,7 @@ export const lockFileName = 'lock';
 /** Placeholder result, passed to a callback together with an error. */
 const noRelease: Release = (done) => done();
 
-/** Receives the result of locking. If `hasLockSocket` is false, other containers miss the lock. */
+/** Receives the result of locking. Other containers see the lock only if `hasLockSocket`. */
 type LockCallback = (error: Error | undefined, release: Release, hasLockSocket: boolean) => void;
 
 /** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */

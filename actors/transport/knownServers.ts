@@ -162,9 +162,7 @@ export class KnownServers {
     return true;
   }
 
-  /**
-   * Builds a `PeerInfo` from a handshake reply, keeping the known address and configuration index.
-   */
+  /** Builds a `PeerInfo` from a handshake reply. Keeps the known address and its log index. */
   infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
     const { storeId, featureLevel } = reply;
     const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};

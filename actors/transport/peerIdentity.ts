@@ -4,10 +4,7 @@ import { quoted } from '../sanitizeText.js';
 
 /** What the connection itself proves about a peer, as opposed to what the peer claims. */
 export interface PeerIdentity {
-  /**
-   * The URIs in the peer's certificate. Empty if not signed by the server CA; undefined without
-   * TLS.
-   */
+  /** The peer certificate's URIs. Empty unless the server CA signed it; undefined without TLS. */
   readonly names: ReadonlySet<string> | undefined;
   /** Why the certificate is invalid. Undefined if it is valid or if TLS is not used. */
   readonly certificateError: string | undefined;

@@ -11,9 +11,7 @@ import { ByteWriter } from './bytes.js';
 const retainedChunkBytesMin = 4096;
 /** Minimum expected total size for which the final buffer is allocated before all chunks arrive. */
 const preallocateBytesMin = 1024 * 1024;
-/**
- * The final buffer is allocated once the expected size is at most this times the bytes received.
- */
+/** Maximum ratio of a preallocated buffer's size to the number of bytes received so far. */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {

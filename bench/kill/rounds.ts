@@ -92,9 +92,7 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
   }));
 }
 
-/**
- * Minimum reported pause in acknowledgements, in ms. A round's longest pause is always reported.
- */
+/** Shortest pause in acknowledgements to report, in ms. A round's longest is always reported. */
 export const reportedMsMin = 100;
 /** Limit for the median gap in acknowledgements, over rounds that kill or suspend the leader. */
 export const medianMsMax = 500;
@@ -108,7 +106,7 @@ export interface RoundGaps {
   readonly reported: readonly Gap[];
 }
 
-/** The faults whose downtime is checked against limits. They leave a majority running. */
+/** The faults that hit only the leader. A majority stays up, so their downtime has a limit. */
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 

@@ -76,9 +76,7 @@ export function peakMemoryWithin(reports: Reports, fromMs: number, toMs: number)
   return maxOf([0, ...inRange.map(({ rssBytes }) => rssBytes)]);
 }
 
-/**
- * Returns the time at which a follower first applied all that its leader had committed, if ever.
- */
+/** Returns the time at which a follower first caught up with its leader's commit index, if ever. */
 export function caughtUpMs(follower: Reports, leader: Reports): number | undefined {
   let nextLeaderIndex = 0;
   const caughtUpReport = follower.find(({ atMs, status }) => {

@@ -101,9 +101,7 @@ interface Pipeline {
   readonly reject: (error: CliError) => void;
 }
 
-/**
- * A Redis connection. It connects and logs in when created. After a failure, all requests reject.
- */
+/** A Redis connection that dials and logs in when created. After a failure, requests reject. */
 export class RedisConnection {
   readonly address: Address;
   readonly #socket: Socket;

@@ -52,9 +52,7 @@ export interface ResolvedServeOptions
   /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
   readonly redis: Address;
-  /**
-   * The Redis address to advertise to cluster clients and the CLI. Default port: that of `redis`.
-   */
+  /** The Redis address advertised to cluster clients and the CLI. Default port: as in `redis`. */
   readonly announce?: AnnouncedAddress;
   readonly password?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
@@ -107,8 +105,7 @@ export async function serve(options: ServeOptions): Promise<void> {
       const record = { level, server: id, group, isProcessWide: true, message, ...details };
       supervisor.report({ type: 'log', record });
     },
-    // There is nothing to shut down yet. Exit explicitly: as PID 1, the process would ignore
-    // signals.
+    // There is nothing to shut down yet. Exit explicitly, because PID 1 ignores signals.
     onStopRequest: () => process.exit(0),
   };
   supervisor.onStopRequest((mode) => surroundings.onStopRequest(mode));

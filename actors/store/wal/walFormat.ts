@@ -32,7 +32,7 @@ export const batchHeaderBytes = 40;
 export const idBytesMax = 200;
 
 const segmentMagic = new TextEncoder().encode('raftwal\n');
-/** Marks the start of a batch. Its first byte, 0xC1, is invalid UTF-8, so text never matches. */
+/** Marks a batch's start. Its first byte, 0xC1, never occurs in UTF-8, so it is rare in data. */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;
 const segmentCrcOffset = segmentHeaderBytes - 4;

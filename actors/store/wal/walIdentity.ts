@@ -64,9 +64,7 @@ export class IdentityFile {
     this.#fail = fail;
   }
 
-  /**
-   * Records in the file that the membership changed. If the disk is full, the next call retries.
-   */
+  /** Persists the `membersChanged` flag. If the disk is full, the next call retries. */
   membersChanged(): void {
     if (this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;

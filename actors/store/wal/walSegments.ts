@@ -27,7 +27,7 @@ export interface Segment {
 
 /** Notifications from the segments to the store. */
 export interface SegmentListener {
-  /** Reports whether there is space for a spare segment. `wasRequested`: `checkSpace` asked. */
+  /** Reports whether a spare segment fits on disk. `wasRequested` is true after `checkSpace`. */
   spaceChecked(hasSpace: boolean, wasRequested: boolean): void;
   /** Called if creating the spare segment failed for a reason other than lack of space. */
   failed(error: Error): void;

@@ -270,9 +270,7 @@ export class TcpConnection {
     } else this.handler.onMessage(assembler.end(body));
   };
 
-  /**
-   * Queues a long frame from `#writer` for fragmentation. Drops it if it exceeds the size limit.
-   */
+  /** Queues a long frame from `#writer` for fragmentation, or drops it if over the size limit. */
   #extractLongFrame(bodyBytes: number): void {
     const buffered = this.#writer.finish();
     this.#writer = new ByteWriter();

@@ -17,9 +17,7 @@ export interface BackupCommandOptions extends ServersOptions {
   readonly verify?: boolean;
 }
 
-/**
- * Timeout for the cluster to capture its state. It allows for 10 s of retries and a final attempt.
- */
+/** Timeout for the cluster to capture its state. It covers 10 s of retries and a last attempt. */
 const captureTimeoutMs = 45_000;
 const readTimeoutMs = 15_000;
 /** Maximum number of times that an interrupted backup starts over. */

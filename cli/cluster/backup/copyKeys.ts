@@ -303,9 +303,7 @@ export function nodeAddress(host: string, port: string, via: Address): Address {
   return parseAddress(`${host}:${port}`) ?? { host, port: Number(port) };
 }
 
-/**
- * Removes duplicate keys. SCAN may return a key twice, and copying a list twice would corrupt it.
- */
+/** Removes duplicate keys. SCAN may repeat a key, and concurrent copies would corrupt a list. */
 function distinct(keys: readonly Uint8Array[]): readonly Uint8Array[] {
   return [...new Map(keys.map((key) => [Buffer.from(key).toString('latin1'), key])).values()];
 }

@@ -29,8 +29,7 @@ export function exportKeys(file: string, options: ExportOptions): Promise<void> 
     };
     const source = { connection, access: options, database: 0, match: options.match, signal };
     const copier = new KeyCopier(source, sink);
-    // Use a generator so that copying starts only once the output is open, and errors abort the
-    // output.
+    // With a generator, copying starts only once the output is open, and an error aborts it.
     async function* chunks(): AsyncGenerator<Uint8Array> {
       copier.run().then(
         () => output.end(),

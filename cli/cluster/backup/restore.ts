@@ -39,9 +39,7 @@ interface PlacedGroup {
 
 const stagingName = 'restore.part';
 
-/**
- * Restores a backup. On failure, rejects with a {@link CliError} and leaves the folder as it was.
- */
+/** Restores a backup. On failure, rejects with a {@link CliError} and changes nothing. */
 export async function restore(file: string, options: RestoreOptions): Promise<void> {
   await assertEmpty(options.data);
   await interruptibly(async (signal) => {

@@ -124,8 +124,7 @@ export async function completeView(
         process: findProcess(processes, name, id, front),
       }),
     );
-    // Add the servers that the directory lacks: those still joining, or in a group outside the
-    // plan.
+    // Add the servers that the directory lacks: those still joining, or in an unplanned group.
     const unlisted = processes
       .filter((process) => hostedGroups(process).includes(name))
       .filter((process) => !members.some((member) => member.process === process))

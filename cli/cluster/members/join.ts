@@ -49,8 +49,7 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
     const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
     if (error !== undefined) throw new CliError(error);
   }
-  // Initialize the first group last. If it has data, all other groups are then known to be
-  // initialized too.
+  // Initialize the first group last, so that its data proves that all groups are initialized.
   for (const { id, cluster, data } of allGroups.toReversed()) {
     await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(
       throwAsCliError,

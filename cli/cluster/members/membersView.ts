@@ -42,7 +42,7 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
 /** Counts the followers whose progress a report includes. Only the leader's report includes any. */
 const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
-/** Returns the command arguments that select a group; none by default, as older releases need. */
+/** Returns the argument that selects a group, if one is given. Older releases do not accept it. */
 export const groupArgs = (group: string | undefined): readonly string[] =>
   group === undefined ? [] : [group];
 

@@ -51,9 +51,7 @@ export class HttpPort {
     response.end(`the server ${this.activity}\n`);
   }
 
-  /**
-   * Tracks a socket. At the limit, closes the oldest so that idle ones cannot block health probes.
-   */
+  /** Tracks a socket. At the limit, closes the oldest, so that health probes can connect. */
   #track(socket: Socket): void {
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));

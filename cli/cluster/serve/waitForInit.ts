@@ -14,9 +14,7 @@ const pollIntervalMs = 200;
 /** Maximum number of polls to wait for `init` to unlock the folder once the identity exists. */
 const lockPollsMax = 50;
 
-/**
- * Resolves with the server id stored in `folder`. Calls `onWaiting` if it has to wait for `init`.
- */
+/** Resolves with the server id stored in `folder`. Calls `onWaiting` if there is none yet. */
 export async function waitForInit(folder: string, onWaiting: () => void): Promise<ServerId> {
   let content = await readFolderContent(folder);
   if (content.type === 'founded') return content.id;
