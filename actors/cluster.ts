@@ -195,7 +195,6 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     await this.#stopServers(remove);
   }
 
-  /** Stops these servers and deletes them from `servers`. */
   async #stopServers(ids: readonly ServerId[]): Promise<void> {
     const stopPromises = ids.map(async (id) => this.servers.get(id)?.stop());
     for (const id of ids) this.servers.delete(id);

@@ -91,7 +91,6 @@ export class Startup {
     });
   }
 
-  /** Builds the transport's options: this server's identity and its peers. */
   #transportOptions(recovered: Recovered, snapshot: Snapshot): TransportOptions {
     const { clusterId, id: serverId, members, clock } = this.#options;
     const { knownStores, identity } = recovered;

@@ -6,7 +6,6 @@ import type { OutcomeCallback, RequestPort } from './sessionClient.js';
 
 /** Initial backoff after a rejection or a lost connection, in ms. It doubles with each retry. */
 const retryMinMs = 20;
-/** Maximum backoff, in ms. */
 const retryMaxMs = 1_000;
 
 interface PendingWatch {

@@ -75,7 +75,6 @@ interface PlainEvent {
   readonly [name: string]: unknown;
 }
 
-/** The part of a server actor that inspection needs. */
 interface InspectableActor {
   readonly id: ServerId;
   readonly steps$: Observable<ServerStep>;

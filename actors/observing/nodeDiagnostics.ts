@@ -12,7 +12,6 @@ export interface DiagnosticsMessage {
   readonly event: RaftEvent;
 }
 
-/** The part of a server that `publishEvents` uses. */
 interface EventSource {
   readonly id: ServerId;
   readonly events$: { subscribe(next: (event: RaftEvent) => void): { unsubscribe(): void } };

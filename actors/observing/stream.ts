@@ -67,7 +67,6 @@ class ValueQueue<T> {
     return !this.#isEnded;
   }
 
-  /** Marks the end of the stream. */
   end(): void {
     this.#isEnded = true;
     for (const reader of this.#waitingReaders.splice(0)) reader(endResult);

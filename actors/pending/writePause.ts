@@ -20,7 +20,7 @@ export class WritePause {
     this.#clock = clock;
   }
 
-  /** Whether requests are paused. If so, pass a request to `hold` instead of running it. */
+  /** Whether requests are paused. If so, a request must be queued instead of run. */
   get isHolding(): boolean {
     return this.#holders.size > 0 || this.#isDraining;
   }

@@ -62,7 +62,6 @@ interface Route {
 /** How long the stream to a deposed leader stays open for its last responses, in ms. */
 const deposedLeaderGraceMs = 100;
 
-/** Delay before retrying a rejected request, in ms. */
 const retryDelayMs = 20;
 
 export class Router {

@@ -80,7 +80,6 @@ export class Snapshots {
   readonly #localSnapshots: LocalSnapshots;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
-  /** Size of the newest snapshot, in bytes. */
   #snapshotBytes = 0;
   /** Index of the last entry that the newest snapshot includes. */
   #snapshotIndex = 0;

@@ -42,7 +42,6 @@ class MemoryStore implements LogStore {
   readonly #snapshots: MemoryStoreSnapshots;
   readonly #knownStores = new Map<ServerId, string>();
   #listener: StoreListener | undefined;
-  /** Sequence number of the latest write. */
   #lastWriteNumber = 0;
   #lastReportedNumber = 0;
   /** Whether a `persisted` notification is scheduled. Writes made in the meantime share it. */
@@ -179,13 +178,11 @@ interface Snapshot {
 
 const noReader = undefined as unknown as SnapshotReader;
 
-/** The snapshots of a memory store. */
 class MemoryStoreSnapshots {
   readonly #defer: (run: () => void) => void;
   /** Committed snapshots, newest first. */
   #committedSnapshots: Snapshot[] = [];
 
-  /** All callbacks are scheduled through `defer`. */
   constructor(defer: (run: () => void) => void) {
     this.#defer = defer;
   }
@@ -194,7 +191,6 @@ class MemoryStoreSnapshots {
     return this.#committedSnapshots[0]?.base;
   }
 
-  /** Deletes all snapshots but the newest. */
   dropAllButNewest(): void {
     this.#committedSnapshots.length = Math.min(1, this.#committedSnapshots.length);
   }

@@ -33,7 +33,6 @@ import { folderWarning } from './nodeFolderWarning.js';
 import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 
 const noBytes = new Uint8Array(0);
-/** File mode: readable and writable by the owner only. */
 const ownerOnlyMode = 0o600;
 /** Placeholder results, passed to a callback together with an error. */
 const noFile = undefined as unknown as DiskFile;

@@ -4,7 +4,6 @@ import { replaceServerRemedy } from './recoveryAdvice.js';
 const chooseFolderRemedy = 'choose another folder with --data';
 const freeSpaceRemedy = 'make room on that disk and start the server again';
 
-/** Reason and remedy for each error code. */
 const explanations: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
   EACCES: ['permission denied', chooseFolderRemedy],
   EPERM: ['permission denied', chooseFolderRemedy],

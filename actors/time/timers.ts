@@ -7,7 +7,7 @@
  * waiting.
  *
  * A very late heartbeat timer also yields, so that follower responses are processed first. The
- * listener's `overdue` is called beforehand, so that followers are not kept waiting.
+ * listener is notified beforehand, so that followers are not kept waiting.
  */
 import type { SetTimer, TimerName } from '../../machines/effects.js';
 import type { Random } from '../random.js';
@@ -46,7 +46,7 @@ export class Timers {
     election: inactiveTimer(),
     heartbeat: inactiveTimer(),
   };
-  /** Time of the last `overdue` notification. */
+  /** When an overdue heartbeat was last reported. */
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isSuspended = false;
@@ -72,7 +72,7 @@ export class Timers {
   }
 
   /**
-   * If a heartbeat is overdue, calls the listener's `overdue` and returns true. This happens at
+   * If a heartbeat is overdue, notifies the listener and returns true. This happens at
    * most once per heartbeat period. Call this method before long-running work, because the event
    * loop runs timers only after all pending I/O.
    */

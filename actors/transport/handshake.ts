@@ -195,7 +195,6 @@ export class Handshake {
     return `${quoted(serverId)} belongs to cluster ${quoted(clusterId)}, not to ${requested}`;
   }
 
-  /** Checks that the peer belongs to this cluster. */
   #validateCluster(hello: Hello, peerIdentity: PeerIdentity): string | undefined {
     const { clusterId, serverId } = this.#options;
     const remote = quoted(hello.serverId);

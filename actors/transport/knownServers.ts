@@ -36,7 +36,6 @@ export class KnownServers {
   /** What each peer stated in its latest successful handshake. */
   readonly #peerInfo = new Map<ServerId, PeerInfo>();
   readonly #storeIds: Map<ServerId, string>;
-  /** The addresses that this server was started with. */
   readonly #startupAddresses: ReadonlyMap<ServerId, string>;
   #membership: Pick<Reach, 'founding' | 'level' | 'index'>;
   #addresses: ReadonlyMap<ServerId, string>;

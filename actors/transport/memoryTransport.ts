@@ -283,7 +283,6 @@ class MemoryTransport implements Transport {
   }
 }
 
-/** The destination of a message. */
 interface Receiver {
   receive(message: Message): void;
 }

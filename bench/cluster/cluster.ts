@@ -130,7 +130,6 @@ function printRatios(
 }
 
 const majority = 2;
-/** Number of sequential writes whose syncs are traced. */
 const tracedWriteCount = 200;
 /** How long the crash check writes before it kills the servers. */
 const killDelayMs = 1000;

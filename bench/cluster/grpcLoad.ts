@@ -116,7 +116,6 @@ export class FrameScanner {
   }
 }
 
-/** Reads a 31-bit big-endian integer. */
 function readUint31(bytes: Uint8Array, offset: number): number {
   return (
     ((bytes[offset]! & 0x7f) << 24) |

@@ -28,7 +28,7 @@ export function createTurnstile({ assign, createMachine }: typeof XState): XStat
   });
 }
 
-/** Calls `step` in concurrent loops for `forMs`. `step` returns how many events it sent. */
+/** Calls `step` in concurrent loops until time is up. `step` returns how many events it sent. */
 export async function repeat(
   loops: number,
   forMs: number,

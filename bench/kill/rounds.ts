@@ -102,7 +102,7 @@ export const longestMsMax = 2 * defaultSettings.electionTimeoutMaxMs + 200;
 export interface RoundGaps {
   readonly round: Round;
   readonly longest: Gap;
-  /** The round's gaps in acknowledgements that lasted at least `reportedMsMin`, in order. */
+  /** The round's gaps in acknowledgements that are long enough to report, in order. */
   readonly reported: readonly Gap[];
 }
 

@@ -144,7 +144,6 @@ export interface RoundContext {
   readonly workers: Workers;
   /** Returns the current time on the clock of the append history. */
   readonly nowMs: () => number;
-  /** Called when a round ends. */
   readonly onRound: (round: Round) => void;
 }
 

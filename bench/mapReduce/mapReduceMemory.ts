@@ -99,7 +99,6 @@ const sampleIntervalMs = 20;
 /** Tracks the peak resident memory (VmHWM) of a process and its direct children. */
 export class PeakMemoryMonitor {
   readonly #pid: number;
-  /** Peak memory by process id. */
   readonly #peakBytes = new Map<number, number>();
   readonly #timer: NodeJS.Timeout;
 

@@ -17,7 +17,6 @@ export interface MemorySeries {
 /** The dimensions of the picture and of its plot area, in pixels. */
 const pictureSize = { width: 960, height: 460 } as const;
 const plotArea = { left: 84, right: 720, top: 96, bottom: 396 } as const;
-/** The top of the memory axis, in MB. */
 const memoryAxisMaxMb = 300;
 const memoryTicksMb = [0, 100, 200, 300];
 const labelHeight = 20;

@@ -17,7 +17,6 @@ import { runJobs } from './bullmqLoad.js';
 
 interface Load {
   readonly label: string;
-  /** The number of operations in a round. */
   readonly count: number;
   /** Runs one round, and returns the operations per second. */
   readonly run: (port: number, count: number) => Promise<number>;

@@ -25,7 +25,6 @@ const countedFractionMin = 0.9;
 
 interface Workload {
   readonly name: string;
-  /** The command that adds element number `n`. */
   readonly add: (n: number) => string;
   /** Returns the commands for the `n`th update, of `element`. They keep the collection's size. */
   readonly update: (n: number, element: number, size: number) => readonly string[];

@@ -9,7 +9,6 @@ import { formatNumber, type Print, tableLines } from '../table.js';
 import { LoopPauses, liveBytes, readSnapshot } from './eventLoopPauses.js';
 
 const defaultKeyCount = 1_000_000;
-/** Commands applied per event-loop tick. */
 const commandsPerTick = 64;
 /** The longest event-loop pause allowed: half of the minimum election timeout. */
 const pauseMsMax = 100;
@@ -67,7 +66,6 @@ class LoadedStore {
   readonly #value = new Uint8Array(valueBytes).fill(0x78);
   #logIndex = 0;
 
-  /** Sets `count` new keys. */
   insertNewKeys(count: number): Promise<LoopPauses> {
     return this.#applyInTicks(count, () => this.keys++);
   }

@@ -101,7 +101,6 @@ async function measureRate(load: Load): Promise<number> {
 
 /** Picks benchmark keys that belong to different groups. */
 export class CrossGroupKeys {
-  /** The index of each key's group. */
   readonly #groupIndexes: readonly number[];
   readonly #groupCount: number;
 

@@ -31,7 +31,6 @@ const singleGroupColumns = [
   rightColumn('APPLIED'),
   folderColumn,
 ];
-/** The table columns that are used when each process hosts several groups. */
 const multiGroupColumns = [
   ...identityColumns,
   leftColumn('STATE'),

@@ -46,7 +46,6 @@ class LiveTable implements Display {
 class LeaderChangePrinter implements Display {
   readonly #output: TerminalOutput;
   #hasAnnouncedStart = false;
-  /** The last line printed about each group's leader. */
   readonly #leaderLineByGroup = new Map<string, string>();
 
   constructor(output: TerminalOutput) {

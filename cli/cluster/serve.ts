@@ -88,7 +88,6 @@ interface Surroundings {
   readonly http: HttpPort | undefined;
   /** Logs a message about the whole process. */
   readonly log: (level: LogLevel, message: string, details?: Partial<LogRecord>) => void;
-  /** Handles a request to stop. */
   onStopRequest: (mode: StopMode) => void;
 }
 

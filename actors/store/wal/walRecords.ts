@@ -21,7 +21,6 @@ import { entryHeaderBytes, writeEntry } from '../../wire/entryFormat.js';
 export const recordKinds = { vote: 1, entry: 2, knownStore: 3, base: 4, checkpoint: 5 } as const;
 /** Maximum size of a record other than an entry or checkpoint. An id has at most 200 bytes. */
 export const smallRecordBytesMax = 512;
-/** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
 
 /** A summary of the log's state. Each new segment starts with one, so old ones can be deleted. */

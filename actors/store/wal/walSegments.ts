@@ -186,7 +186,6 @@ export class WalSegments {
     });
   }
 
-  /** Whether the batch fits in the current segment. */
   #fitsCurrentSegment({ writer, recordCount }: Batch, extraBytes = 0): boolean {
     const { offset, capacity, recordCount: recordsBefore } = this.#current;
     if (offset + writer.length + extraBytes > capacity) return false;

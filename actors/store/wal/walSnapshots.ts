@@ -164,7 +164,6 @@ class WalSnapshotWriter implements SnapshotWriter {
   readonly #name: string;
   /** Called once, when the file is closed. */
   readonly #onClosed: (isCommitted: boolean) => void;
-  /** Whether a file operation is in flight. */
   #isBusy = false;
   #isAbandoned = false;
   #closeCallbacks: (() => void)[] = [];

@@ -329,7 +329,6 @@ class WalStore implements LogStore {
     else log.close(unlock);
   }
 
-  /** Releases the folder lock. */
   #unlock(done: () => void): void {
     const release = this.#releaseLock;
     this.#releaseLock = undefined;

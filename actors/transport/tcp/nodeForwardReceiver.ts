@@ -154,7 +154,6 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 }
 
-/** Number and total size of pending requests. */
 interface PendingCount {
   count: number;
   bytes: number;

@@ -23,7 +23,7 @@ type OnResolved = (resolution: Resolution) => void;
 export interface NameServices {
   /** Looks up a name with `getaddrinfo`, which occupies a thread of libuv's pool. */
   lookup(host: string, done: OnResolved): void;
-  /** Sends a DNS query, which needs no thread. Calls back on a response or after `lateMs`. */
+  /** Sends a DNS query, which needs no thread. Calls back on a response or after a timeout. */
   probe(host: string, done: () => void): void;
 }
 
@@ -34,7 +34,7 @@ export const lateMs = 200;
 interface HostEntry {
   /** The cached result, used if the next lookup is slow. Undefined until a lookup has ended. */
   fallback: Resolution | undefined;
-  /** Whether the last lookup took longer than `lateMs` and then failed. */
+  /** Whether the last lookup was slow and then failed. */
   hasTimedOut: boolean;
   state: 'idle' | 'pending' | 'late';
   readonly waiters: OnResolved[];

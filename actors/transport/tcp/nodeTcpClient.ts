@@ -110,7 +110,6 @@ class TcpClient implements TcpClientPort {
   readonly #reconnectDelayMs: { readonly min: number; readonly max: number };
   readonly #silenceMs: number;
   readonly #watchHoldMs: number;
-  /** Requests queued for the next connection. */
   #queuedRequests: [ForwardRequest, ResponseCallback][] = [];
   #queuedBytes = 0;
   #queuedWatchCount = 0;
@@ -127,7 +126,6 @@ class TcpClient implements TcpClientPort {
   #silenceTimer: NodeJS.Timeout | undefined;
   #lastResponseMs = 0;
   #isClosed = false;
-  /** Number of sockets that are not closed yet. */
   #socketCount = 0;
   #closeCallbacks: (() => void)[] = [];
 

@@ -2,7 +2,7 @@
  * A framed TCP connection. Frames written in one event-loop tick are coalesced into one `write`.
  * Only a bounded amount goes to the socket at once, so urgent frames can overtake the rest.
  *
- * Until `admit` completes the handshake, outgoing frames are buffered. A connection ends exactly
+ * Until the handshake is complete, outgoing frames are buffered. A connection ends exactly
  * once, and never with an unhandled error.
  */
 import type { Socket } from 'node:net';

@@ -25,7 +25,6 @@ export class TcpLink {
   readonly #context: TcpContext;
   readonly #peerId: ServerId;
   #addresses: CandidateAddresses;
-  /** Index of the address being dialed. */
   #addressIndex = 0;
   /** The connection, whether dialing or established. Undefined during backoff. */
   #connection: TcpConnection | undefined;

@@ -180,7 +180,6 @@ class UnauthenticatedSockets {
    */
   readonly #sockets = new Map<string, Socket>();
 
-  /** `onEvict` is called for each evicted connection. */
   constructor(countMax: number, onEvict: () => void) {
     this.#countMax = countMax;
     this.#onEvict = onEvict;
@@ -199,7 +198,6 @@ class UnauthenticatedSockets {
     this.#onEvict();
   }
 
-  /** Stops tracking a connection whose handshake succeeded. */
   remove(socket: Socket): void {
     this.#sockets.delete(socketKey(socket));
   }

@@ -29,7 +29,6 @@ export interface Appender {
 
 /** Timeout for connecting, including the protocol handshake. */
 const connectTimeoutMs = 200;
-/** Delay before the next server is tried. */
 const retryDelayMs = 10;
 
 /** An open connection to one server. */

@@ -11,7 +11,6 @@ type FsFunction = (...args: unknown[]) => void;
 const syncDelayMs = Number(new URL(import.meta.url).searchParams.get('ms'));
 const dsyncDescriptors = new Set<unknown>();
 
-/** Replaces a function of `node:fs` with its wrapped version. */
 function patchFs(
   name: 'open' | 'close' | 'write' | 'fsync' | 'fdatasync',
   wrap: (original: FsFunction) => FsFunction,
@@ -20,7 +19,6 @@ function patchFs(
   Object.assign(fs, { [name]: wrap(original) });
 }
 
-/** Returns `args` with the trailing callback wrapped. */
 function wrapCallback(args: readonly unknown[], wrap: (done: Callback) => Callback): unknown[] {
   return [...args.slice(0, -1), wrap(args.at(-1) as Callback)];
 }

@@ -20,7 +20,6 @@ import { CounterClients, readCounters, SlotCounters } from './slotCounters.js';
 
 const groupCount = 3;
 const clientCount = 64;
-/** Maximum number of slots per move. */
 const slotsPerMoveMax = 4_096;
 /** Timeout for the first acknowledgement, and for fetching the shard plan. */
 const waitTimeoutMs = 30_000;

@@ -106,7 +106,7 @@ class ClusterSink implements KeySink {
   readonly #options: ServersOptions;
   readonly #signal: AbortSignal;
   #default: Promise<RedisConnection>;
-  /** Connections learned from MOVED redirects, by slot. `#byAddress` has them by address. */
+  /** The connections to the processes that MOVED redirects have named. */
   readonly #bySlot = new Map<number, RedisConnection>();
   readonly #byAddress = new Map<string, RedisConnection>();
 

@@ -102,7 +102,6 @@ function colocatedGroupNumbers(
   return new Set(groupNumbers);
 }
 
-/** Derives the options with which this server joins an additional group. */
 function optionsForGroup(options: JoinClusterOptions, groupOrdinal: number): JoinClusterOptions {
   const { cluster, data, join: servers, address } = options;
   return {

@@ -115,7 +115,6 @@ export interface SurveyedFolder {
   readonly writtenMs: number;
 }
 
-/** Describes the folder's state. */
 function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
   const { identity, currentTerm, last, commitIndex, configuration } = survey;
   return [
@@ -179,7 +178,6 @@ function adviceLines({ survey }: SurveyedFolder): string[] {
   ];
 }
 
-/** Lists the steps that the user should take after the recovery. */
 function nextStepLines({ survey }: SurveyedFolder): string[] {
   return [
     '',
