@@ -16,8 +16,9 @@ export function variableOf(option: Option): string {
 }
 
 /**
- * Binds each visible option of `command` to its environment variable, if set. Call it just before
- * parsing. Commander's own binding would turn a switch on for any value, even `false`.
+ * Binds each visible option of `command` to its environment variable, if that is set. Call it just
+ * before parsing. Commander's built-in binding is not enough: it turns a boolean flag on for any
+ * value, even `false`.
  */
 export function bindEnvironment(command: Command): void {
   for (const option of command.options) {
@@ -29,8 +30,8 @@ export function bindEnvironment(command: Command): void {
     if (isBound === undefined)
       command.error(`error: ${variable} is "${text}", but must be true or false`);
     if (!isBound) continue;
-    // Commander emits this event unless the option is on the command line. Commander handles the
-    // event itself only for a variable that was bound before the option was added.
+    // Commander emits this event if the option is not on the command line. Commander has no
+    // listener of its own here, because `env()` is called after the option was added.
     command.on(`optionEnv:${option.env(variable).name()}`, () => {
       const value = isSwitch ? !option.negate : parseValue(command, option, text);
       command.setOptionValueWithSource(option.attributeName(), value, 'env');

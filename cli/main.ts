@@ -88,7 +88,7 @@ function asCliError(error: unknown): CliError | undefined {
 }
 
 function main(): void {
-  // Ignores EPIPE: a server must keep running after the reader of its output has exited.
+  // Ignores EPIPE, so that a server keeps running after the process that reads its output exits.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   process.on('uncaughtException', (error) => {
     reportError(error);

@@ -76,7 +76,7 @@ export class ManagedProcess {
     return this.exitStatus === undefined;
   }
 
-  /** Returns the log file's content, or else stdout followed by stderr. */
+  /** Returns the content of the log file if there is one, or else stdout followed by stderr. */
   output(): string {
     if (this.#logPath === undefined) return this.stdout + this.stderr;
     return readFileSync(this.#logPath, 'utf8');
@@ -94,7 +94,7 @@ export class ManagedProcess {
     throw new Error(`${this.child.spawnfile} exited early (${this.exitStatus}):\n${details}`);
   }
 
-  /** Waits for a match in stdout or the log file. Rejects on timeout, or if the process exits. */
+  /** Waits for `pattern` in stdout or the log file. Rejects on timeout, or if the process exits. */
   waitForOutput(pattern: RegExp, timeoutMs: number): Promise<RegExpExecArray> {
     const description = () => `${pattern} in:\n${this.output()}`;
     return waitFor(description, timeoutMs, () => {

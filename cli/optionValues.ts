@@ -10,7 +10,7 @@ import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';
 
-/** The limit for `raftchart start`. More servers would slow each other down on one machine. */
+/** The most servers that `raftchart start` runs. More would overload one machine. */
 export const serversMax = 9;
 /** The maximum number of Raft groups per process. It is low because the groups share one thread. */
 export const hostedGroupsMax = 8;
@@ -54,7 +54,10 @@ export function serversValue(text: string): Readonly<Record<ServerId, string>> {
   return Object.fromEntries(servers);
 }
 
-/** Validates a server id or cluster name: 1 to 64 of `A-Za-z0-9._-`, first a letter or digit. */
+/**
+ * Validates a server id or cluster name: 1 to 64 characters from `A-Za-z0-9._-`. The first
+ * character must be a letter or digit.
+ */
 export function serverIdValue(text: string): string {
   if (serverIdPattern.test(text)) return text;
   throw new InvalidArgumentError(
@@ -74,7 +77,7 @@ export function folderValue(text: string): string {
   throw new InvalidArgumentError('Name a folder.');
 }
 
-/** Parses `--port` of `raftchart start`. All servers' Redis and Raft ports must fit above it. */
+/** Parses `--port` of `raftchart start`. It must leave room for every server's ports above it. */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
   return parseInteger(text, 1, portMax);
@@ -115,7 +118,7 @@ export function workersValue(text: string): number {
   return parseInteger(text, 1, workersMax);
 }
 
-/** Parses an upper bound, which may be 0. */
+/** Parses a non-negative integer limit. */
 export function boundValue(text: string): number {
   return parseInteger(text, 0, 999_999_999);
 }

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 export { sleep };
 
-/** Returns undefined as long as a condition is false. An exception ends the polling. */
+/** Returns a value once a condition holds, and undefined until then. Throwing ends the polling. */
 type ConditionCheck<T> = () => T | undefined | Promise<T | undefined>;
 
 const defaultIntervalMs = 20;
 
-/** Calls `check` at least once, and until it returns a value. Returns undefined on timeout. */
+/** Calls `check` until it returns a value, and at least once. Returns undefined on timeout. */
 export async function poll<T>(
   timeoutMs: number,
   intervalMs: number,

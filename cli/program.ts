@@ -88,7 +88,7 @@ export function program(version: string, actions: Actions): Command {
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
   return raftchart.hook('preSubcommand', ({ args }, command) => {
-    // Servers spawned by `start` inherit its environment, but must use only their arguments.
+    // Ignore environment variables in a server that `start` spawned, since it inherits them.
     if (['serve', 'init'].includes(command.name()) && !args.includes('--supervised'))
       bindEnvironment(command);
   });

@@ -52,7 +52,7 @@ export type { AnyStateMachine } from 'xstate';
 export interface ChartTransition {
   /** The transition's name in coverage data, for example `leader: persisted line 1`. */
   readonly line: string;
-  /** The event's name in the source; or `always`; or a delay, such as `after 100 ms`. */
+  /** The trigger as text: an event name, `always`, or a delay such as `after 100 ms`. */
   readonly event: string;
   readonly trigger: Trigger;
   /** XState's internal event type; empty for an eventless transition. */
@@ -66,16 +66,22 @@ export interface ChartTransition {
   readonly rules: readonly string[];
   /** The ids of the target states. Several targets lie in different parallel regions. */
   readonly targets: readonly string[];
-  /** Whether no state is exited or entered: no target, or its own state without `reenter`. */
+  /**
+   * Whether no state is exited or entered. This is so if the transition has no target, or targets
+   * its own state without `reenter`.
+   */
   readonly isInternal: boolean;
-  /** Whether it has no target or actions, and only keeps ancestors from handling the event. */
+  /** Whether the transition does nothing, and only keeps ancestors from handling the event. */
   readonly isForbidden: boolean;
   /** True if the transition exits and re-enters its own state to reach a target inside it. */
   readonly reenters: boolean;
   readonly description: string | undefined;
   /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
-  /** How often the transition was taken, or true if uncounted. Absent without coverage data. */
+  /**
+   * How often the transition was taken; true if it was taken but the count is unknown. Absent
+   * without coverage data.
+   */
   readonly taken?: number | true;
 }
 
@@ -136,7 +142,10 @@ export function statesOf(state: ChartState): readonly ChartState[] {
   return [state, ...state.states.flatMap(statesOf)];
 }
 
-/** Converts a state. `invokers` lists the enclosing machines; undefined omits invoked machines. */
+/**
+ * Converts a state node. `invokers` lists the machines that enclose it. If `invokers` is undefined,
+ * invoked machines are left out.
+ */
 function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | undefined): ChartState {
   return {
     id: node.id,
@@ -184,7 +193,10 @@ function invokedCharts(
   });
 }
 
-/** Makes the ids of an invoked chart unique, and names its transitions as generated tests do. */
+/**
+ * Prefixes an invoked chart's state ids and transition names, to make them unique. The transition
+ * names then match those in generated tests.
+ */
 function prefixed(state: ChartState, idPrefix: string, linePrefix: string): ChartState {
   const retarget = <T extends ChartBeginning>(transition: T): T => ({
     ...transition,

@@ -13,13 +13,13 @@ export interface StateProperty {
 /** The standard symbols of history states. */
 export const historySymbols = { shallow: 'Ⓗ', deep: 'Ⓗ*' } as const;
 
-/** Returns a state's name, with the symbol of a history state or the note that it is invoked. */
+/** Returns a state's name, with a marker if it is a history state or an invoked machine. */
 export function titleOf({ name, history, isInvoked }: ChartState): string {
   if (history !== undefined) return `${historySymbols[history]} ${name}`;
   return isInvoked === true ? `${name} (invoked)` : name;
 }
 
-/** Returns the words that follow a state's name in a picture. */
+/** Returns the labels that follow a state's name in a picture: `invoked` and `parallel`. */
 export function kindsOf({ type, isInvoked }: ChartState): readonly string[] {
   return [...(isInvoked === true ? ['invoked'] : []), ...(type === 'parallel' ? ['parallel'] : [])];
 }
@@ -32,7 +32,7 @@ export function descriptionLines(description: string | undefined): readonly stri
     : text.split(/\r\n|[\n\r\p{Zl}\p{Zp}]/u).map((line) => withoutControls(line.trim()));
 }
 
-/** Returns the hidden children, tags, meta, actions, invocations and output of a state. */
+/** Returns a state's properties: hidden child count, tags, meta, actions, invocations, output. */
 export function propertiesOf(state: ChartState): readonly StateProperty[] {
   const { hiddenStates, tags, meta, output, entry, exit, invokes } = state;
   const textProperty = (label: string, text: string | undefined): StateProperty[] =>
@@ -81,8 +81,8 @@ export function stateLines(state: ChartState): readonly string[] {
 }
 
 /**
- * Formats `event [guard] / actions (notes)`. Transitions that differ only by event are merged. The
- * only line breaks in a text are those of a description.
+ * Formats transitions as `event [guard] / actions (notes)`. Transitions that differ only by event
+ * are merged. A result spans several lines only if its description does.
  */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();

@@ -28,7 +28,7 @@ export function withoutControls(text: string): string {
   return text.replace(/ *[\t\n\v\f\r\u0085\p{Zl}\p{Zp}]+ */gu, ' ').replace(/\p{C}/gu, '?');
 }
 
-/** Matches the `&` of what a renderer would read as an HTML entity, as in `c&beta;`. */
+/** Matches an `&` that starts something like an HTML entity, as in `c&beta;`. */
 export const entityStart = /&(?=#?\w+;)/gu;
 
 /** Escapes text for XML content or a double-quoted attribute. Control characters become `?`. */

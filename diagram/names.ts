@@ -75,7 +75,7 @@ function operandText(part: GuardCondition): string {
 /** The placeholder for a value that is known only at run time. */
 const computedPlaceholder = '(computed)';
 
-/** Names that JavaScript gives anonymous functions after their property. They are not shown. */
+/** The names that JavaScript infers for anonymous functions from their property key. Not shown. */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',

@@ -1,7 +1,7 @@
 /** Annotates a chart with the number of instances in each state. Every format shows the numbers. */
 import type { Chart, ChartState } from './chart.js';
 
-/** The instance counts of one replicated machine, in the form that `counts` returns. */
+/** The number of instances of a replicated machine in each state, as its `counts` query returns. */
 export interface InstancesByState {
   /** The count of each state by its dotted path, such as `paying.card`. Absent means 0. */
   readonly byState: Readonly<Record<string, number>>;

@@ -1,4 +1,4 @@
-/** `raftchart/web`: replicated actors in a browser. An HTTP handler for servers, and its client. */
+/** `raftchart/web`: an HTTP handler and its client, for using replicated actors from a browser. */
 
 export { RaftError, type RaftErrorCode } from '../actors/raftError.js';
 export type { WebClientStatus } from '../services/web/client/subscriptions.js';

@@ -1,4 +1,4 @@
-/** Replacements for spreading an array into a call, which overflows at about 100,000 elements. */
+/** Alternatives to calls like `push(...items)`, which overflow the stack at about 100,000 items. */
 
 /** Appends all `items` to `target`. */
 export function pushAll<T>(target: T[], items: Iterable<T>): void {

@@ -18,15 +18,17 @@ export interface Member {
 
 /** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
-  /** The target voters of the change in progress, if any, so that any leader can finish it. */
+  /** The ids of the voters that the change in progress aims for. A new leader resumes from this. */
   readonly wanted: readonly ServerId[];
-  /** All removed ids. None is reused, so an old server's votes never count for a new one. */
+  /**
+   * The ids of all removed servers. They are never reused, so old votes cannot count for a new one.
+   */
   readonly retired: readonly ServerId[];
   /** The feature level that every member must support; 1 until the first membership change. */
   readonly level: number;
   /**
-   * The bootstrap fingerprint, which identifies the initial members. The fingerprint is stored for
-   * servers that join later. The field is empty until the first membership change.
+   * The bootstrap fingerprint, which identifies the cluster's initial members. Servers that join
+   * later learn it from here. It is empty until the first membership change.
    */
   readonly founding: string;
 }

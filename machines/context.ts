@@ -1,4 +1,4 @@
-/** The server chart's input events and context: the state of Figure 2 and of the extensions. */
+/** Defines a Raft server's input events and its context: Figure 2's state, plus extensions. */
 
 import {
   type Configuration,
@@ -30,13 +30,13 @@ export type DiskCondition =
   /** The disk is full, except for the space needed to save the term and vote. */
   | 'full';
 
-/** Recent latencies, in ms, by which the server scales its election timeouts; 0 if negligible. */
+/** Recently measured latencies, in ms, or 0 if negligible. They scale the election timeouts. */
 export interface Pace {
   /** Time from issuing a write until it is durable. */
   readonly syncMs: number;
-  /** The event-loop lag of this process, and thus the estimate of the other servers' lag. */
+  /** The event-loop lag of this process. The other servers are assumed to lag as much. */
   readonly pauseMs: number;
-  /** How long a busy process may stall for lack of CPU time, given this host's contention. */
+  /** How long a process may have to wait for a CPU, estimated from the load on this host. */
   readonly crowdMs: number;
   /** Time from the start of a pre-vote until a quorum granted it. */
   readonly roundTripMs: number;
@@ -70,12 +70,15 @@ export interface ServerContext {
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
 
-  /** The number of the latest disk write, and of the latest one that changed the term or vote. */
+  /** Write sequence numbers: of the latest disk write, and of the latest write of term or vote. */
   readonly writeNumber: number;
   readonly voteNumber: number;
   /** The highest index up to which the current log is durable on the local disk. */
   readonly savedIndex: number;
-  /** The first disk write since the log was truncated. Earlier ones do not raise `savedIndex`. */
+  /**
+   * The sequence number of the first write since the log was last truncated. Earlier writes do not
+   * raise `savedIndex` when they complete.
+   */
   readonly savedSince: number;
 
   /** The servers that granted or rejected their vote in this election or pre-vote. */
@@ -83,9 +86,12 @@ export interface ServerContext {
   readonly votesRefused: readonly ServerId[];
   /** Elections started since this server last heard from a leader or voted for another server. */
   readonly campaigns: number;
-  /** When the pre-vote in progress, if any, began, in ms on the monotonic clock. */
+  /** The start time of the pre-vote in progress, if any, in ms on the monotonic clock. */
   readonly askingSinceMs: number | undefined;
-  /** Whether it has delayed campaigning for a rival since it last campaigned or had a leader. */
+  /**
+   * Whether this server has postponed its own election in favour of another candidate. Reset when
+   * it starts an election or hears from a leader.
+   */
   readonly hasYielded: boolean;
 
   readonly leadership: Leadership | undefined;
@@ -132,7 +138,7 @@ export type ServerEvent =
       readonly wallMs: number;
       readonly atMs: number;
     }
-  /** Requests a read index for a batch of reads. The server's actor chose the id `batch`. */
+  /** Requests a read index for a batch of reads. `batch` is an id that the caller chooses. */
   | { readonly type: 'ReadRequest'; readonly batch: number; readonly atMs: number }
   /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is undefined. */
   | {
@@ -141,9 +147,9 @@ export type ServerEvent =
       readonly atMs: number;
     }
   /**
-   * Starts a membership change whose target voters are `wanted` (§6). `known` describes all old and
-   * new servers. If `ifIndex` is set, the change is rejected unless the latest configuration has
-   * that index.
+   * Starts a membership change (§6). `wanted` lists the voters after the change, and `known`
+   * describes all old and new servers. If `ifIndex` is set, the change is rejected unless the
+   * latest configuration has that index.
    */
   | {
       readonly type: 'ChangeMembers';

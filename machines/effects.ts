@@ -6,7 +6,9 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 /** The two timers of a server. */
 export type TimerName = 'election' | 'heartbeat';
 
-/** Sends `message` once the disk write numbered `awaits` is durable, or at once if that is 0. */
+/**
+ * Sends `message` once the disk write with sequence number `awaits` is durable. 0 sends at once.
+ */
 export interface Send {
   readonly type: 'send';
   readonly to: ServerId;
@@ -59,7 +61,7 @@ export interface ConfirmReads {
   readonly readIndex: number;
 }
 
-/** Sends a snapshot chunk. The actor reads at `message.offset`, and sets `bytes` and `isLast`. */
+/** Sends a snapshot chunk. The actor reads it from `message.offset`, and fills in the data. */
 export interface SendChunk {
   readonly type: 'sendChunk';
   readonly to: ServerId;

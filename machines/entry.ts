@@ -10,14 +10,14 @@ export type ServerId = string;
 /** The kinds of log entry. A kind's index in this list is its code on disk and on the wire. */
 export const entryKinds = [
   'command', //       applied to the state machine
-  'noOp', //          a leader's first entry: commits those of earlier terms (§5.4.2, §8)
+  'noOp', // a leader's first entry; commits earlier terms' entries (§5.4.2, §8)
   'configuration', // the members of the cluster (§6)
   'openSession', //   opens a client session, whose id is this entry's index (thesis §6.3)
   'closeSession', //  closes a client session
-  'tick', //          only advances log time
+  'tick', // advances log time (`stampMs`) and does nothing else
   'newerCommand', //  a command that earlier releases would apply differently
   'level4Command', // a command that servers below feature level 4 would apply differently
-  'recovery', //      written offline: committed entries after the previous one may have been lost
+  'recovery', // marks an offline recovery, which may have lost committed entries
 ] as const;
 
 /** The kind of a log entry: a client command or one of the internal kinds. */
@@ -26,11 +26,11 @@ export type EntryKind = (typeof entryKinds)[number];
 /** An entry before it is appended. The leader adds index, term and timestamp. */
 export interface ProposedEntry {
   readonly kind: EntryKind;
-  /** Index of the session's openSession entry; 0 for none. */
+  /** The client's session id, which is the index of its `openSession` entry; 0 for none. */
   readonly sessionId: number;
   /** The request's sequence number in its session. Ignored if there is no session. */
   readonly sequence: number;
-  /** The lowest sequence number whose result the client awaits. Lower ones may be discarded. */
+  /** The lowest sequence number whose result the client awaits. Older results may be discarded. */
   readonly firstUnacknowledged: number;
   readonly bytes: Uint8Array;
 }
@@ -41,7 +41,7 @@ export interface Entry extends ProposedEntry {
   readonly index: number;
   /** The term of the leader that appended the entry. */
   readonly term: number;
-  /** Log time, in ms: the leader's wall clock at the append, but never before the last stamp. */
+  /** Log time, in ms: the leader's wall clock when it appended the entry. It never decreases. */
   readonly stampMs: number;
 }
 

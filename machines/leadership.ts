@@ -26,7 +26,7 @@ export interface Leadership {
   readonly durableIndex: number;
   /** Replication progress of every other server, including `nextIndex` and `matchIndex`. */
   readonly progress: Readonly<Record<ServerId, Progress>>;
-  /** Number of the latest heartbeat round that confirms leadership for reads. */
+  /** The sequence number of the latest heartbeat round. Rounds confirm leadership for reads. */
   readonly round: number;
   readonly reads: readonly PendingReads[];
   /** When heartbeats were last sent, in ms on the monotonic clock. */
@@ -37,7 +37,7 @@ export interface Leadership {
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;
-  /** Whether this leader has sent TimeoutNow in this term. If so, it may not use a lease. */
+  /** Whether this leader has sent TimeoutNow in this term. If so, it must not serve lease reads. */
   readonly hasToldTimeoutNow: boolean;
 }
 

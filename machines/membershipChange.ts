@@ -90,7 +90,7 @@ export function singleServerConfiguration(
   });
 }
 
-/** Builds the configuration after `config`. Servers that are in neither list become `retired`. */
+/** Builds the successor of `config`. Servers that are no longer members are added to `retired`. */
 function nextConfiguration(
   config: Configuration,
   members: readonly Member[],

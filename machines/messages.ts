@@ -34,7 +34,10 @@ export interface RequestVoteRequest extends Envelope {
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
-  /** Whether a transfer began this election. Voters then ignore a live leader (thesis §4.2.3). */
+  /**
+   * Whether this election is part of a leadership transfer. If so, servers vote even if they still
+   * hear from a leader (thesis §4.2.3).
+   */
   readonly isTransfer: boolean;
 }
 
@@ -74,7 +77,10 @@ export interface AppendEntriesResponse extends Envelope {
   readonly configurationIndex: number;
 }
 
-/** A snapshot chunk, for a follower that needs entries which are compacted (§7, Figure 13). */
+/**
+ * A snapshot chunk, for a follower that needs entries that the leader has compacted (§7, Figure
+ * 13).
+ */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;

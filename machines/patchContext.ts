@@ -1,4 +1,4 @@
-/** Copies the server context with some fields changed. Every event needs this; see `patch.ts`. */
+/** Copies the server context with some fields changed. `patch.ts` explains why it avoids spread. */
 import type { ServerContext } from './context.js';
 import { createPatcher } from './patch.js';
 

@@ -30,7 +30,7 @@ export const preCandidate = raft.createStateConfig({
       { actions: 'refuseVote' },
     ],
     PreVoteRequest: [
-      { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, // not limited to one per term
+      { guard: 'mayGrantPreVote', actions: 'grantPreVote' }, // several pre-votes per term are fine
       { actions: 'refusePreVote' },
     ],
     RequestVoteResponse: [updateTerm, dropStale],

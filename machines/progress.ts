@@ -52,7 +52,7 @@ export interface Progress {
   readonly round: number;
   /** When the follower last responded, in ms on the leader's monotonic clock. */
   readonly contactMs: number;
-  /** When the leader sent the latest request that the follower acknowledged. Leases start here. */
+  /** The send time of the latest request that the follower acknowledged. Leases count from it. */
   readonly answeredSentMs: number;
 }
 
@@ -121,8 +121,8 @@ export function afterEntriesSent(
 
 /**
  * Records that the logs match up to `matchIndex`, and switches to replicating. A stale response
- * never lowers `matchIndex`. A snapshot transfer continues until the follower has everything that
- * the snapshot covers.
+ * never lowers `matchIndex`. A snapshot transfer in progress continues, unless the follower already
+ * has every entry that the snapshot covers.
  */
 export function afterAccepted(progress: Progress, matchIndex: number, nowMs: number): Progress {
   const newMatchIndex = Math.max(progress.matchIndex, matchIndex);

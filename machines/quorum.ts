@@ -4,10 +4,10 @@
  */
 import type { ServerId } from './entry.js';
 
-/** A configuration's voter ids: one list, or the new and the old one during joint consensus. */
+/** The voter lists of a configuration: normally one, but two (new and old) in joint consensus. */
 export type Halves = readonly (readonly ServerId[])[];
 
-/** Whether the voters that satisfy `agrees` are a majority of each list. False without voters. */
+/** Whether `agrees` is true for a majority of each voter list. False if there are no voters. */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {
     let agreeingCount = 0;
@@ -22,7 +22,7 @@ export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): bool
   return !isQuorum(halves, (id) => !refuses(id));
 }
 
-/** Returns the largest value that a quorum has reached, such as the index that can commit. */
+/** Returns the largest value that a quorum has reached. For `matchIndex`, that may be committed. */
 export function quorumValue(halves: Halves, valueOfVoter: (id: ServerId) => number): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const voters of halves) {

@@ -36,11 +36,11 @@ export const raft = setup({
     input: {} as ServerInput,
   },
   guards: {
-    // terms (§5.1)
+    // Guards on terms (§5.1)
     isNewerTerm: guardFor<Message['type']>((context, event) => event.term > context.currentTerm),
     isStale: guardFor<Message['type']>((context, event) => event.term < context.currentTerm),
 
-    // AppendEntries (Figure 2)
+    // Guards for AppendEntries (Figure 2)
     logOk: guardFor<'AppendEntriesRequest'>(following.logOk),
     isOfLeader: guardFor<'pieceArrived' | 'connectionEnded'>(
       (context, event) => event.from === context.leaderId,
@@ -50,7 +50,7 @@ export const raft = setup({
     ),
     isRefusal: guardFor<'AppendEntriesResponse'>((_, event) => !event.success),
 
-    // votes (§5.2, §5.4.1)
+    // Guards for elections (§5.2, §5.4.1)
     mayCampaign: ({ context }) => election.mayCampaign(context),
     hearsFromLeader: guardFor<'PreVoteRequest'>(election.hearsFromLeader),
     hearsFromQuorum: guardFor<'PreVoteRequest'>(election.hearsFromQuorum),
@@ -74,24 +74,24 @@ export const raft = setup({
     hasMajority: ({ context }) => election.hasMajority(context),
     cannotWin: ({ context }) => election.cannotWin(context),
 
-    // snapshots (§7, Figure 13)
+    // Guards for snapshots (§7, Figure 13)
     isCovered: guardFor<'InstallSnapshotRequest'>(snapshots.isCovered),
     isWantedChunk: guardFor<'InstallSnapshotRequest'>(snapshots.isWantedChunk),
     isStoringChunk: guardFor<'chunkStored'>(snapshots.isStoringChunk),
     isInstalled: guardFor<'InstallSnapshotResponse'>((_, event) => event.isInstalled),
 
-    // leadership (§8, thesis §3.10, §6.2, §6.4)
+    // Guards for the leader (§8, thesis §3.10, §6.2, §6.4)
     hasLostQuorum: guardFor<'timer.heartbeat'>(election.hasLostQuorum),
     holdsLease: guardFor<'ReadRequest'>(reading.holdsLease),
     mayTransfer: guardFor<'TransferLeadership'>(transfer.mayTransfer),
     shouldHandOver: guardFor<'timer.heartbeat'>(transfer.shouldHandOver),
     isTransferOverdue: guardFor<'timer.heartbeat'>(transfer.isTransferOverdue),
 
-    // members (§6)
+    // Guards for membership changes (§6)
     mayChange: guardFor<'ChangeMembers'>(membership.mayChange),
     isChangeDue: guardFor<'timer.heartbeat'>(membership.isChangeDue),
 
-    // durability
+    // Guards for completed disk writes
     isOwnVote: guardFor<'persisted'>((context, event) => event.number >= context.voteNumber),
     isOfThisTerm: guardFor<'persisted'>(
       (context, event) => event.number >= context.leadership!.noOpWrite,
@@ -99,7 +99,9 @@ export const raft = setup({
     hasCommittedNoOp: ({ context }) => context.commitIndex >= context.leadership!.noOpIndex,
   },
   actions: {
-    /** Receives the other actions' effects. It does nothing here; `createStepper` collects them. */
+    /**
+     * A placeholder whose parameters carry effects. `createStepper` overrides it to collect them.
+     */
     perform: (_args, _params: { effects: readonly Effect[] }) => {},
     /** Raises the event again, so that the target state handles it. */
     readAgain: raise(({ event }: GuardArguments) => event),

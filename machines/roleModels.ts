@@ -22,9 +22,11 @@ export type RoleModelEvent =
   | { type: 'PreVoteResponse'; isRefused?: boolean }
   | { type: 'RequestVoteRequest'; from?: Peer; term?: RelativeTerm; isLogBehind?: boolean }
   | { type: 'RequestVoteResponse'; term?: RelativeTerm; isRefused?: boolean }
-  /** Carries a new `entry`, a `commit` of the whole log, or entries after a `gap` in the log. */
+  /**
+   * `carries` selects the content: a new entry, a commit of the whole log, or entries past a gap.
+   */
   | { type: 'AppendEntriesRequest'; term?: RelativeTerm; carries?: 'entry' | 'commit' | 'gap' }
-  /** A response that is not a refusal acknowledges the leader's whole log. */
+  /** Unless `isRefused` is set, the response acknowledges the leader's whole log. */
   | { type: 'AppendEntriesResponse'; term?: RelativeTerm; isRefused?: boolean };
 
 /** The server's state, and what the latest event did to it. */
@@ -35,7 +37,7 @@ export interface RoleModelContext {
   readonly hasHeardLeader: boolean;
   /** Whether the log has entries after the commit index. */
   readonly hasUncommitted: boolean;
-  /** The latest event. It is part of the state, so that shortest paths send every event. */
+  /** The latest event. Keeping it in the state makes a shortest-path search cover every event. */
   readonly event: RoleModelEvent | null;
   readonly isNewTerm: boolean;
   readonly hasAppended: boolean;
@@ -67,13 +69,13 @@ interface Arguments {
 
 const nothingHappened = { isNewTerm: false, hasAppended: false, response: null } as const;
 
-/** Forgets the previous event's results, and adopts a newer term (§5.1). */
+/** Clears the context fields that describe the previous event, and adopts a newer term (§5.1). */
 function receive({ event }: Arguments): Partial<RoleModelContext> {
   const newTerm = event.term === 'newer' ? { isNewTerm: true, votedFor: null, leaderId: null } : {};
   return { ...nothingHappened, event: event as RoleModelEvent, ...newTerm };
 }
 
-/** Forgets the previous event's results, and changes nothing else. */
+/** Clears the context fields that describe the previous event, and changes nothing else. */
 function ignoreEvent({ event }: Arguments): Partial<RoleModelContext> {
   return { ...nothingHappened, event: event as RoleModelEvent };
 }
@@ -89,7 +91,7 @@ function hasLiveLeader({ context }: Arguments): boolean {
   return context.hasHeardLeader || context.leaderId === 's1';
 }
 
-/** Promises a vote only if no leader is alive and the log is up to date (thesis §9.6). */
+/** Grants a pre-vote only if no leader is alive and the candidate is up to date (thesis §9.6). */
 function answerPreVote({ context, event }: Arguments): Partial<RoleModelContext> {
   return {
     response: !hasLiveLeader({ context, event }) && !event.isLogBehind ? 'accepted' : 'rejected',
@@ -187,7 +189,7 @@ const roles = {
       AppendEntriesRequest: [{ guard: 'isNewer', ...follow }, rejectAppend],
       AppendEntriesResponse: [
         stepDown,
-        { guard: 'isGranted', actions: ['receive', 'commit'] }, // with the leader, a majority
+        { guard: 'isGranted', actions: ['receive', 'commit'] }, // two of three servers: a majority
         ignore,
       ],
     },
@@ -217,7 +219,7 @@ function sampleEvents({ value: role }: { readonly value: unknown }): RoleModelEv
     { type: 'RequestVoteRequest', from: 's2', term, isLogBehind: true },
     { type: 'RequestVoteResponse', term },
     { type: 'RequestVoteResponse', term, isRefused: true },
-    // No other server leads the leader's own term (Election Safety).
+    // By Election Safety, a leader never gets AppendEntries from its own term.
     ...(role === 'leader' && term === 'same' ? [] : (['entry', 'commit', 'gap'] as const)).map(
       (carries): RoleModelEvent => ({ type: 'AppendEntriesRequest', term, carries }),
     ),

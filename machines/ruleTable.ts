@@ -24,7 +24,7 @@ export interface ResolvedTransition {
 
 export type RuleTable = ReadonlyMap<string, readonly ResolvedTransition[]>;
 
-/** A machine's optional hook, called for each transition that the stepper runs without XState. */
+/** An optional hook on a machine, called for each transition that takes the stepper's fast path. */
 export interface TransitionListener {
   readonly onTransition?: (transition: TransitionDefinition) => void;
 }

@@ -4,7 +4,10 @@
 export interface Settings {
   /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
-  /** How long the leader waits for entries to announce a commit before it sends a heartbeat. */
+  /**
+   * After a commit, the leader waits this long for new entries that can carry the commit index to
+   * the followers. If none arrive, it sends a heartbeat.
+   */
   readonly commitNoticeMs: number;
   /** Bounds of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;
@@ -27,7 +30,7 @@ export interface Settings {
    * `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
-  /** The limit on uncommitted bytes. A larger command is accepted if no other is uncommitted. */
+  /** Maximum bytes of uncommitted commands. A larger command is accepted if it is the only one. */
   readonly uncommittedBytesMax: number;
   /**
    * A snapshot is taken once this many bytes have been applied since the last snapshot. If the last

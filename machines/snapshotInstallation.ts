@@ -39,7 +39,9 @@ export function isChunkWanted(installation: Installation | undefined, chunk: Chu
   return installation.state === 'waiting' && chunk.offset === installation.offset;
 }
 
-/** Returns where the sender should continue: 0 for an unknown snapshot, undefined during I/O. */
+/**
+ * Returns the offset of the next expected chunk: 0 for a new snapshot, undefined during a write.
+ */
 export function expectedOffset(
   installation: Installation | undefined,
   chunk: Chunk,
@@ -83,7 +85,7 @@ export function isWritingSnapshot(
   return installation.base.index === base.index && installation.base.term === base.term;
 }
 
-/** Returns the installation state after a chunk is written, which expects the next chunk. */
+/** Returns the installation state after a chunk is written: waiting for the next chunk. */
 export function afterChunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }

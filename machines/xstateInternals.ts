@@ -48,7 +48,7 @@ export function inertScope(
   return scope as AnyActorScope;
 }
 
-/** Reports the transitions of every microstep in a scope, including eventless ones. */
+/** Subscribes to the transitions that each microstep in `scope` takes, including eventless ones. */
 export function onTransitionsTaken(
   { system }: Pick<AnyActorScope, 'system'>,
   listener: (transitions: readonly AnyTransitionDefinition[]) => void,
@@ -190,7 +190,7 @@ export interface BuiltInActionParams {
   readonly input: unknown;
 }
 
-/** A built-in action or guard: a function whose properties hold the arguments of its creation. */
+/** A built-in action or guard: a function that keeps its creator's arguments as properties. */
 export interface BuiltInFunction {
   readonly type?: unknown;
   readonly name?: unknown;
@@ -294,7 +294,7 @@ export function afterEventType(stateId: string, delay: number | string): string 
   return `xstate.after.${delay}.${stateId}`;
 }
 
-/** The parts of a machine's snapshot that its state value does not determine. */
+/** The parts of a machine's snapshot other than its state value. */
 export interface SnapshotParts {
   readonly status: string;
   readonly context: unknown;
@@ -303,11 +303,11 @@ export interface SnapshotParts {
   readonly children: object;
   /** For each history state, the states to return to. */
   readonly history: object;
-  /** The active states, if their order differs from the template's. */
+  /** The active state nodes, if their order differs from that in the template snapshot. */
   readonly nodes: readonly unknown[] | undefined;
 }
 
-/** Builds a snapshot in the same states as `template`. This is much faster than `resolveState`. */
+/** Builds a snapshot with the same state value as `template`. Much faster than `resolveState`. */
 export function snapshotLike(
   template: AnyMachineSnapshot,
   parts: SnapshotParts,
@@ -367,7 +367,7 @@ export interface ScheduledEvent {
 
 let defaultLogger: unknown;
 
-/** Replaces XState's actor system, so that `host` decides about ids, delivery and time. */
+/** Replaces XState's actor system, so that `host` controls ids, event delivery and timers. */
 export class HostedSystem {
   readonly host: SystemHost;
   readonly #bySystemId = new Map<string, AnyActorRef>();
@@ -393,7 +393,7 @@ export class HostedSystem {
     this.#bySystemId.clear();
   }
 
-  /** Returns the `systemId` under which the actor can be looked up at present. */
+  /** Returns the `systemId` under which the actor is currently registered, if any. */
   systemIdOf(actor: AnyActorRef): string | undefined {
     const { systemId } = internalsOf(actor);
     return systemId !== undefined && this.get(systemId) === actor ? systemId : undefined;
@@ -457,7 +457,7 @@ export class HostedSystem {
       this.host.onMicrostep(actorRef as AnyActorRef, event, _transitions);
     } else if (inspected.type === '@xstate.actor') {
       const actor = internalsOf(inspected.actorRef as AnyActorRef);
-      // `createRoot` passes a stand-in parent, because an actor takes its system from its parent.
+      // Remove the fake parent. `createRoot` passes it only so that the actor inherits this system.
       if (actor._parent?.sessionId === undefined) actor._parent = undefined;
       this.host.onCreated(inspected.actorRef as AnyActorRef);
     }
@@ -485,7 +485,7 @@ function internalsOf(actor: AnyActorRef): ActorInternals {
 
 const processingStatus = { running: 1, stopped: 2 } as const;
 
-/** Access to an actor of a {@link HostedSystem}. */
+/** Functions that read and change the internals of an actor in a {@link HostedSystem}. */
 export const hostedActor = {
   logicOf: (actor: AnyActorRef): AnyActorLogic => internalsOf(actor).logic,
   parentOf: (actor: AnyActorRef): AnyActorRef | undefined => internalsOf(actor)._parent,
@@ -504,7 +504,7 @@ export const hostedActor = {
   setSnapshot(actor: AnyActorRef, snapshot: unknown): void {
     internalsOf(actor)._snapshot = snapshot;
   },
-  /** Stops an actor that was never started, without an event. */
+  /** Marks an actor that was never started as stopped, without sending it an event. */
   markStopped(actor: AnyActorRef): void {
     internalsOf(actor)._processingStatus = processingStatus.stopped;
   },

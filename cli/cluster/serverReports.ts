@@ -60,7 +60,9 @@ export async function fetchReport(
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
-/** Returns the leader with the highest term, since a deposed one may still claim the role. */
+/**
+ * Returns the report of the leader with the highest term. A deposed leader may still claim to lead.
+ */
 export function leaderReport(
   results: readonly Pick<ReportResult, 'report'>[],
 ): KvReport | undefined {

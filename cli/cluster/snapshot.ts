@@ -37,8 +37,9 @@ export async function takeSnapshots(options: GroupOptions): Promise<void> {
 }
 
 /**
- * Yields, for each group, its servers in the processes that `--connect` names, or else all its
- * servers that respond. Throws a {@link CliError} at a group in which no server responds.
+ * Yields the servers to snapshot in each group. These are the servers that `--connect` names or, if
+ * it names none of the group, all that respond. Throws a {@link CliError} if no server of a group
+ * responds.
  */
 function* snapshotTargets(
   view: ClusterView,

@@ -48,7 +48,7 @@ export interface StartOptions
     LiveViewFlags,
     ClusterLogOptions,
     RedisProtectionOptions {
-  /** The first server's address for the live view, metrics and probes. Default: none. */
+  /** The HTTP address of the first server, for live view, metrics and probes. Default: none. */
   readonly http?: Address;
   /** The password for Redis clients, if any. */
   readonly password?: string;
@@ -60,7 +60,7 @@ export interface StartOptions
   readonly groups?: number;
 }
 
-/** A notice about another server waits this long, and is dropped if that server is down. */
+/** A log message about a server is delayed this long, and dropped if that server is then down. */
 const noticeDelayMs = 1_000;
 
 /**
@@ -109,7 +109,7 @@ export async function startCluster(options: StartOptions): Promise<void> {
   await cluster.ended;
 }
 
-/** Throws if a member has no local data, because new groups would permanently lack it. */
+/** Throws if a cluster member has no data folder here, since new groups would never include it. */
 function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroupCount: number): void {
   const [absentId] = Object.keys(absent);
   if (newGroupCount === 0 || absentId === undefined) return;
@@ -122,7 +122,7 @@ function abortBootstrap(): void {
   process.exit(1);
 }
 
-/** Returns example commands. They work at once, since servers queue requests until one leads. */
+/** Returns example commands. They work at once, because servers queue requests during elections. */
 function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
   const firstPort = servers[0]!.redisPort;
   const lastPort = servers.at(-1)!.redisPort;
@@ -217,7 +217,7 @@ class LocalCluster {
   }
 
   #onLog(record: LogRecord): void {
-    // A server's notice about itself is shown even while that server is starting.
+    // Messages about a server are shown only while it is up. Messages without `about` always are.
     const subject = this.#servers.find(({ planned }) => planned.id === record.about);
     const isRelevant = (): boolean =>
       this.#stopping === undefined && (subject === undefined || subject.state === 'up');
@@ -278,8 +278,8 @@ function portErrorMessage(
 }
 
 /**
- * If the membership has ever changed, derives the plan from the servers' data, because `--servers`
- * no longer describes the cluster. Otherwise returns undefined. Rejects with a `CliError` if the
+ * Derives the cluster's layout from its data folders if the membership has ever changed, because
+ * `--servers` is then out of date. Otherwise returns undefined. Rejects with a `CliError` if the
  * data is damaged.
  */
 async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefined> {

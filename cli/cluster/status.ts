@@ -34,7 +34,9 @@ export interface StatusOptions extends ServersOptions {
 /** Poll interval of `--watch`. A server that takes longer to respond is shown as down. */
 const watchIntervalMs = 1_000;
 
-/** Prints the status. Without `--watch`, rejects if a named server or a group does not respond. */
+/**
+ * Prints the status. Without `--watch`, rejects if a group or a `--connect` server is unreachable.
+ */
 export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watchStatus(options);
   const view = await fetchClusterView(options);
@@ -45,8 +47,9 @@ export async function showStatus(options: StatusOptions): Promise<void> {
 }
 
 /**
- * Returns a function that fetches the view for each round of `--watch`. After the first round, the
- * directory is refreshed in the background, because a silent group delays it.
+ * Returns a function that fetches the cluster's status for each round of `--watch`. After the first
+ * round, the list of groups is refreshed in the background, because an unresponsive group slows
+ * that query down.
  */
 function viewFetcher(options: StatusOptions): () => Promise<ClusterView> {
   let directory: Directory;
@@ -94,7 +97,7 @@ function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
 
 type Cell = string | number | null | undefined;
 
-/** A column. Each cell comes from a server's own report and the leader's report about it. */
+/** A table column. `cellOf` gets a server's own report, and the leader's data on that server. */
 interface StatusColumn extends Column {
   cellOf(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
 }
@@ -131,7 +134,7 @@ function groupsTable({ named, groups }: ClusterView): string[] {
   const rows = groups.flatMap(({ name, servers }) => {
     const leader = leaderReport(servers);
     return servers.map(({ id, process, report }) => {
-      // A server with an id but no address was not queried. It may be up: its group just named it.
+      // Its group lists this server, but its address is unknown. It was not queried, and may be up.
       const isNotQueried = process === undefined && id !== undefined;
       const cells = cellsOf(report, leader, id, isNotQueried ? 'unknown' : 'down');
       return [name, process === undefined ? '-' : addressText(process.address), ...cells];
@@ -158,7 +161,7 @@ function cellsOf(
   );
 }
 
-/** Returns the JSON form of the named processes' status, and of all groups if there are any. */
+/** Returns the status as JSON: that of the `--connect` processes, and of all groups, if any. */
 function clusterDocument({ named, groups }: ClusterView): object {
   if (groups.length === 0) return statusDocument(named);
   const [firstGroup] = named.flatMap(hostedGroups);
@@ -203,7 +206,7 @@ export function statusDocument(results: readonly ReportResult[]): object {
   };
 }
 
-/** Formats the data size as a percentage of its limit. Earlier releases report neither. */
+/** Formats the data size as a percentage of the memory limit. Older servers omit both fields. */
 function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;

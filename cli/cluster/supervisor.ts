@@ -30,7 +30,7 @@ export interface Supervisor {
  */
 const duplicateSignalWindowMs = 300;
 
-/** The options of `serve` that determine its log. */
+/** The options of `serve` that affect its log output. */
 export interface ServeLogOptions {
   readonly cluster: string;
   readonly redis: Address;
@@ -39,8 +39,8 @@ export interface ServeLogOptions {
 }
 
 /**
- * Returns a supervisor that logs the reports: states to stdout, and everything else to stderr. The
- * first signal stops the server gracefully, and a second one exits immediately.
+ * Returns a supervisor that logs the server's reports. State changes go to stdout, and everything
+ * else to stderr. The first signal stops the server gracefully, and a second one exits immediately.
  */
 export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;

@@ -11,7 +11,7 @@ export type ServerMessage =
   | { readonly type: 'listening' }
   /** The server was removed from its cluster, and exits permanently. */
   | { readonly type: 'removed' }
-  /** The status has changed. `status` is that of the first group. */
+  /** The server's status has changed. `status` is its status in its first group. */
   | { readonly type: 'status'; readonly status: Status; readonly groups: GroupStatuses }
   | { readonly type: 'log'; readonly record: LogRecord };
 

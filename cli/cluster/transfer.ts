@@ -21,11 +21,11 @@ import {
 export interface TransferOptions extends ServersOptions {
   /** The new leader. Default: the server with the longest log. */
   readonly to?: ServerId;
-  /** The group whose leader is changed. Default: the first group of these servers. */
+  /** The group whose leadership is transferred. Default: the first group that the servers host. */
   readonly group?: string;
 }
 
-/** Timeout for a new leader to appear. A transfer aborts much sooner, after an election timeout. */
+/** How long to wait for a new leader. The old leader itself gives up after one election timeout. */
 const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;

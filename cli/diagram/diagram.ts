@@ -114,7 +114,7 @@ function transformedChart(source: DiagramSource, options: DiagramOptions): Chart
   if (role !== undefined) chart = withOptionErrors('--role', () => partOf(chart, role));
   if (state !== undefined) chart = withOptionErrors('--state', () => subtreeOf(chart, state));
   if (active !== undefined) chart = withOptionErrors('--active', () => withActive(chart, active));
-  // The levels of a subtree are counted from its own root.
+  // With `--state`, add one level, so that the selected state does not count towards the depth.
   return depth === undefined ? chart : withDepth(chart, depth + Number(state !== undefined));
 }
 
@@ -156,7 +156,7 @@ const instancesSchema: Schema = {
   required: ['byState'],
 };
 
-/** Annotates a chart with the result of `counts` in `file`. Throws a usage error for bad input. */
+/** Annotates a chart with the instance counts in `file`. Throws a usage error for bad input. */
 function withInstancesFile(chart: Chart, file: string): Chart {
   const text = inputText(file);
   const counts = parseInput(() =>

@@ -1,4 +1,7 @@
-/** Shows the progress of `mapreduce run`: redrawn on a terminal, else one line per stage. */
+/**
+ * Shows the progress of `mapreduce run`. On a terminal the display is redrawn in place. Otherwise
+ * it prints one line per stage.
+ */
 
 import { oneLine } from '../../actors/sanitizeText.js';
 import { formatLocation, type JobPlan } from '../../services/mapReduce/job/jobPlan.js';
@@ -30,7 +33,7 @@ function rateText(bytes: number, seconds: number): string {
   return `${sizeText(seconds > 0 ? bytes / seconds : 0)}/s`;
 }
 
-/** Describes skipped input in one line, even if user code gave a reason of several lines. */
+/** Describes skipped input in one line. A multi-line reason from user code is fitted to it. */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
 }
@@ -102,7 +105,7 @@ export interface ProgressDisplay {
   close(): void;
 }
 
-/** Creates the display that suits the output stream. */
+/** Creates a display that redraws in place on a terminal, and prints plain lines otherwise. */
 export function progressDisplay(output: TerminalOutput): ProgressDisplay {
   return output.isTTY === true ? new LiveProgress(output) : new StageChangePrinter(output);
 }

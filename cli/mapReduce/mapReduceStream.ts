@@ -19,7 +19,7 @@ export async function mapReduceStream(
   { app: name, set, separator, encoding }: StreamOptions,
 ): Promise<void> {
   const { stdout } = process;
-  // Redirect the app's own output to stderr, to keep that output apart from the result on stdout.
+  // Redirect whatever the user's app prints to stderr, so that stdout carries only the result.
   Object.defineProperty(process, 'stdout', { value: process.stderr });
   const isBuiltIn = (builtInApps as readonly string[]).includes(name);
   const app = await loadApp(isBuiltIn ? name : resolve(name), set).catch((error: unknown) => {

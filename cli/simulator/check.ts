@@ -20,7 +20,7 @@ import { verdictCodes } from './simulationReport.js';
 
 const transactionLengthMax = 100;
 
-/** Describes each kind of dependency between a transaction and the next one in the cycle. */
+/** For each kind of dependency in a cycle of transactions, formats the text that explains it. */
 const dependencyTexts: Readonly<Record<DependencyKind, (key: string) => string>> = {
   'written over': (key) => `the next one appended to ${key} after it`,
   read: (key) => `the next one saw what it appended to ${key}`,

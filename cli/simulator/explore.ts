@@ -65,7 +65,7 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly servers: number;
   /** A file of actions to take before the search, one per line as in a printed trace. */
   readonly prefix?: string;
-  /** Whether a write becomes durable only in a separate, later action of the search. */
+  /** Whether disk writes complete in a separate, later step of the search instead of at once. */
   readonly slowDisk?: boolean;
   /** Time limit, in seconds. */
   readonly seconds: number;

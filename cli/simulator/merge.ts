@@ -42,8 +42,9 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
 }
 
 /**
- * Returns the options of the whole campaign, given the results of its shards. Throws a `CliError`
- * unless the results have the same options and include each shard exactly once.
+ * Returns the options of the whole campaign (a batch of simulated runs), given the results of its
+ * parts (shards). Throws a `CliError` unless the results have the same options and include each
+ * part exactly once.
  */
 function combinedScope(files: readonly string[], shards: readonly CampaignResult[]): CampaignScope {
   const [first] = shards;

@@ -1,4 +1,4 @@
-/** Reads the schedule in a link of the playground. The link is never fetched. */
+/** Decodes the schedule that is embedded in a playground URL. The URL is never fetched. */
 import { inflateRawSync } from 'node:zlib';
 import { linkErrors, parseFragment, scheduleBytesMax } from '../../sim/playground/link.js';
 import { CliError } from '../cliError.js';
@@ -8,7 +8,7 @@ export function isLink(argument: string): boolean {
   return /^(?:https?|file):\/\//u.test(argument);
 }
 
-/** Returns the schedule file. Throws a `CliError` if the link is malformed or too large. */
+/** Returns the schedule's text. Throws a `CliError` if the link is malformed or too large. */
 export function scheduleOfLink(link: string): string {
   try {
     const { schedule, bug } = parseFragment(link.slice(link.indexOf('#') + 1));

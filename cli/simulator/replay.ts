@@ -55,7 +55,10 @@ export interface PageFilesOptions {
   readonly html?: string;
   /** The path of the SVG diagram. */
   readonly svg?: string;
-  /** The number of forks to simulate from each of 60 points in time, for the HTML page. */
+  /**
+   * For the HTML page: how many alternative continuations of the run to simulate from each of 60
+   * points in time.
+   */
   readonly futures?: number;
   /** Stops at this virtual time, in ms. */
   readonly until?: number;

@@ -11,7 +11,7 @@ import type { FaultKind } from '../../sim/faults/fault.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** One part of a split campaign. `of` is the number of parts, and `index` counts from 0. */
+/** One part of a batch of simulated runs. `of` is the number of parts; `index` counts from 0. */
 export interface CampaignShard {
   readonly index: number;
   readonly of: number;
@@ -21,7 +21,7 @@ export interface CampaignScope {
   /** The total number of runs over all shards. */
   readonly runs: number;
   readonly shard: CampaignShard;
-  /** The number of groups, if the campaign runs the key-value service. */
+  /** The number of Raft groups. Set only if the runs simulate the key-value service. */
   readonly groups?: number;
   /** Restricts the campaign to these cluster sizes. `faults` restricts the fault kinds. */
   readonly servers?: readonly number[];
@@ -51,8 +51,9 @@ export function scopeOf(options: ScopeOptions, schedule?: Schedule<number>): Cam
 }
 
 /**
- * Prints an error and returns false if a large campaign missed required coverage. A campaign that
- * is restricted to one group, certain cluster sizes, faults or a schedule always passes.
+ * Prints an error and returns false if a large campaign (a batch of simulated runs) missed required
+ * coverage. The check is skipped if the campaign is restricted to one group, to certain cluster
+ * sizes or faults, or to one schedule.
  */
 export function checkCoverage({ runs, missed }: Campaign, scope: CampaignScope): boolean {
   const { servers, faults, schedule } = scope;

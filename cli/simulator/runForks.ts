@@ -1,4 +1,4 @@
-/** Simulates forks ("futures"), the alternative continuations of a run, and shows progress. */
+/** Simulates alternative continuations of a run (forks, or "futures"), and shows the progress. */
 import process from 'node:process';
 import { type Futures, futuresOfRun } from '../../sim/page/forkAnalysis.js';
 import type { Film } from '../../sim/page/runRecording.js';

@@ -60,11 +60,11 @@ export interface SimulateOptions {
   readonly futures?: number;
 }
 
-/** How often the simulation yields, and how often it prints progress without a terminal. */
+/** How often the simulation yields to the event loop, and prints progress without a terminal. */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
 
-/** The limit on runs for shrinking one failure of the key-value service. */
+/** The most runs spent on minimizing one failing schedule of the key-value service. */
 const kvShrinkRunsMax = 300;
 
 export async function simulate(options: SimulateOptions): Promise<void> {
@@ -134,7 +134,7 @@ function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined
   return schedule === undefined ? undefined : readCase(schedule).schedule;
 }
 
-/** Runs the campaign and shows its progress. Ends early at the time limit or on Ctrl-C. */
+/** Runs the batch of simulations and shows progress. Ends early at the time limit or on Ctrl-C. */
 async function runWithProgress(
   steps: Generator<Campaign, Campaign, void>,
   { runs, minutes = Number.POSITIVE_INFINITY, shard = { index: 0, of: 1 } }: SimulateOptions,

@@ -1,4 +1,4 @@
-/** What `simulate` and `replay` run: one Raft cluster, or the key-value service with its groups. */
+/** Selects the system to simulate: one Raft cluster, or the multi-group key-value service. */
 import { validateRequest } from '../../properties/kv/kvCommands.js';
 import { filmKv, type KvCase, kvSimulation } from '../../properties/kv/playKv.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
@@ -20,7 +20,7 @@ export function isKvCase(testCase: Case<any>): testCase is KvCase {
   return isGroupsSchedule(testCase.schedule);
 }
 
-/** Reads a schedule for either system from a file or link. Throws a `CliError` if invalid. */
+/** Reads a schedule from a file or a playground link. Throws a `CliError` if it is invalid. */
 export function readCase(file: string): Case<any> {
   const name = isLink(file) ? 'the link' : inputName(file);
   const text = isLink(file) ? scheduleOfLink(file) : inputText(file);
@@ -40,13 +40,13 @@ function validateKvCase({ schedule: { load, windows } }: KvCase): string | undef
   return validateGroupFaults(windows.map(({ fault }) => fault.kind));
 }
 
-/** Returns why a run of several groups cannot have these faults, or undefined if it can. */
+/** Returns an error message if multi-group runs do not support one of these fault kinds. */
 export function validateGroupFaults(kinds: readonly FaultKind[]): string | undefined {
   const kind = kinds.find((candidate) => !groupFaultKinds.some((known) => known === candidate));
   return kind && `a run of several groups has no fault ${kind}; use ${groupFaultKinds.join(', ')}`;
 }
 
-/** Runs a case, and returns the recording that its HTML page shows. */
+/** Simulates a test case, and returns the recording that the HTML page plays back. */
 export function filmOf(
   testCase: Case<any>,
   options: { readonly until?: number | undefined; readonly guards?: boolean } = {},
@@ -54,7 +54,7 @@ export function filmOf(
   return isKvCase(testCase) ? filmKv(testCase, options) : filmCase(testCase, options);
 }
 
-/** Returns the simulation of a case, before its first event. */
+/** Creates the simulation of a test case, without running any event yet. */
 export function simulationOf(testCase: Case<any>): ForkableRun {
   if (isKvCase(testCase)) return new SimulatedGroups(kvSimulation(testCase));
   return new Simulation({ ...testCase, stateMachine: runningSum, laws: allLaws });

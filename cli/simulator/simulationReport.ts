@@ -9,16 +9,16 @@ import type { CampaignScope } from './runBatchOptions.js';
 
 export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
-/** The invariant name under which an undecided linearizability check is reported. */
+/** The name that is reported in place of an invariant if the linearizability check gives up. */
 const undecidedLawName = 'Linearizability (undecided)';
 
 type Situations = Run['sometimes'];
 
-/** Counts the multi-group runs for whose history the checker reached no verdict. */
+/** Counts the multi-group runs whose history was too hard for the checker to decide. */
 const uncheckedCountOf = (sometimes: Situations) =>
   sometimes['a history was too hard to check'] ?? 0;
 
-/** A search counts as undecided if more than this fraction of its histories is unchecked. */
+/** A batch of runs is undecided if the checker gave up on more than this fraction of them. */
 const uncheckedShareMax = 0.05;
 
 /** Returns the command's exit code, given the names of the violated invariants. */
@@ -178,7 +178,7 @@ function formatNumber(value: number, digits = 0): string {
   });
 }
 
-/** Lists the transitions that no run took, with the reason for those known to be unreachable. */
+/** Lists the transitions that no run took. For known unreachable ones, it adds the reason. */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
   const unexplained = untaken.filter((transitionName) => unreachable[transitionName] === undefined);

@@ -1,4 +1,4 @@
-/** Prints an operation's progress: updated in place on a terminal, else one line per stage. */
+/** Prints progress: in place on a terminal, and otherwise as one line per stage. */
 import process from 'node:process';
 import { LinesInPlace } from './redrawLines.js';
 

@@ -3,7 +3,9 @@ import process from 'node:process';
 
 const signalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Keeps SIGINT, SIGTERM and SIGHUP from terminating the process, until it is disposed. */
+/**
+ * Traps SIGINT, SIGTERM and SIGHUP, so they do not end the process. Dispose it to stop trapping.
+ */
 export class StopSignals {
   readonly #onSignal = (): void => this.#controller.abort();
   readonly #controller = new AbortController();

@@ -1,10 +1,11 @@
 /**
- * Lays out a large chart from the inside out. Each state's children are placed on their own, in
- * layers and in rows, and the smallest one that is not too narrow wins.
+ * Lays out a large chart from the inside out. The children of each state are laid out separately,
+ * both in layers and in rows. The smallest arrangement that is not too narrow is used.
  *
  * An arrow therefore never crosses the border of a state. A transition between states with
  * different parents is drawn between their outermost differing ancestors, and its label names the
- * real ends. One between a state and its descendant starts or ends at a connector inside the state.
+ * real source and target. A transition between a state and its descendant starts or ends at a
+ * connector, a small box inside the state.
  */
 import type { ElkNode } from 'elkjs/lib/elk-api.js';
 import { type Chart, type ChartState, statesOf } from '../chart.js';
@@ -37,11 +38,11 @@ import { cardOf } from './stateBoxLayout.js';
 import { type TextLine, widthOf, wrap } from './textLayout.js';
 
 const labelLengthMax = 26;
-/** The preferred ratio of width to height, and the ratios beyond which a shape is avoided. */
+/** The preferred ratio of width to height, and the range of acceptable ratios. */
 const aspect = { best: 1.3, min: 0.55, max: 1.9 } as const;
 /** With more children than this, a layered layout takes too long and is too narrow. */
 const layeredChildrenMax = 60;
-/** With at least this many children, rows are tried if every layered layout is too narrow. */
+/** A state needs at least this many children before rows are tried in place of narrow layers. */
 const gridChildrenMin = 4;
 
 type ElkOptions = Readonly<Record<string, string>>;
@@ -118,7 +119,7 @@ class CompactLayout {
     for (const parts of state.states.length > layeredChildrenMax ? [] : choices)
       for (const elkOptions of arrangementsOf(state))
         shapes.push(finish(await inLayers(parts, edges, elkOptions)));
-    // Layers are easier to read than rows, so accept worse proportions except for the root state.
+    // Layers are easier to read than rows, so tolerate worse proportions inside nested states.
     const isGood = state === this.#chart ? isWellProportioned : (shape: Shape) => skewOf(shape) < 1;
     if (state.states.length >= gridChildrenMin && !shapes.some(isGood)) {
       for (const parts of choices)
@@ -152,7 +153,7 @@ class CompactLayout {
     return path.includes(parent) ? path[path.indexOf(parent) + 1]?.id : undefined;
   }
 
-  /** Names the real end of an edge, if the edge is drawn to an ancestor of that end. */
+  /** Returns the label `from X` or `to X`, if an edge is drawn to an ancestor of its endpoint X. */
   #endLabel(word: string, drawnId: string | undefined, id: string): readonly TextLine[] {
     if (drawnId === undefined || drawnId === id) return [];
     return [[{ text: `${word} ${this.#nameOf(id)}`, tone: 'target' }]];
@@ -162,7 +163,7 @@ class CompactLayout {
     return this.#paths.get(id)!.at(-1)!.name;
   }
 
-  /** Returns a state's card. Omits the transitions that an arrow to a sibling fully describes. */
+  /** Lays out a state's name and transition table. Omits transitions that need only an arrow. */
   #cardOf(state: ChartState): Card {
     const parentOf = (id: string) => this.#paths.get(id)!.at(-2);
     const isSimpleTransition = (transition: ChartState['transitions'][number]): boolean =>
@@ -178,7 +179,7 @@ class CompactLayout {
     return cardOf({ ...state, transitions }, (id) => this.#nameOf(id));
   }
 
-  /** Puts a state's box around its card and its arranged children. */
+  /** Draws a state's box around its header (`card`) and its arranged children (`content`). */
   #withCard(state: ChartState, card: Card, content: Shape): Shape {
     const width = Math.max(card.width, content.width);
     const box = { x: 0, y: 0, width, height: card.height + content.height };
@@ -190,7 +191,7 @@ class CompactLayout {
   }
 }
 
-/** Returns the boxes inside a state by id: its initial dot, its children, and its connector. */
+/** Returns the shapes inside a state, by id: its initial dot, children and connector box. */
 function partsOf(
   state: ChartState,
   children: readonly Shape[],
@@ -221,7 +222,7 @@ async function inLayers(
   return assembled(parts, { ...layout.boxes.get('')!, boxes: layout.boxes, edges: placedEdges });
 }
 
-/** Returns arrangements in rows of several widths, around that of a square. */
+/** Arranges the parts in rows, once for each of several row widths. */
 function inGrids(parts: Parts, edges: readonly EdgeToPlace[]): readonly Shape[] {
   const area = [...parts.values()].reduce((sum, { width, height }) => sum + width * height, 0);
   return [0.8, 1, 1.2, 1.5, 1.8, 2.2, 2.7, 3.3, 4, 5].map((factor) =>
@@ -261,7 +262,7 @@ function connectorId({ id }: ChartState): string {
   return `border of ${id}`;
 }
 
-/** A small box inside a state that stands for the state itself. */
+/** Returns a connector: a small box inside a state, where edges to and from its children attach. */
 function connectorShape(owner: ChartState): Shape {
   const state = { ...owner, id: connectorId(owner), transitions: [], states: [] };
   const line: TextLine = [{ text: owner.name, tone: 'hint' }];
@@ -272,7 +273,7 @@ function connectorShape(owner: ChartState): Shape {
   return { ...emptyShape, ...box, states: [{ state, kind: 'connector', box, card }] };
 }
 
-/** Returns the distinct ways to pick the children's shapes: all best, all wide, or all tall. */
+/** Returns up to three distinct combinations of child shapes: all best, all wide and all tall. */
 function childChoices(options: readonly (readonly Shape[])[]): readonly (readonly Shape[])[] {
   const choices = [0, 1, 2].map((kind) => options.map((shapes) => shapes[kind] ?? shapes[0]!));
   return choices.filter(
@@ -280,7 +281,7 @@ function childChoices(options: readonly (readonly Shape[])[]): readonly (readonl
   );
 }
 
-/** Regions are packed in rows of several widths. Other children are layered down or across. */
+/** Returns the ELK options to try: aspect ratios for a parallel state, or else directions. */
 function arrangementsOf({ type }: ChartState): readonly ElkOptions[] {
   return type === 'parallel'
     ? [0.5, 0.8, 1.1, 1.5, 2.2].map((ratio) => ({ 'elk.aspectRatio': `${ratio}` }))
@@ -291,13 +292,13 @@ function isWellProportioned({ width, height }: Size): boolean {
   return width / height >= aspect.min && width / height <= aspect.max;
 }
 
-/** Returns 0 for the preferred shape, and 1 for one that is four times as wide or as tall. */
+/** Measures the deviation from the preferred aspect ratio: 0 for none, 1 for a factor of four. */
 function skewOf({ width, height }: Size): number {
   const ratio = width / height / aspect.best;
   return Math.sqrt(Math.max(ratio, 1 / ratio)) - 1;
 }
 
-/** The area of a shape, with a penalty for being narrow. The whole picture must not be narrow. */
+/** Returns a shape's area plus a penalty for bad proportions, which is higher for the root. */
 function costOf(size: Size, isRoot: boolean): number {
   const skew = skewOf(size);
   const weight = isRoot && !isWellProportioned(size) ? 30 : 0.5;

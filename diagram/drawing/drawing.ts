@@ -37,8 +37,12 @@ export interface Card {
 export interface PlacedState {
   readonly state: ChartState;
   /**
-   * The CSS class of the box: a state in an overview (`step`), a leaf state, a state with children
-   * (`around`), a final or history state (`end`), or a stand-in for the state around it.
+   * The CSS class of the box:
+   * - `step`: a state in an overview
+   * - `state`: a leaf state
+   * - `around`: a state with children
+   * - `end`: a final or history state
+   * - `connector`: a small box that represents the enclosing state
    */
   readonly kind: 'step' | 'state' | 'around' | 'end' | 'connector';
   /** Whether the state is a region, which means a child of a parallel state. */
@@ -56,7 +60,7 @@ export interface PlacedEdge {
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly TextLine[];
-  /** Whether the edge is on the emphasized main path, from each state to its next sibling. */
+  /** Whether the edge is emphasized as part of the main path, which links consecutive siblings. */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;

@@ -41,9 +41,9 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
 }
 
 /**
- * Returns the edges to emphasize: from each state to its next sibling in source order. If a state
- * has no such edge, edges from its descendants to that sibling are used instead. Each of those
- * descendants then gets no emphasized edge to its own next sibling.
+ * Returns the edges to emphasize, which lead from each state to its next sibling in source order.
+ * If a state has no such edge, the edges from its descendants to that sibling are emphasized
+ * instead. A descendant has emphasized edges to at most one target.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const mainEdgeBySource = new Map<string, Edge>();
@@ -75,7 +75,10 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
   return transitions.every(({ taken }) => taken === 0);
 }
 
-/** Returns an edge's label, by guard. More than `unguardedMax` unguarded events show as a count. */
+/**
+ * Returns an edge's label, which lists its events grouped by guard. If more than `unguardedMax`
+ * events have no guard, only their count is shown.
+ */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
   unguardedMax = Number.POSITIVE_INFINITY,

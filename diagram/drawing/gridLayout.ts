@@ -1,10 +1,11 @@
 /**
- * Arranges boxes in rows, like words in a paragraph. It suits long chains and wide fans, which a
- * layered layout would make very narrow.
+ * Arranges boxes in rows, like words in a paragraph. This suits long chains of states and states
+ * with many successors, for which a layered layout would be very tall or very wide.
  *
  * An edge to the next box of a row is a straight arrow. Every other edge leaves and enters at the
- * bottom of a box, and runs through the channel below its row and, between rows, along the right
- * margin. Edges that share their busier end share one track, like a bus.
+ * bottom of a box. It runs through the channel (the gap) below its row, and reaches other rows
+ * along the right margin. Edges with a common endpoint share one horizontal track, like a bus in a
+ * circuit diagram.
  */
 import { maxOf } from '../../machines/arrays.js';
 import { type Box, lineHeight, type PlacedEdge, type Point, textFontSize } from './drawing.js';
@@ -19,19 +20,22 @@ const arrowY = 16;
 type Size = Pick<Box, 'width' | 'height'>;
 
 export interface Grid extends Size {
-  /** Each box. It is wider than requested if its arrows and their labels need the space. */
+  /** The placed boxes, by id. A box is widened if its arrows and their labels need the space. */
   readonly boxes: ReadonlyMap<string, Box>;
   readonly edges: readonly PlacedEdge[];
 }
 
-/** A vertical line from the bottom of a box to a track. `slot` is its share of the box's width. */
+/**
+ * A vertical line from the bottom of a box to the horizontal track of its edge. `slot` is the width
+ * that the line and its label take up along the box.
+ */
 interface Stub {
   readonly id: string;
   readonly slot: number;
   x: number;
 }
 
-/** Edges with a common end (`hub`), each with a stub at its other end. */
+/** A group of edges that share one endpoint (`hub`). `spokes` holds the other end of each edge. */
 interface Bus {
   readonly hub: Stub;
   readonly isHubSource: boolean;
@@ -95,13 +99,13 @@ export function gridLayout(
   return { boxes, edges: placed, width: sideX + margin, height };
 }
 
-/** The space below a row: first the labels of its stubs, then a track for each bus. */
+/** The gap below a row. It holds the edge labels, then a horizontal track for each edge group. */
 interface Channel {
   readonly labelsY: number;
   readonly tracks: ReadonlyMap<Bus, number>;
 }
 
-/** Positions the boxes, their stubs and the channels. */
+/** Positions the boxes, the vertical lines below them, and the gaps between the rows. */
 function placeRows(
   rows: readonly (readonly string[])[],
   sizes: ReadonlyMap<string, Size>,
@@ -144,7 +148,7 @@ function placeRows(
   return { boxes, channels, width: width + trackGap, height: y };
 }
 
-/** Groups edges into buses. An edge joins the bus of whichever of its ends has more edges. */
+/** Groups edges by a shared endpoint. Each edge is grouped by the endpoint that has more edges. */
 function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
   const counts = new Map<string, number>();
   const keysOf = ({ from, to }: EdgeToPlace) => [`from ${from}`, `to ${to}`] as const;
@@ -167,7 +171,7 @@ function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
   return [...buses.values()];
 }
 
-/** Orders the boxes so that each is followed by a successor, if it has one that is not placed. */
+/** Orders the boxes depth-first, so that an edge tends to lead to the next box. */
 function depthFirst(ids: readonly string[], edges: readonly EdgeToPlace[]): readonly string[] {
   const rank = new Map(ids.map((id, i) => [id, i]));
   const successors = new Map(ids.map((id) => [id, [] as string[]]));

@@ -26,9 +26,8 @@ export const dotSize = 10;
 const dotIdPrefix = 'start of ';
 export const margin = 14;
 /**
- * An offset that is added to the position of a state outside the main path, so that the state sorts
- * after its siblings on that path. The main path consists of the emphasized edges from each state
- * to its next sibling. The offset exceeds the number of states in any chart.
+ * Added to the sort position of a state that is not on the main path (the emphasized edges), so
+ * that the state sorts after the siblings that are. It exceeds the number of states in any chart.
  */
 const offPathOffset = 1e6;
 
@@ -77,7 +76,7 @@ export async function layeredLayout(chart: Chart, hasTables = true): Promise<Dra
   return drawingOf(chart, input, graph, ownLayouts[layoutKey(graph)] ?? (await runElk(graph)));
 }
 
-/** Lays out a chart with `elkjs`, ignoring precomputed layouts. Also returns its storage key. */
+/** Computes a layout with `elkjs`, even if one is precomputed. Also returns its cache key. */
 export async function computeLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
   const graph = graphOf(chart, layoutInputOf(chart));
   return [layoutKey(graph), await runElk(graph)];
@@ -291,7 +290,7 @@ const kinkLengthMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
 const cornerClearance = 10;
 
-/** The boxes at both ends of a route, and the box of its label, which it must not cross. */
+/** The obstacles around a route: the boxes at both ends, and the label, which it must not cross. */
 interface RouteContext {
   readonly from: Box;
   readonly to: Box;

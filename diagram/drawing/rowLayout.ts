@@ -212,7 +212,7 @@ function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   };
 }
 
-/** Returns the place for an edge's label: the widest stretch that no lower edge crosses. */
+/** Finds room for an edge's label: the widest horizontal range that no other edge crosses. */
 function widestGap(ends: readonly [number, number], crossingXs: readonly number[]) {
   const [from, to] = ends;
   const bounds = [from, ...crossingXs.filter((x) => from < x && x < to), to].sort((a, b) => a - b);

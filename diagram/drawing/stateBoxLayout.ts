@@ -96,7 +96,7 @@ function historyCardOf(state: ChartState, isDeep: boolean): Card {
   };
 }
 
-/** Places the rows downwards from `top`, with a line above each event and padding at the end. */
+/** Places the table rows from `top` downwards. Adds a separator above each event, and padding. */
 function tableOf(rows: readonly TransitionRow[], columnStarts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];

@@ -1,4 +1,4 @@
-/** Writes a drawing as SVG. Numbers are rounded to a tenth, so that the bytes are reproducible. */
+/** Writes a drawing as SVG. Numbers are rounded to one decimal, so the output is reproducible. */
 
 import { type Chart, statesOf } from '../chart.js';
 import { historySymbols, takenText } from '../descriptions.js';
@@ -32,8 +32,9 @@ export interface SvgOptions {
 }
 
 /**
- * Renders a drawing as a self-contained SVG, with no external font, script or image. With
- * `indexedChart`, each box carries the position of its state in that chart, for scripts.
+ * Renders a drawing as a self-contained SVG, with no external font, script or image. If
+ * `indexedChart` is given, each box gets the index of its state in that chart, so that a script can
+ * look the state up.
  */
 export function svgOf(
   drawing: Drawing,

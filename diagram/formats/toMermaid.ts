@@ -98,7 +98,7 @@ function indented(line: string): string {
 
 /** Escapes the characters that are syntax in Mermaid. */
 function escapeText(text: string): string {
-  // Mermaid finds `end note` and `direction LR` anywhere in a line, so their spaces are escaped.
+  // Mermaid treats `end note` and `direction LR` as syntax even mid-line, so escape their spaces.
   const syntax = /[#&:;"<>{}\\%]|(?<=end|direction) (?= *(?:note|TB|BT|RL|LR))/giu;
   return withoutControls(text).replace(syntax, (character) => {
     return `#${character.codePointAt(0)};`;

@@ -192,13 +192,13 @@ function isJson(output: string | undefined): output is string {
   return output !== undefined && /^(?:["{[\d-]|true$|false$|null$)/u.test(output);
 }
 
-/** Formats an element with one tag per line. Undefined attributes are omitted. */
-/** Escapes an attribute. A parser keeps a line break only if it is a character reference. */
+/** Escapes an attribute value. Line breaks become `&#10;`, or an XML parser would drop them. */
 function attributeText(name: string, value: string): string {
   const lines = name === 'raftchart:description' ? descriptionLines(value) : [value];
   return lines.map(escapeXml).join('&#10;');
 }
 
+/** Formats an element with one tag per line. Undefined attributes are omitted. */
 function element(
   tag: string,
   attributes: Attributes,

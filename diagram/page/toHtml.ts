@@ -6,8 +6,8 @@ import { escapeXml } from '../escaping.js';
 import { pageScript, pageStyle } from './pageParts.js';
 
 /**
- * Returns a page with pan, zoom, search, collapsible states, and events to click through. It loads
- * nothing from the network. Rejects like `toSvg` if `elkjs` is needed but not installed.
+ * Returns an HTML page in which the user can pan, zoom, search, collapse states and step through
+ * events. It loads nothing from the network. Rejects if `elkjs` is needed but not installed.
  */
 export async function toHtml(chart: Chart, options: SvgOptions = {}): Promise<string> {
   const { title = chart.name, theme = 'auto' } = options;

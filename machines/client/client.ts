@@ -56,8 +56,8 @@ const clientSetup = setup({
   },
   actions: {
     /**
-     * Receives the effects that the other actions produce, as parameters. This default
-     * implementation does nothing. `createClientStepper` overrides it to collect the effects.
+     * A placeholder action whose parameters carry the effects of the other actions. It does nothing
+     * here. `createClientStepper` overrides it to collect the effects.
      */
     perform: (_args, _params: { effects: readonly ClientEffect[] }) => {},
 
@@ -126,7 +126,7 @@ export const clientMachine = clientSetup.createMachine({
         stop: { target: 'closing', actions: 'settleAll' },
       },
     },
-    /** The client asks the servers once, without retries, to free its session early. */
+    /** Asks the servers to free the session before it expires. The request is not retried. */
     closing: {
       entry: 'closeSession',
       on: {

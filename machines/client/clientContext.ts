@@ -86,7 +86,7 @@ export interface ClientContext {
   readonly sessionId: number;
   /** The sequence number of the next command. */
   readonly nextSequence: number;
-  /** When the session last sent a command or received a result, in ms. */
+  /** When the client last sent a command or received a result in this session, in ms. */
   readonly usedMs: number;
   /** Commands queued to be sent, in submission order. */
   readonly waiting: readonly ClientRequest[];

@@ -29,7 +29,7 @@ export function firstUnacknowledged({ inFlight, nextSequence }: ClientContext): 
   return inFlight.find(({ sequence }) => sequence > 0)?.sequence ?? nextSequence;
 }
 
-/** Whether this is the first response to the request's latest attempt. */
+/** Whether the event is the first response to the latest attempt of the request. */
 export function isForCurrentAttempt(
   client: ClientContext,
   { number: requestId, attempt }: ClientEventOf<'answered'>,
@@ -162,12 +162,12 @@ export function sendEffects(
   ];
 }
 
-/** Whether an attempt is in flight, or an earlier attempt was not definitely rejected. */
+/** Whether the request may take effect: it is in flight, or an attempt had an unknown outcome. */
 export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
   return state === 'sent' || isUncertain;
 }
 
-/** Returns `unknown` for an abandoned command that may have taken effect, else `notDone`. */
+/** Returns the outcome of an abandoned request: `unknown` if it may take effect, else `notDone`. */
 export function abandonedOutcome(
   request: ClientRequest,
   cause: CallFailureCause,
@@ -202,7 +202,7 @@ export function withoutRequests(
   };
 }
 
-/** Removes one in-flight request. Faster than `withoutRequests`, as every response needs it. */
+/** Removes one in-flight request. This is a fast path of `withoutRequests`, run per response. */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

@@ -31,7 +31,9 @@ export function startPreVote(
   };
 }
 
-/** Increments the term and votes for this server. Requests wait until both are durable (§5.2). */
+/**
+ * Increments the term and votes for this server. RequestVote is sent once both are durable (§5.2).
+ */
 export function startElection(
   context: ServerContext,
   event: { readonly type: string; readonly atMs: number },
@@ -72,7 +74,7 @@ export function startElection(
   };
 }
 
-/** Estimates the round-trip time from the pre-vote's duration, capped to exclude outages. */
+/** Estimates the round-trip time from the pre-vote's duration. A cap keeps outages out of it. */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
   return Math.min(nowMs - askingSinceMs, settings.electionTimeoutMinMs);
@@ -211,9 +213,9 @@ export function hasLostQuorum(context: ServerContext, event: { readonly atMs: nu
 }
 
 /**
- * The assumed worst-case throughput to a follower. The leader uses this rate when checking that a
- * quorum still responds: a follower with much data in flight gets extra time. The extra time grows
- * if measurements show that the cluster is slow.
+ * The assumed worst-case throughput to a follower. In the quorum check, a follower with much data
+ * in flight gets extra time to respond, based on this rate. The extra time grows if measurements
+ * show that the cluster is slow.
  */
 const worstCaseBytesPerMs = 10_000;
 

@@ -27,7 +27,10 @@ export function rejectAppend(context: ServerContext, event: AppendRequest): Rule
   return { patch: {}, effects: [rejectionResponse(context, event)] };
 }
 
-/** Rejects a mismatch, with the conflicting term as a hint (Figure 2, AppendEntries 2; §5.3). */
+/**
+ * Rejects a request that does not match the log, and sends the conflicting term as a hint (Figure
+ * 2, AppendEntries 2; §5.3).
+ */
 export function askForEarlierEntries(context: ServerContext, event: AppendRequest): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
@@ -115,7 +118,7 @@ function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]):
   return firstNewPosition === 0 ? entries : entries.slice(firstNewPosition);
 }
 
-/** On a full disk, records the leader contact, but drops the entries and sends no response. */
+/** Handles AppendEntries on a full disk: notes that the leader is alive, but does not respond. */
 export function hearLeaderOnly(context: ServerContext, event: AppendRequest): RuleResult {
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
@@ -193,8 +196,8 @@ function successResponse(
 }
 
 /**
- * Builds a rejection. It acknowledges no entries, so it does not wait for pending entry writes.
- * Otherwise a heartbeat that overtook entries would get no response during a slow write.
+ * Builds a rejection that is sent without waiting for pending log writes, as it acknowledges no
+ * entries. If it waited, a slow write could delay the response to a heartbeat.
  */
 function rejectionResponse(context: ServerContext, event: AppendRequest): Send {
   const { log } = context;

@@ -1,4 +1,6 @@
-/** Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). Reads: `reads.ts`. */
+/**
+ * Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). For reads, see `reads.ts`.
+ */
 
 import { serversOf } from '../configuration.js';
 import {
@@ -70,13 +72,15 @@ export function leaveOffice(): RuleResult {
   };
 }
 
-/** Appends proposals, and replicates them during the local write (raft.tla ClientRequest). */
+/**
+ * Appends proposals, and replicates them in parallel with the local write (raft.tla ClientRequest).
+ */
 export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): RuleResult {
   if (event.proposals.length === 0) return { patch: {}, effects: [] };
   return appendAndReplicate(context, toEntries(context, event.proposals, event.wallMs), event.atMs);
 }
 
-/** Sends every follower a heartbeat with the commit index and the latest read round (§5.2). */
+/** Sends every follower a heartbeat with the commit index and the current round number (§5.2). */
 export function sendHeartbeats(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
@@ -186,7 +190,7 @@ function advanceCommitIndex(
   return { patch: { leadership: withNoticeScheduled, commitIndex: quorumIndex }, effects };
 }
 
-/** A response's sender, its arrival time `atMs`, and the time `sentMs` of its request. */
+/** The sender of a response, its arrival time (`atMs`), and its request's send time (`sentMs`). */
 interface ResponseTiming {
   readonly from: ServerId;
   readonly atMs: number;
@@ -291,8 +295,8 @@ export function appendAndReplicate(
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });
-  // Any heartbeat may append the next configuration of a membership change. Such an append does not
-  // cancel the early heartbeat that announces a commit.
+  // A configuration entry may be appended during any heartbeat. In that case, keep the early
+  // heartbeat that is scheduled to announce a commit.
   const leadership = changesMembers
     ? withProgress
     : cancelCommitNotice(nextContext, withProgress, atMs, effects);

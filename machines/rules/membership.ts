@@ -94,7 +94,7 @@ function isSettledAndCommitted({ configuration: config, commitIndex }: ServerCon
   return changeState(config) === 'settled' && config.index <= commitIndex;
 }
 
-/** Whether the request cancels a change: it names the current voters while learners catch up. */
+/** Whether the request cancels the pending change, by asking for the current voters again. */
 function isCancellation(
   { configuration: config, commitIndex }: ServerContext,
   wanted: readonly ServerId[],
@@ -124,7 +124,7 @@ function isMajorityReachable(
 
 /**
  * Whether a server has responded recently. A server for which the leader has no `Progress` yet
- * counts as reachable. Whoever proposes the change must check such a server.
+ * counts as reachable, so the caller that proposes the change must check that server itself.
  */
 export function hasRecentContact(context: ServerContext, other: ServerId, atMs: number): boolean {
   const { id, leadership, settings } = context;

@@ -39,7 +39,9 @@ export function persistEntries(context: ServerContext, entries: readonly Entry[]
   };
 }
 
-/** Builds the effect that restarts the stored log after `base`, a snapshot's last entry (§7). */
+/**
+ * Builds the effect that empties the stored log, so that it starts after the snapshot `base` (§7).
+ */
 export function persistBase(context: ServerContext, base: LogBase): Persist {
   return {
     type: 'persist',
@@ -53,7 +55,7 @@ export function persistBase(context: ServerContext, base: LogBase): Persist {
   };
 }
 
-/** Advances `savedIndex` for a durable write, unless the log was truncated after that write. */
+/** Advances `savedIndex` when a write completes, unless the log was truncated after that write. */
 export function savedIndexPatch(
   context: ServerContext,
   event: EventOf<'persisted'>,

@@ -47,7 +47,7 @@ export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boo
   return isNext && freeWindowSlots(client) > 0;
 }
 
-/** Whether a response is stale. A pending request's result is valid from any attempt. */
+/** Whether a response is stale. A result from an earlier attempt of a pending request is not. */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isForCurrentAttempt(client, event);
 }
@@ -147,7 +147,7 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   ]);
 }
 
-/** Returns a timeout outcome that quotes why the request, or opening the session, last failed. */
+/** Returns a timeout outcome. Its reason is the last failure of the request or of session setup. */
 function timeoutOutcome(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';
   const lastReasonText = reason === '' ? '' : `; the last answer was: ${reason}`;

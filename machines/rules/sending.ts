@@ -13,7 +13,10 @@ import {
 } from '../progress.js';
 import { send } from './persistence.js';
 
-/** Fills the follower's window from `nextIndex`. Sends a snapshot if that entry is gone (§7). */
+/**
+ * Sends entries from `nextIndex` until the in-flight limit is reached. Sends a snapshot instead if
+ * that entry was compacted (§7).
+ */
 export function sendEntries(
   context: ServerContext,
   to: ServerId,

@@ -101,8 +101,8 @@ export function loseSession(
 
 /**
  * Abandons an idle session and queues the command for a new session. The idle session may have
- * expired, in which case sending the command in that session would end as `unknown`. The servers
- * expire the abandoned session on their own.
+ * expired, and the command's outcome would then be `unknown`. The servers expire the abandoned
+ * session on their own.
  */
 export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   return keepWaiting({ ...client, sessionId: 0 }, event);

@@ -161,7 +161,7 @@ export function askForChunk(context: ServerContext, event: SnapshotRequest): Rul
   return withLeaderContact(context, event, [immediateResponse(context, event, offset, false)]);
 }
 
-/** Whether the event refers to the chunk being written. */
+/** Whether the event reports on the snapshot chunk that is currently being written. */
 export function isStoringChunk(context: ServerContext, event: EventOf<'chunkStored'>): boolean {
   return installation.isStoring(context.installation, event.base, event.offset);
 }

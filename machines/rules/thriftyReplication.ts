@@ -19,7 +19,7 @@ import { sendEntries } from './sending.js';
 const batchEntriesMin = 256;
 const batchBytesMin = 32 * 1024;
 
-/** Defers the followers that were not needed to commit `index`. They get entries in batches. */
+/** Marks the followers that were not needed to commit `index`. They will get entries in batches. */
 export function deferUnneededFollowers(
   { settings }: ServerContext,
   leadership: Leadership,

@@ -24,9 +24,9 @@ export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {
 }
 
 /**
- * Returns the longest recent gap between messages from the current leader, given that a message
- * arrives at `nowMs`. The value is capped at the maximum election timeout, since a longer gap may
- * be a partition. The value shrinks by 1 ms for every 8 ms that pass.
+ * Updates the longest recent gap between the current leader's messages, for a message that arrives
+ * at `nowMs`. The result is capped at the maximum election timeout, since a longer gap may be a
+ * partition. Old gaps decay by 1 ms for every 8 ms that pass.
  */
 export function longestSilenceMs(context: ServerContext, nowMs: number): number {
   const { pace, settings, leaderContactMs, leaderContactTerm, currentTerm } = context;

@@ -7,7 +7,7 @@ import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
 import { flushDeferredFollowers } from './thriftyReplication.js';
 
-/** Whether the requested voter can take over. If none is named, any responsive voter may. */
+/** Whether leadership can move to the requested voter or, if none is named, to a responsive one. */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
   return transferTarget(context, event) !== undefined;
 }
@@ -39,7 +39,7 @@ export function isTransferOverdue(
   return event.atMs - leadership!.transfer!.sinceMs >= settings.electionTimeoutMaxMs;
 }
 
-/** Whether this server's removal is committed (thesis §4.2.2). */
+/** Whether this server's removal from the cluster is committed (thesis §4.2.2). */
 function isRemoved({ id, configuration, commitIndex }: ServerContext): boolean {
   const isVoter = configuration.voters.some((voterSet) => voterSet.includes(id));
   return configuration.index <= commitIndex && !isVoter;

@@ -1,21 +1,24 @@
-/** Computes the quiet period: the time that an undisturbed cluster gets to make progress. */
+/** Computes the quiet period: how long a cluster may take to make progress once the faults end. */
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** The basic time for a cluster without faults to make progress: ten election timeouts. */
+/** The minimum time allowed for progress once the faults end: ten election timeouts. */
 const baseQuietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
 /** Extra time for slow disks, in fsyncs. An election and its first commit take about ten. */
 const extraSyncCount = 50;
-/** The duration of a fault that should never end, in ms. It exceeds every progress deadline. */
+/** The duration, in ms, given to a permanent fault. It outlasts every deadline for progress. */
 export const lastingMs = 40_000;
 
 /** The parts of a schedule that determine the cluster's speed. */
 type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
-/** Returns the ms allowed for progress after the faults, or 0 if slow disks prevent progress. */
+/**
+ * Returns the time allowed for progress after the faults, in ms. Returns 0 if the disks are too
+ * slow for any progress.
+ */
 export function quietMsOf(schedule: SpeedFactors): number {
   const slowestMs = voteSaveMs(schedule);
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;

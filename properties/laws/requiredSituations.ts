@@ -92,7 +92,7 @@ export const required: readonly string[] = [
   'the cluster was left alone, and went on',
 ];
 
-/** Situations that occur once in hundreds of runs. Required only from `manyRuns` runs upwards. */
+/** Rare situations, seen once in hundreds of runs. Required only of `manyRuns` runs or more. */
 export const requiredOfLongCampaigns: readonly string[] = [
   'recovery cut a torn batch off',
   'a leader with a bad disk was about to hand over',

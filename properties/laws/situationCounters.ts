@@ -192,7 +192,9 @@ class ElectionSituations implements Watch {
   /** The candidates of each term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
-  /** The term of the stale leader counted last, so that it is not counted twice in a row. */
+  /**
+   * The term of the last deposed leader that was counted. It prevents counting one leader twice.
+   */
   #deposedTerm = 0;
 
   step(server: ServerId, step: ServerStep): undefined {

@@ -19,10 +19,14 @@ export const actorLawNames = {
   progress: 'Instances Finish Their Work',
 } as const;
 
-/** A timer that is due over this many ms from now has moved to a group whose clock is behind. */
+/**
+ * If a timer is due more than this far ahead, its instance has moved to a group with a slow clock.
+ */
 const skewedTimerMs = 1_000;
 
-/** Returns the invariants of one run. The first one feeds the observer. */
+/**
+ * Returns the invariants for one run. The first invariant also updates `observer` for the others.
+ */
 export function actorLaws(observer: PeerObserver): readonly GroupsLaw[] {
   return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw].map((law) => law(observer));
 }
@@ -108,7 +112,7 @@ function messageLaw(observer: PeerObserver): GroupsLaw {
   };
 }
 
-/** Returns the timer, if any, that a peer or its child should have in the peer's chart version. */
+/** Returns the timer that a peer or its child should have, given its state and machine version. */
 function timerOf({ state, context, release }: Peer) {
   const { timedState, peerDelayMs, childDelayMs } = peerVersions[release as PeerVersion];
   if (state.value === timedState) return { enteredMs: context.enteredMs, delayMs: peerDelayMs };
@@ -135,13 +139,15 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const owner = peer.state.value === 'working' ? 'a child' : 'an instance';
     sometimes[`an upgrade changed the timer of ${owner}`]++;
   };
-  /** When each timer started, by the peer's key and the time at which its state was entered. */
+  /**
+   * The start time of each timer, keyed by the peer's key and the time it entered the timed state.
+   */
   const startsMs = new Map<string, number>();
   const deadlineOf = (peer: Peer, upgradeMs = Number.POSITIVE_INFINITY) => {
     const timer = timerOf(peer);
     if (timer === undefined) return undefined;
     const name = `${peer.key} ${timer.enteredMs}`;
-    // An upgrade may seem older than the state, after a move to a group whose clock is behind.
+    // With clock skew between groups, the upgrade's timestamp can precede the state's entry time.
     startsMs.set(name, Math.min(startsMs.get(name) ?? timer.enteredMs, upgradeMs));
     return startsMs.get(name)! + timer.delayMs;
   };

@@ -43,7 +43,7 @@ type Requests = readonly unknown[];
 
 const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
-/** The client that upgrades the machines. */
+/** The id of the client that sends the upgrade commands. */
 const deployer = 8;
 const joinMs = 500;
 
@@ -56,7 +56,7 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
     client: fc.nat(clientCount - 1),
     key,
     route: fc.array(key, { minLength: 1, maxLength: 3 }),
-    // Ids repeat, so that some events are resent, even long after they were first sent.
+    // Draw from few job ids, so that some events are duplicates of much earlier ones.
     job: fc.nat(11),
   });
   const upgrade = fc.record({
@@ -116,7 +116,7 @@ export function playActors({ schedule, seed }: Case<Requests>): Run {
   });
 }
 
-/** Returns the clients of `MachineWorkload`, and one that sends upgrades to a given group. */
+/** Creates the clients of `MachineWorkload`, plus one that sends upgrades to a given group. */
 function createWorkload(options: MachineWorkloadOptions, context: WorkloadContext): Workload {
   const workload = new MachineWorkload(options, context);
   const [clock, timeoutMs] = [exactClock(context.clock), 2_000];

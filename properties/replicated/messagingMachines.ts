@@ -1,8 +1,8 @@
 /**
- * The replicated machines of the search, in three versions. A peer does one job for each `work`
- * event: it waits for a deadline, then invokes a child, which waits too and then runs an activity.
- * Peers send each other numbered notes. Every version has other delays, and version 2 renames a
- * state that has a timer.
+ * Defines the replicated machines that `actorSearch.ts` tests, in three versions. A peer does one
+ * job for each `work` event: it waits for a deadline, then invokes a child, which waits too and
+ * then runs an activity. Peers send each other numbered messages, called notes. Each version has
+ * different delays, and version 2 renames a state that has a timer.
  */
 import { type AnyStateMachine, assign, createMachine, sendParent } from 'xstate';
 import { activity } from '../../services/replicated/activities/activity.js';
@@ -17,7 +17,7 @@ import {
 
 export const peerKeys = ['a', 'b', 'c', 'd', 'e', 'f'] as const;
 
-/** For each version, the state of a peer that has a timer, and the delays of peer and child. */
+/** For each machine version: the name of the state with a timer, and the timer delays. */
 export const peerVersions = {
   1: { timedState: 'waiting', peerDelayMs: 150, childDelayMs: 40 },
   2: { timedState: 'pausing', peerDelayMs: 60, childDelayMs: 120 },
@@ -26,7 +26,7 @@ export const peerVersions = {
 
 export type PeerVersion = keyof typeof peerVersions;
 
-/** A client's event. The peer passes a note along `route`, and another when the job is done. */
+/** Asks a peer to do a job. The peer sends a message along `route` at the start and at the end. */
 export interface WorkEvent {
   readonly type: 'work';
   readonly job: string;
@@ -38,13 +38,13 @@ export interface PeerContext {
   readonly jobs: readonly WorkEvent[];
   /** For each finished job, the output of its activity, which is the attempt's fencing token. */
   readonly tokens: readonly number[];
-  /** The number of children that have told their parent that they began to pay. */
+  /** The number of `paying` events that this peer has received from its child actors. */
   readonly announced: number;
   /** The log time at which the peer entered its state. */
   readonly enteredMs: number;
-  /** The number of notes sent to each peer. */
+  /** The number of `note` messages sent to each peer. */
   readonly sent: Readonly<Record<string, number>>;
-  /** The numbers of the notes from each peer, in the order of their arrival. */
+  /** The sequence numbers of the `note` messages from each peer, in arrival order. */
   readonly received: Readonly<Record<string, readonly number[]>>;
 }
 
@@ -97,7 +97,7 @@ function createChild(version: PeerVersion): AnyStateMachine {
   );
 }
 
-/** Returns the actions that send the next note to the first peer of a route. */
+/** Returns the actions that send a numbered `note` message to the first peer of a route. */
 function sendNote(routeOf: (args: PeerArgs) => readonly string[]): any[] {
   const to = (args: PeerArgs) => routeOf(args)[0]!;
   const numberOf = (args: PeerArgs) => (args.context.sent[to(args)] ?? 0) + 1;

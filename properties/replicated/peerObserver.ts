@@ -1,4 +1,4 @@
-/** Collects what the invariants of replicated actors inspect: instances and activity attempts. */
+/** Records the instances and activity attempts that the invariants of replicated actors check. */
 import type { ActivityCall } from '../../services/replicated/activities/activity.js';
 import type { ActivityExecutor } from '../../services/replicated/activities/activityRunner.js';
 import { parseInstanceLine } from '../../services/replicated/instancesSnapshot.js';
@@ -14,7 +14,7 @@ import { type PeerContext, peerKeys } from './messagingMachines.js';
 
 type AnyShardable = Shardable<any, any, any, any>;
 
-/** An instance, as the group that serves it stores it. */
+/** The stored form of one `peer` instance, with the group that serves it. */
 export interface Peer extends Omit<Instance, 'digest'> {
   readonly key: string;
   readonly group: string;
@@ -26,10 +26,10 @@ export interface Attempt extends Pick<ActivityCall<string>, 'input' | 'id' | 'at
   readonly group: string;
 }
 
-/** What the observer adds to a server's state machine. */
+/** The accessors that the observer adds to a server's state machine. */
 interface Inspectable {
   readonly inspect: {
-    /** Returns the header of the chunk that would move a peer, and the stored instance. */
+    /** Exports a peer as a shard move would. Returns the header line and the instance's line. */
     linesOf(key: string): readonly [header: string, instance: string | undefined];
     logTimeMs(): number;
   };
@@ -45,9 +45,9 @@ export class PeerObserver {
   readonly logTimesMs = new Map<string, number>();
   /** The version of the machines in each group's log. */
   readonly releases = new Map<string, number>();
-  /** How many chunks were not the last chunk of their shard move. */
+  /** The number of chunks that a shard move produced with more chunks still to follow. */
   partialChunks = 0;
-  /** The peers that the latest call of `record` found changed, each with its previous state. */
+  /** The peers that changed in the latest call of `record`, each with its previous state. */
   changes: readonly (readonly [peer: Peer, previous: Peer | undefined])[] = [];
   readonly #lastIndexes = new Map<string, number>();
   readonly #lines = new Map<string, string>();
@@ -89,7 +89,8 @@ export class PeerObserver {
         logTimeMs: () => logTimeMs,
         linesOf(key) {
           const shard = shardOf('peer', key);
-          // A chunk has a header and at least one record. Each peer has a shard of its own.
+          // Even with a 1-byte limit, a chunk holds one record. That is the peer, alone in its
+          // shard.
           const { piece } = machine.give({ first: shard, last: shard }, undefined, 1);
           const [header, line] = decoder.decode(piece).split('\n');
           return [header!, line?.startsWith('[') === true ? line : undefined];
@@ -98,7 +99,9 @@ export class PeerObserver {
     };
   }
 
-  /** Reads the peers that a group serves, if this server is the first to apply the entry. */
+  /**
+   * Updates the recorded peers of a group. Does nothing if another server applied the entry first.
+   */
   record({ group, index, machine }: AppliedInGroup): void {
     this.changes = [];
     if (index <= (this.#lastIndexes.get(group) ?? 0)) return;

@@ -66,7 +66,7 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
   readonly laws?: readonly Law[];
   /** Replaces the server's machine, for mutation testing. */
   readonly machine?: typeof server;
-  /** The search stops after this many failures (default 3), and reports the shortest. */
+  /** The search stops after this many failures (default 3), and reports the shortest schedule. */
   readonly failuresMax?: number;
   /** Maximum number of runs for shrinking one failure (default 1,000). 0 disables shrinking. */
   readonly shrinkRunsMax?: number;
@@ -84,7 +84,7 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
   readonly countsTransitions?: boolean;
 }
 
-/** Maximum number of lines in the space-time diagram of a failure. */
+/** Maximum number of lines in a failure's space-time diagram (a text timeline of the servers). */
 const diagramLinesMax = 40;
 
 export type { Case } from './campaign.js';
@@ -122,7 +122,7 @@ export function search<C = number, R = unknown>(options: Search<C, R> = {}): Sea
   });
 }
 
-/** Plays a campaign to its end, or until it has `failuresMax` failures. */
+/** Runs a campaign (a series of simulations) to its end, or until it has `failuresMax` failures. */
 export function runSearch<C>(options: CampaignOptions<C>): SearchResult<C> {
   const { failuresMax = 3 } = options;
   const steps = campaign(options);
@@ -182,7 +182,7 @@ export function assertLaws<C = number, R = unknown>(options: Search<C, R> = {}):
   }));
 }
 
-/** Returns the error for a failure. Writes the failure's report if there is a directory. */
+/** Returns the error for a failure. Also writes a report if `reportDirectory` is set. */
 export function brokenLaw(
   found: Failure<unknown>,
   recording: Film,
@@ -204,7 +204,7 @@ function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>
   return film({ ...testCase, stateMachine, model, machine, laws });
 }
 
-/** Replays a failing run to many points in time, and plays several continuations from each. */
+/** Forks a failing run at many points in time, and simulates several continuations from each. */
 function runContinuations<C, R>(
   options: Search<C, R>,
   { case: testCase }: Found<C>,

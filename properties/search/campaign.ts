@@ -22,7 +22,7 @@ export interface CampaignOptions<C> {
   readonly runs?: number;
   /** The campaign's seed (default 1). */
   readonly seed?: number;
-  /** Plays only the runs whose number, from 0, equals `index` modulo `of`. */
+  /** Selects one part of a split campaign: the runs for which `runNumber % of === index`. */
   readonly shard?: { readonly index: number; readonly of: number };
   /** Maximum number of failures to shrink and keep (default 3). The earliest are kept. */
   readonly failuresMax?: number;
@@ -32,7 +32,7 @@ export interface CampaignOptions<C> {
   readonly transitions?: () => Transitions;
 }
 
-/** A run that violated an invariant, with its shrunk case. */
+/** A run that violated an invariant, with its minimized schedule and seed. */
 export interface Failure<C = number> {
   /** The run's number in the campaign. */
   readonly run: number;

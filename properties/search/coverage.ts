@@ -9,7 +9,7 @@ import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachableTransitions.js';
 
-/** Transitions taken in at most one run in 200. Hand-written schedules also reach them. */
+/** Transitions that at most one random run in 200 takes. Each has a hand-written schedule too. */
 export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
   'follower: RequestVoteResponse line 1',
@@ -30,7 +30,9 @@ export const rareTransitions: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/** This many random runs must take every transition except the rare and unreachable ones. */
+/**
+ * A campaign of at least this many runs must take all transitions but rare and unreachable ones.
+ */
 export const runsToCover = 3_000;
 
 /**

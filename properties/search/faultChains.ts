@@ -14,7 +14,7 @@ export interface FaultChain<C> {
   readonly load: readonly LoadItem<C>[];
 }
 
-/** One fault of a chain and its load, before its start time is known. */
+/** One fault in a chain of faults, with its client requests. Its start time is still relative. */
 interface ChainLink<C> {
   readonly sketch: Omit<FaultSketch, 'at' | 'dur' | 'when'>;
   readonly dur: number;
@@ -23,14 +23,16 @@ interface ChainLink<C> {
   /** This fault's start relative to the previous fault's start or end. It may be negative. */
   readonly gapMs: number;
   readonly commands: readonly C[];
-  /** One client sends all the commands, so that they keep going to the same leader. */
+  /**
+   * The client that sends all the commands. Using one client keeps them going to the same leader.
+   */
   readonly client: number;
   readonly everyMs: number;
   /** Queries during the fault, each from a different client. */
   readonly reads: readonly unknown[];
 }
 
-/** The leader, its successor, and the servers on which a leader depends. */
+/** The servers that chained faults prefer: the leader, its successor, and those it depends on. */
 const preferredTargets: readonly Target[] = [
   'leader',
   'elected',

@@ -13,7 +13,9 @@ import {
   targetOf,
 } from '../../sim/faults/fault.js';
 
-/** Generates a fault's start in ms. Half fall just after a multiple of 250, to cause overlaps. */
+/**
+ * Generates a fault's start time in ms. Half are just past a multiple of 250, so faults overlap.
+ */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarterSecondAndOffset = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(
@@ -28,12 +30,14 @@ export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
 /** All fault kinds except those that `memberChanges.ts` and `snapshotDamage.ts` generate. */
 export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin' | 'damageSnapshot'>;
 
-/** Whether this file generates this kind of fault. */
+/** Whether faults of this kind are built from a `FaultSketch`, rather than by another generator. */
 export function isSketched(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 
-/** Parameters for a fault of unknown kind. `kind` indexes the kinds that the run enables. */
+/**
+ * Random parameters that fit any kind of fault. `kind` is an index into the run's enabled kinds.
+ */
 export interface FaultSketch {
   readonly at: number;
   readonly dur: number;

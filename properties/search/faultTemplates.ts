@@ -93,8 +93,8 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
             during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
-            // These commands make the transfer target's log lag behind just when the leader chooses
-            // that server.
+            // Send commands just before the transfer, so that the target's log lags when it is
+            // chosen.
             ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
             ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
             ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
@@ -171,12 +171,12 @@ export function arbitraryTemplate<C>(options: TemplateOptions<C>): fc.Arbitrary<
     { arbitrary: abortedTransfer(at, generators), weight: 3 },
     { arbitrary: crashesAtRotation(at, generators), weight: 3 },
     { arbitrary: longBacklog(at, generators), weight: 3 },
-    // This alternative has a higher weight, because it picks from many hand-written schedules.
+    // This template gets a higher weight, because it stands for many hand-written schedules.
     { arbitrary: targetedTemplate(command), weight: 4 },
   );
 }
 
-/** Picks a hand-written schedule for rare transitions. `command` replaces its commands. */
+/** Picks one of the hand-written schedules, and replaces its commands with ones from `command`. */
 function targetedTemplate<C>(command: fc.Arbitrary<C> | undefined): fc.Arbitrary<FaultTemplate<C>> {
   const schedule = fc.constantFrom(...Object.values(targetedSchedules)).map(clampFaults);
   if (command === undefined)
@@ -222,7 +222,7 @@ export function commandsOf<C>(
   return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
 }
 
-/** Five clients take turns sending the queries, so that some still use a deposed leader. */
+/** Spreads the queries over five clients, so that some reach a deposed leader. */
 export function readsOf<C>(
   startMs: number,
   everyMs: number,

@@ -81,7 +81,10 @@ function rejoinWindow(forMs: number): fc.Arbitrary<FaultWindow> {
   });
 }
 
-/** Converts membership changes to fault windows, assuming each succeeds. Keeps one member. */
+/**
+ * Converts membership changes to timed faults, assuming that each change succeeds. At least one
+ * member always remains.
+ */
 function changeWindows(
   sketches: readonly ChangeSketch[],
   founders: number,

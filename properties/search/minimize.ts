@@ -74,7 +74,7 @@ function groupFieldsOf(schedule: Schedule<any>): Partial<GroupsSchedule> {
   return isGroupsSchedule(schedule) ? schedule : {};
 }
 
-/** In a schedule of several groups, tries removing the parts of each request that is a list. */
+/** Tries to shorten each request that is a list of commands. Only for multi-group schedules. */
 function splitPipelines<C>(
   schedule: () => Schedule<C>,
   tryCandidate: (candidate: Schedule<C>) => boolean,
@@ -133,7 +133,7 @@ function simplifications<C>({
   if (rest.turns !== undefined) candidates.push({ turns: undefined });
   if (rest.segmentRecordsMax !== undefined) candidates.push({ segmentRecordsMax: undefined });
   if (rest.segmentBytes !== defaults.segmentBytes) candidates.push(defaultFor('segmentBytes'));
-  // A schedule with groups must not gain this field, which its file format lacks.
+  // Do not add `sessionsMax` to a multi-group schedule, whose file format has no such field.
   const { sessionsMax = defaults.sessionsMax } = rest;
   if (sessionsMax !== defaults.sessionsMax) candidates.push(defaultFor('sessionsMax'));
   if (slowDisksMs !== undefined && slowDisksMs.length > 0) candidates.push({ slowDisksMs: [] });

@@ -1,4 +1,4 @@
-/** Plays a case on the built-in running sum with all invariants, and records it for a page. */
+/** Simulates a case with the default state machine, and records the run for its HTML page. */
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
 import { type Film, film } from '../../sim/page/runRecording.js';
 import { allLaws } from '../laws/allLaws.js';

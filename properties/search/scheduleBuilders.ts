@@ -65,8 +65,8 @@ export function isolated(
 }
 
 /**
- * Crashes a server. Use this to avoid a side effect of isolation: a server that was isolated
- * expects equally long silences from its leader later, and rejects pre-votes during those silences.
+ * Crashes a server. Prefer this to isolation if the server must grant pre-votes later. Isolation
+ * lengthens the server's adaptive election timeout, during which it rejects pre-votes.
  */
 export function crashed(at: number, server: number, dur: number): FaultWindow {
   return faultFrom(at, { kind: 'crash', server }, dur);

@@ -28,8 +28,8 @@ import { withSnapshotDamage } from './snapshotDamage.js';
 
 export interface ScheduleOptions<C = number> {
   /**
-   * The cluster size, or the sizes to choose from. By default, most clusters have 3 or 5 servers.
-   * Five are needed because three can never expose a vote that is counted twice.
+   * The cluster size, or the sizes to choose from. By default, most clusters have 3 or 5 servers. A
+   * bug that counts a vote twice shows only with 5 servers, never with 3.
    */
   readonly servers?: number | readonly number[];
   /** The allowed fault kinds. Each run enables a random subset of them. */
@@ -256,7 +256,9 @@ function windowsOf<C>(
   ];
 }
 
-/** The faults of a hostile run: constant reordering and replay, and frequent transfers. */
+/**
+ * The faults of a stress run: constant reordering and replay, and frequent leadership transfers.
+ */
 function harshWindows(forMs: number): FaultWindow[] {
   const transfers = Array.from({ length: Math.floor(forMs / 250) }, (_, n) => ({
     at: 250 * (n + 1),
@@ -270,14 +272,14 @@ function harshWindows(forMs: number): FaultWindow[] {
   ];
 }
 
-/** The settings of a hostile run: followers catch up only by snapshots, in tiny chunks. */
+/** The settings of a stress run: followers catch up only by snapshots, in tiny chunks. */
 const harshSettings: Partial<Settings> = {
   snapshotAfterEntries: 1,
   trailingEntriesMax: 0,
   chunkBytesMax: 50,
 };
 
-/** Client variants: a small request window, a short retry timeout, or a short session. */
+/** Client settings to test: few requests in flight, a short retry timeout, or a short session. */
 const clientVariants: readonly Partial<ClientSettings>[] = [
   { requestsInFlightMax: 1 },
   { unansweredMax: 2 },

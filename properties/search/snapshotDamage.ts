@@ -16,7 +16,7 @@ interface DamageSketch {
   readonly server: Target;
   /** Whether leadership moves after the damage, possibly to the damaged server. */
   readonly isTransferred: boolean;
-  /** Whether a second follower crashes permanently, so a quorum may need the lagging one. */
+  /** Whether a second follower crashes for good, so that a quorum may need the lagging follower. */
   readonly isFollowerNeeded: boolean;
 }
 
@@ -49,8 +49,8 @@ function addDamage<C>(
   const at = Math.floor((forMs * atPercent) / 100);
   const returnMs = at + outageMs;
   const fault = { kind: 'damageSnapshot', server } as const;
-  // Without an outage, only a slow follower needs a snapshot, so the damage is delayed until a
-  // snapshot is being sent.
+  // If no follower may be isolated, a snapshot is sent only when a follower happens to be slow. The
+  // damage then waits until a snapshot is being sent.
   const hasOutage = faults.includes('isolate');
   const damage: FaultWindow = hasOutage
     ? faultFrom(server === 'snapshotter' ? at : returnMs - 30, fault, 1)

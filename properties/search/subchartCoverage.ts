@@ -43,7 +43,7 @@ export function subchartCoverage(counter: TransitionCounter): Law {
   };
 }
 
-/** Returns the change transition that took a leader from one configuration to the next. */
+/** Returns the `changeMachine` transition that leads from one configuration to the next. */
 function changeTransition(
   event: string | undefined,
   previous: Configuration,

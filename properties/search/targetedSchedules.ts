@@ -318,7 +318,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'storing: snapshotFailed line 1': diskFullDuringSnapshot(50),
   'completing: snapshotFailed line 1': diskFullDuringSnapshot(128 * 1_024),
 
-  // The newer snapshot arrives either in one chunk or, like the older one, in several.
+  // A newer snapshot arrives while a chunk is being written. It has either one chunk or several.
   'storing: chunk line 1': slowDiskCallbacks(298),
   'storing: chunk line 2': slowDiskCallbacks(74),
   // The first snapshot is complete, and the disk is still committing it.

@@ -53,7 +53,9 @@ export class TransitionCounter {
     return Object.assign(Object.create(machine), overrides);
   }
 
-  /** Registers transitions without instrumenting `machine`. The caller must call `take`. */
+  /**
+   * Registers a machine's transitions without instrumenting it. The caller reports them via `take`.
+   */
   expect(machine: AnyStateMachine): void {
     for (const name of transitionNames(machine.root).values()) {
       if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);

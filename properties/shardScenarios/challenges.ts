@@ -1,4 +1,6 @@
-/** The MIT labs' challenges: moved data is deleted, and a failed group blocks no other. */
+/**
+ * The challenge tests of the MIT 6.5840 labs: moved data is deleted, and failures stay isolated.
+ */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import { evenKeys, slotOf } from './lab/shardClerks.js';
@@ -6,7 +8,7 @@ import type { ShardLab } from './lab/shardLab.js';
 import { ExpectedValues, writeKeys } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */
+/** The storage limit: three replicas of thirty 1,000-byte values, plus logs and migrating data. */
 const storedBytesMax = 3 * ((30 - 3) * 1_000 + 2 * 3 * 1_000 + 6_000);
 
 /** Groups delete the shards that they have given away. */

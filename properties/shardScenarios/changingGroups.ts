@@ -174,7 +174,9 @@ interface AppendScenarioOptions {
   readonly joined: readonly number[];
   /** The number of characters per append. */
   readonly length: number;
-  /** The pause between appends, in ms. Where the MIT labs do not pause, a short pause is used. */
+  /**
+   * The pause between appends, in ms. It is short, but not 0, if the original MIT test has none.
+   */
   readonly everyMs: number;
   readonly change: (lab: ShardLab) => void;
 }

@@ -8,7 +8,7 @@ import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** A plan change stays incomplete while a group is down, since every group needs its shards. */
+/** A plan change cannot complete while a group that must give or receive shards is down. */
 export const joinLeaveWhileDown: ShardScenario = {
   row: '5B1',
   name: 'JoinLeave',

@@ -1,7 +1,8 @@
 /**
- * The search of a user's sharded state machine. It draws the same faults, shard moves and lost
- * groups as `raftchart simulate --groups`, and sends the user's commands and queries through the
- * router of `ShardedClient`: alone, as transactions, and as reads across groups.
+ * Property-based testing of a user's sharded state machine. The search generates the same faults,
+ * shard moves and lost groups as `raftchart simulate --groups`. It sends the user's commands and
+ * queries through the router of `ShardedClient`: alone, as transactions, and as reads across
+ * groups.
  */
 import * as fc from 'fast-check';
 import type { Shardable } from '../../services/shardable/shardable.js';
@@ -30,8 +31,8 @@ export interface ShardSearch<C, R = unknown, Q = never, A = never>
   extends Pick<Search, 'seed' | 'failuresMax' | 'shrinkRunsMax' | 'reportDirectory'> {
   /**
    * Creates the state machine, which the search wraps with `sharded`. Its commands and results must
-   * be JSON, and it must have no `refusal`. `server` is undefined for the instances that the
-   * clients and the default model use.
+   * be JSON, and it must not define `refusal`. `server` is undefined if the instance is for a
+   * client or for the default model.
    */
   readonly stateMachine: (server?: GroupServer) => Shardable<C, R, Q, A>;
   /** Generates the clients' commands. Those that access `'all'` shards are left out. */
@@ -66,7 +67,7 @@ type Requests = readonly unknown[];
 /** The operator adds the groups to the plan at this time, in virtual ms. */
 const joinMs = 500;
 const clientCount = 5;
-/** The number of commands that are sampled to find the busy shards, which moves prefer. */
+/** How many commands are sampled to find the shards in use. Generated moves prefer those shards. */
 const busyShardsMax = 64;
 
 /** Searches for a schedule in which a sharded state machine violates an invariant. */

@@ -54,11 +54,11 @@ export interface ClusterFaultOptions {
   readonly shardCount: number;
   /** The shards that the clients use. Moves prefer them. */
   readonly busyShards: readonly number[];
-  /** Whether a group may be recovered from one of its servers. */
+  /** Whether a group that lost its majority may be rebuilt from one surviving server. */
   readonly mayRecover: boolean;
 }
 
-/** A time near one of the moments around which events cluster, or anywhere in the run. */
+/** A random time: either near one of the run's plan changes, or anywhere in the run. */
 export interface DraftTime {
   readonly moment: number | null;
   readonly ms: number;
@@ -156,7 +156,7 @@ function draftOf({ servers = [3, 3, 3, 3, 3, 3, 1, 5], faults }: ClusterFaultOpt
   });
 }
 
-/** Draws every setting of the protocol, mostly at its production value. */
+/** Generates the protocol settings. Each one usually keeps its production value. */
 function arbitrarySettings(): fc.Arbitrary<Partial<Settings>> {
   const choices: readonly (readonly Partial<Settings>[])[] = [
     [{ thrifty: true }, { thrifty: true }, { thrifty: false }],
@@ -196,7 +196,10 @@ function lossesOf(
   return [{ at, group: pickGroup(groups, loss.group), ...survivor }];
 }
 
-/** Usually isolates a group's survivor shortly before the group is lost, so its log is stale. */
+/**
+ * Returns faults that isolate a lost group's surviving server shortly before the loss, so that its
+ * log is stale. This applies to most losses, but not all.
+ */
 function lagBefore(losses: readonly GroupLoss[]): GroupWindow[] {
   return losses.flatMap(({ at, group, survivor }) => {
     if (survivor === undefined || at % 4 === 0) return [];
@@ -211,7 +214,7 @@ function planEventsOf(
   losses: readonly GroupLoss[],
 ): ClusterFaults['planEvents'] {
   if (groups.length === 1) return [];
-  // Some group must remain that has neither left nor been lost.
+  // At least one group must neither leave nor be lost.
   const lasting = groups.find((name) => !losses.some(({ group }) => group === name))!;
   return changes.map(({ type, group: index, shard, count }, moment) => {
     const [at, group] = [moments[moment]!, pickGroup(groups, index)];

@@ -1,12 +1,13 @@
-/** Determines which data the checks must give up when a group is lost. */
+/** Determines which keys or shards the checks must ignore after a group is lost. */
 
 /**
- * Returns a lost group's keys or shards, plus all that share a write with them, since a transaction
- * with a lost group may stay partial. Each element of `writes` lists the parts of one write.
+ * Returns the `lost` keys or shards, plus all that are written together with them, transitively. A
+ * transaction that involves a lost group may stay partly applied. Each element of `writes` lists
+ * the keys or shards of one write.
  */
 export function withTiedParts<T>(lost: readonly T[], writes: readonly (readonly T[])[]): Set<T> {
   const parts = new Set(lost);
-  // The loop also visits the parts that it adds.
+  // The set grows during the loop, which therefore computes the transitive closure.
   for (const part of parts)
     for (const tied of writes.filter((write) => write.includes(part)).flat()) parts.add(tied);
   return parts;

@@ -1,9 +1,9 @@
-/** The sequential specification of a sharded state machine, for requests that are lists. */
+/** The sequential specification of a sharded state machine. Each request is an atomic list. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Shardable } from '../../services/shardable/shardable.js';
 import type { Model } from '../../sim/linearizability/model.js';
 
-/** The commands or the queries that take effect at one moment. */
+/** A list of commands, or a list of queries, that takes effect atomically. */
 export interface MachineRequest {
   readonly commands?: readonly unknown[];
   readonly queries?: readonly unknown[];
@@ -19,7 +19,7 @@ function footprintIn(machine: AnyMachine): NonNullable<RequestModel<unknown>['fo
 
 const asJson = (value: unknown) => JSON.stringify(jsonCodec.decode(jsonCodec.encode(value)));
 
-/** Returns the model in which one machine holds all shards. Its states are snapshots. */
+/** Returns a model that runs all shards in one state machine. Each model state is a snapshot. */
 export function unshardedModel(machine: AnyMachine): RequestModel<Uint8Array> {
   const snapshot = () => Uint8Array.from([...machine.snapshot()].flatMap((chunk) => [...chunk]));
   const entry = { index: 1, term: 1, at: 0, random: () => 0 };

@@ -10,20 +10,23 @@ import type { ServersOptions } from '../serverReports.js';
 import { requestJson, withAdminClient } from './shards.js';
 
 export interface RepairOptions extends ServersOptions {
-  /** Prints the final check as one JSON document. */
+  /** Prints the result of the final cluster check as one JSON document. */
   readonly json?: boolean;
-  /** Whether a repair may drop outdated copies of slots, and start lost slots empty. */
+  /**
+   * Whether a repair may lose data, by dropping outdated slot copies or recreating lost slots
+   * empty.
+   */
   readonly acceptLoss?: boolean;
 }
 
 const pollIntervalMs = 200;
 
-/** How long a command waits for groups to finish reconciling, in ms. */
+/** How long a command waits for the groups to carry out a repair, in ms. */
 const reconcileTimeoutMs = 20_000;
 
 /**
- * Sends the request, if there is one, and prints a check. Rejects with a {@link CliError} if the
- * request fails, or if a check without a request finds problems.
+ * Sends the request, if there is one. Then checks the cluster and prints the result. Rejects with a
+ * {@link CliError} if the request fails, or if there is no request and the check finds problems.
  */
 export async function repairShards(
   request: RepairRequest | undefined,

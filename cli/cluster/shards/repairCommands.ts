@@ -5,11 +5,11 @@ import type { Actions } from '../../actions.js';
 import type { RepairOptions } from './repair.js';
 
 export interface RepairCommandParts {
-  /** Adds a subcommand of `shards` that has the options for connecting and `--json`. */
+  /** Adds a subcommand to `shards`, with the connection options and `--json`. */
   readonly addSubcommand: (name: string, description: string) => Command;
   /** Parses `name=host:port,host:port`. */
   readonly parseGroup: (text: string) => ShardGroups;
-  /** Adds a group name to those of the preceding arguments. */
+  /** Parses one group name of a variadic argument, and appends it to `previous`. */
   readonly parseNames: (text: string, previous?: readonly string[]) => readonly string[];
 }
 

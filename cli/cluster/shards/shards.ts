@@ -29,7 +29,7 @@ export interface ShardsOptions extends ServersOptions {
   readonly json?: boolean;
   /** Prints what the change would move, and changes nothing. */
   readonly dryRun?: boolean;
-  /** The rate limit to set before the change, in bytes per second. 0 removes the limit. */
+  /** The rate limit for slot moves, in bytes per second, or 0 for none. Set before the change. */
   readonly rate?: number;
 }
 
@@ -52,7 +52,7 @@ export async function changeShards(request: PlanRequest, options: ShardsOptions)
       return print(limited, previewTable(limited), options);
     }
     if (rate !== undefined) {
-      // The preview rejects an invalid change before the limit is set.
+      // Fetch a preview first, so that an invalid change fails before the rate limit is set.
       await fetchPreview(client, request);
       await runProcedure(client, { type: 'limit', bytesPerSecond: rate }, options);
     }
@@ -97,8 +97,8 @@ async function fetchReport(client: AdminClient): Promise<ShardsReport> {
 }
 
 /**
- * Sends a command to a process that responds, and returns its JSON reply. Rejects with a {@link
- * CliError} on failure.
+ * Sends a command to any reachable server process, and returns the JSON reply. Rejects with a
+ * {@link CliError} on failure.
  */
 export async function requestJson(
   client: AdminClient,

@@ -68,7 +68,7 @@ export function addShardsCommands(
   addRepairCommands(actions, { addSubcommand, parseGroup: newGroupValue, parseNames: groupsValue });
 }
 
-/** Adds a group name to those of the preceding arguments. */
+/** Parses one group name of a variadic argument, and appends it to `previous`. */
 function groupsValue(text: string, previous: readonly string[] = []): readonly string[] {
   return [...new Set([...previous, groupValue(text)])];
 }

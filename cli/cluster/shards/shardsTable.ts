@@ -93,7 +93,7 @@ export function progressText(report: ShardsReport, totalSlots: number, elapsedMs
   return `${text}, about ${countText(seconds, 'second')} left`;
 }
 
-/** Returns what the final table of a completed change does not show. */
+/** Returns notes on the outcome of a completed change, such as "already done". */
 export function outcomeLines(
   request: PlanRequest,
   report: ShardsReport,

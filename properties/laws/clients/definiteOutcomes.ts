@@ -20,7 +20,7 @@ class DefiniteOutcomesWatch implements Watch {
     'a request was unknown': 0,
     'a client moved': 0,
   };
-  /** The index at which each command was executed, keyed by each of its ids. */
+  /** The log index at which each command was executed, by command id (session and sequence). */
   readonly #executedAtIndex = new Map<string, number>();
   /** Maps each command that was reported as not done to the client that received the report. */
   readonly #notDoneClients = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** Checks that every request settles once the cluster progresses, unless its server is paused. */
+/** Checks that every request completes once the cluster recovers, unless its server is paused. */
 import type { Law } from '../../../sim/law.js';
 
 export const everyRequestSettles: Law = {

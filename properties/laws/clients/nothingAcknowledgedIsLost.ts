@@ -19,7 +19,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   /** Terms of applied entries, by index. */
   readonly #terms: number[] = [];
   #newestTerm = 0;
-  /** The highest index acknowledged to a client. `since` is the highest term at that time. */
+  /** The highest index acknowledged to a client, and the cluster's highest term at that moment. */
   #acknowledged = { index: 0, since: 0 };
 
   applied(_server: ServerId, { entry }: Applied): undefined {
@@ -41,7 +41,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
     this.#newestTerm = Math.max(this.#newestTerm, currentTerm);
     if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
     const { index, since } = this.#acknowledged;
-    // A candidate of an older term may win late, and need not have the entry.
+    // A leader of an older term can be elected late. It is allowed to lack the entry.
     if (index === 0 || currentTerm <= since) return undefined;
     this.sometimes['a leader was elected after an acknowledgement']++;
     // By Log Matching, a log that has the last acknowledged entry also has all earlier ones.

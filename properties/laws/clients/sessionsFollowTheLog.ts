@@ -8,7 +8,7 @@ import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-/** The documented limit on a session's sequence numbers, from the first unacknowledged one. */
+/** A command's sequence number must be less than this far above the first unacknowledged one. */
 const requestsInFlightMax = 256;
 
 export const sessionsFollowTheLog: Law = {

@@ -22,7 +22,7 @@ export const trueProgress: Law = {
 class TrueProgressWatch implements Watch {
   readonly sometimes = { 'a leader learned what a follower has': 0 };
   readonly #disks = new DurableDisks();
-  /** Servers from whose disks a fault has removed data. */
+  /** Servers that have lost data from their disks through an injected fault. */
   readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: ServerStep): undefined {
@@ -90,7 +90,7 @@ class TrueProgressWatch implements Watch {
     const term = log.termAt(index);
     if (term === undefined || this.#damagedServers.has(server)) return true;
     const disk = this.#disks.of(server);
-    // A response can arrive after its sender has overwritten the entry in a later term.
+    // The follower may have moved to a later term, and overwritten the entry, since it responded.
     return disk === undefined || disk.currentTerm > currentTerm || disk.holds(index, term);
   }
 }

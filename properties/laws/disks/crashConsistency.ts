@@ -93,11 +93,11 @@ function countSurvivingWrites(expected: DurableDisk, state: RecoveredState): num
   return survivedCount;
 }
 
-/** Whether recovery from `disk` and the server's snapshot yields this starting state. */
+/** Whether a restart from `disk`, plus the server's snapshot, would produce the recovered state. */
 function recoversTo(disk: DurableDisk, { currentTerm, votedFor, log, snapshot }: RecoveredState) {
   const { base } = snapshot;
-  // A snapshot can reach the disk before the server has saved the snapshot's term as its current
-  // term. In that case the server has not voted in that term.
+  // A server can crash after storing a snapshot but before saving the snapshot's term as its
+  // current term. It then has not voted in that term.
   const isOfLaterTerm = base.term > disk.currentTerm;
   const term = isOfLaterTerm ? base.term : disk.currentTerm;
   if (currentTerm !== term) return false;

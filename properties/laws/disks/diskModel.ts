@@ -58,7 +58,9 @@ export class DurableDisk {
     return index < this.baseIndex || this.termAt(index) === term;
   }
 
-  /** Splits a write into parts that become durable in turn: term and vote, log base, entries. */
+  /**
+   * Splits a write into the parts that become durable in order: term and vote, log base, entries.
+   */
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
     const termAndVote = { ...write, base: undefined, entries: [] };
@@ -90,7 +92,9 @@ export class DurableDisk {
 
 export class DurableDisks {
   readonly #disks = new Map<ServerId, DurableDisk>();
-  /** Servers whose disk content at the next start is unknown. */
+  /**
+   * Servers with a damaged disk. The model cannot predict what they recover at their next start.
+   */
   readonly #damagedServers = new Set<ServerId>();
 
   of(server: ServerId): DurableDisk | undefined {
@@ -109,7 +113,7 @@ export class DurableDisks {
     this.#damagedServers.add(server);
   }
 
-  /** Records the writes that a step starts. Returns those that its event reports as durable. */
+  /** Records the writes that a step issues. Returns the writes that became durable in this step. */
   step(server: ServerId, { event, before, after, effects }: ServerStep): readonly Persist[] {
     if (after.context.writeNumber !== before!.context.writeNumber) {
       const { pending } = this.#diskOf(server, before!.context);

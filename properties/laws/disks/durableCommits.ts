@@ -26,7 +26,7 @@ class DurableCommitsWatch implements Watch {
   readonly #terms: number[] = [];
   /** The voters at the time of the latest commit: one set, or two during joint consensus. */
   #voters: readonly (readonly ServerId[])[] = [];
-  /** Servers from whose disks a fault has removed data. */
+  /** Servers that have lost data from their disks through an injected fault. */
   readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: ServerStep): string | undefined {

@@ -68,9 +68,9 @@ const changesEnd: Law = {
 };
 
 /**
- * A leader appends a configuration only after two commits. The previous configuration must be
- * committed (§6), and so must an entry of the leader's own term (Ongaro's correction to the
- * thesis). Consecutive configurations share a voter set, so their quorums intersect.
+ * Checks that a leader appends a configuration only if two entries are committed: the previous
+ * configuration (§6), and an entry of the leader's own term (Ongaro's correction to the thesis).
+ * Consecutive configurations must share a voter set, so that their quorums intersect.
  */
 const oneChangeAtATime: Law = {
   name: 'One Change at a Time',

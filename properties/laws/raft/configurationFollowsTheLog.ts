@@ -92,8 +92,8 @@ function updateIndexes(indexes: number[], { base, entries }: Persist): boolean {
 }
 
 /**
- * Formats all fields of a configuration. The stored encoding omits fields for compatibility with
- * the first release. Comparing that encoding would therefore hide a field that is wrongly dropped.
+ * Formats all fields of a configuration, for comparison. `encodeConfiguration` is not used, because
+ * it omits some fields for compatibility and could thus hide a field that was wrongly lost.
  */
 function configurationText(configuration: Configuration): string {
   const fields = Object.entries(configuration).filter(([name]) => name !== 'voters');

@@ -11,7 +11,7 @@ import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 
-/** How many of a leader's entries are compared with a saved copy when its log changes. */
+/** Each time a leader's log changes, this many entries are compared with the checker's copy. */
 const entriesPerStep = 32;
 
 export const leaderAppendOnly: Law = {

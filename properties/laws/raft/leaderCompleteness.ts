@@ -8,7 +8,7 @@ import type { Law } from '../../../sim/law.js';
 
 interface CommittedEntry {
   readonly entryTerm: number;
-  /** The term in which the entry was first committed: the current term of the committing server. */
+  /** The term in which the entry was first committed. It may be later than the entry's own term. */
   readonly inTerm: number;
 }
 

@@ -38,8 +38,8 @@ class LogMatchingWatch implements Watch {
     if (log === previousLog) return undefined;
     for (const effect of effects) {
       if (effect.type === 'restore') {
-        // The first entry that is kept after a snapshot is installed must be a valid successor of
-        // the snapshot's last entry.
+        // After a snapshot is installed, check that the first remaining log entry follows correctly
+        // from the snapshot's last entry.
         const violation = this.#checkEntries(server, log, log.slice(log.firstIndex, 1));
         if (violation !== undefined) return violation;
       }

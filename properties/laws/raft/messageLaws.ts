@@ -42,7 +42,7 @@ function isMessage(event: ServerEvent): event is Message {
   return 'from' in event;
 }
 
-/** Formats a message without its payload, which Log Matching and Snapshots Agree check. */
+/** Formats a message without its payload. Other invariants check the payloads. */
 function messageText(message: Message, to: ServerId): string {
   const { from, type, term } = message;
   return `${from} ${to} ${type} ${term} ${fieldsText(message)}`;
@@ -119,7 +119,9 @@ class ElectionTimeoutsWatch implements Watch {
   }
 }
 
-/** A follower campaigns at once on TimeoutNow, unless its term is older (thesis §3.10). */
+/**
+ * Checks that TimeoutNow starts an election at once, unless the message is stale (thesis §3.10).
+ */
 export const obeysTimeoutNow: Law = {
   name: 'Leader’s Word',
   sentence: 'A follower campaigns immediately on TimeoutNow, unless the message is stale.',

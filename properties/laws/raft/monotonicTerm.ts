@@ -1,4 +1,7 @@
-/** A running server's term only grows (§5.1). It never restarts below a term in which it led. */
+/**
+ * A running server's term never decreases (§5.1). A restarted server's term is at least the last
+ * term in which it was leader.
+ */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';
 

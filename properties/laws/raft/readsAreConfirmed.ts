@@ -27,7 +27,9 @@ interface LeaderMessage {
 /** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
-  /** The cluster's commit index, and the latest term with a leader, when the read arrived. */
+  /**
+   * The cluster's commit index when the read arrived. The next field is the latest leader's term.
+   */
   readonly committed: number;
   readonly electedTerm: number;
 }

@@ -1,4 +1,4 @@
-/** TimeoutNow goes only to a server that has the leader's whole log, so can win (thesis §3.10). */
+/** Checks that TimeoutNow is sent only to a server with the leader's whole log (thesis §3.10). */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -13,7 +13,7 @@ export const successorIsReady: Law = {
 class SuccessorIsReadyWatch implements Watch {
   readonly sometimes = { 'a successor was told': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
-  /** Servers that restarted with a different store. Their peers' messages do not reach them. */
+  /** Servers that restarted with a new data folder. Messages from their peers do not reach them. */
   readonly #replacedServers = new Set<ServerId>();
 
   started(server: ServerId, { after }: ServerStep): undefined {

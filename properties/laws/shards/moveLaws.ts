@@ -18,7 +18,7 @@ export interface ShardView {
   readonly shardCount: number;
   /** Returns the shard status. Repeated calls return the same object until the status changes. */
   statusOf(machine: StateMachine<any, any, any, any>): ShardStatus;
-  /** Whether the machine serves `shard` without a redirect. Default: trust the status. */
+  /** Whether the machine serves `shard` without a redirect. By default, its status decides. */
   serves?(machine: StateMachine<any, any, any, any>, shard: number): boolean;
 }
 
@@ -29,7 +29,7 @@ export function statusView(shardCount: number): ShardView {
   return { shardCount, statusOf };
 }
 
-/** Tracks each group's newest shard status, taken from the server that has applied the most. */
+/** Tracks each group's newest shard status, from the server with the highest applied index. */
 export class NewestStates {
   readonly #view: ShardView;
   readonly #groups = new Map<string, { readonly index: number; readonly status: ShardStatus }>();
@@ -87,9 +87,13 @@ class OneOwnerWatch implements GroupsWatch {
   readonly #serving = new Map<string, readonly Shards[]>();
   /** The groups that have served each shard. Only the first shard of each range is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
-  /** The groups whose log was rolled back, and whose state machine does not know that yet. */
+  /**
+   * Groups that lost their majority and were restored, but have not yet applied the recovery entry.
+   */
   readonly #unawareGroups = new Set<string>();
-  /** Whether a group was lost. If so, shards may lack an owner until the faults are over. */
+  /**
+   * Whether any group has lost its majority. Shards may then lack an owner until the faults end.
+   */
   #hasLoss = false;
 
   constructor(view: ShardView) {
@@ -194,7 +198,9 @@ function describeOverlap(
   return undefined;
 }
 
-/** The invariant that, after the faults, each group has exactly the newest plan's shards. */
+/**
+ * The invariant that each group ends up with exactly the shards that the newest plan assigns it.
+ */
 export function planComesTrue(view: ShardView): GroupsLaw {
   return {
     name: 'The Plan Comes True',

@@ -1,4 +1,6 @@
-/** The situations that a few hundred runs of `simulate --groups` must reach. */
+/**
+ * The situations that must each occur at least once in a few hundred runs of `simulate --groups`.
+ */
 
 export const requiredOfGroups: readonly string[] = [
   // faults

@@ -8,7 +8,7 @@ export interface TransactionView {
   doneIn(machine: StateMachine<any, any, any, any>): ReadonlyMap<string, number>;
   /** Returns the number of transactions and moves that lock shards in this group. */
   heldIn(machine: StateMachine<any, any, any, any>): number;
-  /** Returns, by transaction name, the total number of steps of each started transaction. */
+  /** Returns the total number of steps in each started transaction, by transaction name. */
   wanted(): ReadonlyMap<string, number>;
   /** Whether a live client is waiting for a transaction. */
   isWaiting(): boolean;

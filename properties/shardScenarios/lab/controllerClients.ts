@@ -1,4 +1,4 @@
-/** Clients that read and change the plan, at a standalone controller or the first group. */
+/** Clients that read and change the shard plan, which a controller or the first group stores. */
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -19,7 +19,9 @@ import type { Task } from '../../../sim/scenarios/lab/task.js';
 
 export const groupName = (group: number) => `g${group}`;
 
-/** The plan entries for these groups, each with three servers. */
+/**
+ * Returns the server addresses of these groups for the shard plan. Each group has three servers.
+ */
 export function groupAddresses(...groups: readonly number[]): ShardGroups {
   const servers = (name: string) => ['x', 'y', 'z'].map((server) => `${name}${server}:7000`);
   return Object.fromEntries(groups.map(groupName).map((name) => [name, servers(name)]));
@@ -37,7 +39,7 @@ export interface PlannerAdapter {
 
 const planAddress = { machine: 'shards', key: 'plan' } as const;
 
-/** For a plan in a separate cluster that replicates the `shards` chart, as in the MIT labs. */
+/** The adapter for a separate controller cluster that stores the plan, as in the MIT labs. */
 export const standaloneController: PlannerAdapter = {
   codec: jsonCodec,
   commandOf: (event) => ({ ...planAddress, event }),
@@ -50,7 +52,7 @@ export const standaloneController: PlannerAdapter = {
   },
 };
 
-/** For a plan in the first group's log, which is the default without a controller. */
+/** The adapter for a plan that the first group stores. This is the default without a controller. */
 export const firstGroupPlanner: PlannerAdapter = {
   codec: bytesCodec,
   commandOf: (event) => slotCodec.order({ order: 'plan', event }),
@@ -63,7 +65,7 @@ export const firstGroupPlanner: PlannerAdapter = {
   },
 };
 
-/** A client of the cluster that holds the plan. It makes one call at a time, each as a task. */
+/** A client of the cluster that stores the shard plan. It makes one call at a time. */
 export class LabController {
   readonly #client: LabClient;
   readonly #planning: PlannerAdapter;
@@ -110,11 +112,11 @@ export class LabController {
   }
 }
 
-/** A group that does not report its status in this time counts as not matching the plan. */
+/** The timeout for a group's status. A group that times out counts as not yet matching the plan. */
 const statusTimeoutMs = 500;
 const pollMs = 20;
 
-/** Lets a scenario change the plan, naming groups by number, and wait until the groups match it. */
+/** Lets a scenario change the shard plan, and wait until the groups have carried out the change. */
 export class LabPlan {
   readonly #lab: LabTime;
   readonly #controller: LabController;

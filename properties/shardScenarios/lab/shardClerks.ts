@@ -1,6 +1,6 @@
 /**
- * The store clients of the scenarios, called clerks in the MIT labs. They send requests through the
- * production shard router, and record a history that is checked at the end.
+ * The key-value clients of the scenarios, called clerks in the MIT labs. They send requests through
+ * the production shard router, and record a history that is checked at the end.
  */
 
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
@@ -77,7 +77,7 @@ export class ShardClerks {
   }
 }
 
-/** One clerk's router, and its sessions with the groups. */
+/** One key-value client's shard router, and its sessions with the groups. */
 class ClerkConnection {
   readonly #lab: ShardLab;
   readonly #clients = new Map<string, LabClient>();

@@ -33,7 +33,7 @@ import {
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;
 
-/** Sends each new configuration to every group. A group that is down gets it on restart. */
+/** Sends each new configuration to every group. A group that is down gets it once it is back up. */
 function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabClient[]): Task {
   for (let lastNumber = 0; ; yield pollMs) {
     const configuration = yield* controller.query();
@@ -46,8 +46,8 @@ function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabCli
 
 const serversPerGroup = 3;
 /**
- * The network location of clients and of links between groups. It differs from every server's
- * location, so that cutting off a server leaves the clients and links connected.
+ * The position of clients, and of connections between groups, in the simulated network. No server
+ * has this position, so isolating a server leaves the clients and those connections intact.
  */
 const clientLocation = serversPerGroup;
 /** The id of the random stream from which each cluster's seed is drawn. */
@@ -210,8 +210,8 @@ function groupMachine(
   isFirst: boolean,
   link: ReturnType<GroupLinks['connect']>,
 ): StateMachine<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
-  // The cast is safe: the link returns a promise that runs its callbacks synchronously, but
-  // otherwise behaves like a native one.
+  // The cast is safe. `link` returns a thenable that behaves like a native promise, except that it
+  // runs its callbacks synchronously.
   const execute = link as unknown as (group: string, command: Uint8Array) => Promise<unknown>;
   const options = { group, isFirst, codec: slotCodec, neighbours: { execute } };
   return sharded(shardableKvStateMachine(), options);

@@ -1,4 +1,7 @@
-/** Generates the scenarios' load, on keys with tracked values or keys that clients share. */
+/**
+ * Generates client requests for the scenarios. Either each key has one writer and a known expected
+ * value, or several clients share the keys.
+ */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioAssertions.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
@@ -99,7 +102,9 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
-/** Each client adds this much to the maximum pause between calls, so the total rate is constant. */
+/**
+ * The maximum pause between calls, per client. Scaling it keeps the total request rate constant.
+ */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {
@@ -112,7 +117,7 @@ export interface WorkloadOptions {
 export function startWorkload(lab: ShardLab, clerks: ShardClerks, options: WorkloadOptions) {
   const { count, keys } = options;
   let isOver = false;
-  /** Runs one clerk: 50 % appends, 5 % writes and 45 % reads. */
+  /** Runs one client: 50 % appends, 5 % writes and 45 % reads. */
   function* runClerk(clerk: Clerk, client: number): Task {
     for (let sequence = 0; !isOver; sequence++) {
       const key = keys[lab.draw(keys.length)]!;
