@@ -9,9 +9,7 @@ export function withCoverage(chart: Chart, counts: Coverage): Chart {
   return withTaken(chart, ({ line }) => (Object.hasOwn(counts, line) ? counts[line]! : 0));
 }
 
-/**
- * Returns the chart with the `untaken` transitions marked as never taken, and the rest as taken.
- */
+/** Returns the chart with the `untaken` transitions marked as never taken, all others as taken. */
 export function withUntaken(chart: Chart, untaken: readonly string[]): Chart {
   const untakenSet = new Set(untaken);
   return withTaken(chart, ({ line }) => (untakenSet.has(line) ? 0 : true));

@@ -20,9 +20,7 @@ export interface Member {
 export interface ChangeRecord {
   /** The ids of the voters that the change in progress aims for. A new leader resumes from this. */
   readonly wanted: readonly ServerId[];
-  /**
-   * The ids of all removed servers. They are never reused, so old votes cannot count for a new one.
-   */
+  /** The ids of removed servers. Ids are never reused, so a new server inherits no old votes. */
   readonly retired: readonly ServerId[];
   /** The feature level that every member must support; 1 until the first membership change. */
   readonly level: number;

@@ -6,9 +6,7 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 /** The two timers of a server. */
 export type TimerName = 'election' | 'heartbeat';
 
-/**
- * Sends `message` once the disk write with sequence number `awaits` is durable. 0 sends at once.
- */
+/** Sends `message` once disk write number `awaits` is durable, or immediately if `awaits` is 0. */
 export interface Send {
   readonly type: 'send';
   readonly to: ServerId;
@@ -61,7 +59,7 @@ export interface ConfirmReads {
   readonly readIndex: number;
 }
 
-/** Sends a snapshot chunk. The actor reads it from `message.offset`, and fills in the data. */
+/** Sends a snapshot chunk. The actor reads it at `offset`, and fills in `bytes` and `isLast`. */
 export interface SendChunk {
   readonly type: 'sendChunk';
   readonly to: ServerId;

@@ -10,14 +10,14 @@ export type ServerId = string;
 /** The kinds of log entry. A kind's index in this list is its code on disk and on the wire. */
 export const entryKinds = [
   'command', //       applied to the state machine
-  'noOp', // a leader's first entry; commits earlier terms' entries (§5.4.2, §8)
+  'noOp', //          a leader's first entry; commits earlier terms' entries (§5.4.2, §8)
   'configuration', // the members of the cluster (§6)
   'openSession', //   opens a client session, whose id is this entry's index (thesis §6.3)
   'closeSession', //  closes a client session
-  'tick', // advances log time (`stampMs`) and does nothing else
+  'tick', //          advances log time (`stampMs`) and does nothing else
   'newerCommand', //  a command that earlier releases would apply differently
   'level4Command', // a command that servers below feature level 4 would apply differently
-  'recovery', // marks an offline recovery, which may have lost committed entries
+  'recovery', //      marks an offline recovery, which may have lost committed entries
 ] as const;
 
 /** The kind of a log entry: a client command or one of the internal kinds. */

@@ -11,7 +11,7 @@ export const follower = raft.createStateConfig({
     AppendEntriesRequest: [
       updateTerm,
       { guard: 'isStale', actions: 'rejectAppend' }, //       (Figure 2, AppendEntries 1)
-      { guard: 'hasNoRoom', actions: 'hearLeaderOnly' }, // disk full: do not respond
+      { guard: 'hasNoRoom', actions: 'hearLeaderOnly' }, //   disk full: do not respond
       { guard: 'logOk', actions: 'acceptEntries' }, //        (steps 3 to 5; responds once durable)
       { actions: 'askForEarlierEntries' }, //                 (step 2, with a conflict hint, §5.3)
     ],

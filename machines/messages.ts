@@ -77,10 +77,7 @@ export interface AppendEntriesResponse extends Envelope {
   readonly configurationIndex: number;
 }
 
-/**
- * A snapshot chunk, for a follower that needs entries that the leader has compacted (§7, Figure
- * 13).
- */
+/** A snapshot chunk, sent if the entries that a follower needs are compacted (§7, Figure 13). */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;

@@ -22,9 +22,7 @@ export type RoleModelEvent =
   | { type: 'PreVoteResponse'; isRefused?: boolean }
   | { type: 'RequestVoteRequest'; from?: Peer; term?: RelativeTerm; isLogBehind?: boolean }
   | { type: 'RequestVoteResponse'; term?: RelativeTerm; isRefused?: boolean }
-  /**
-   * `carries` selects the content: a new entry, a commit of the whole log, or entries past a gap.
-   */
+  /** `carries` is the content: a new entry, a commit of the whole log, or entries past a gap. */
   | { type: 'AppendEntriesRequest'; term?: RelativeTerm; carries?: 'entry' | 'commit' | 'gap' }
   /** Unless `isRefused` is set, the response acknowledges the leader's whole log. */
   | { type: 'AppendEntriesResponse'; term?: RelativeTerm; isRefused?: boolean };

@@ -39,9 +39,7 @@ export function isChunkWanted(installation: Installation | undefined, chunk: Chu
   return installation.state === 'waiting' && chunk.offset === installation.offset;
 }
 
-/**
- * Returns the offset of the next expected chunk: 0 for a new snapshot, undefined during a write.
- */
+/** Returns the next expected chunk offset: 0 for an unknown snapshot, undefined during a write. */
 export function expectedOffset(
   installation: Installation | undefined,
   chunk: Chunk,

@@ -60,9 +60,7 @@ export async function fetchReport(
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
-/**
- * Returns the report of the leader with the highest term. A deposed leader may still claim to lead.
- */
+/** Returns the report of the highest-term leader. A deposed leader may still claim to lead. */
 export function leaderReport(
   results: readonly Pick<ReportResult, 'report'>[],
 ): KvReport | undefined {

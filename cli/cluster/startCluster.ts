@@ -217,7 +217,7 @@ class LocalCluster {
   }
 
   #onLog(record: LogRecord): void {
-    // Messages about a server are shown only while it is up. Messages without `about` always are.
+    // If the message is about a server, show it only while that server is up.
     const subject = this.#servers.find(({ planned }) => planned.id === record.about);
     const isRelevant = (): boolean =>
       this.#stopping === undefined && (subject === undefined || subject.state === 'up');

@@ -34,9 +34,7 @@ export interface StatusOptions extends ServersOptions {
 /** Poll interval of `--watch`. A server that takes longer to respond is shown as down. */
 const watchIntervalMs = 1_000;
 
-/**
- * Prints the status. Without `--watch`, rejects if a group or a `--connect` server is unreachable.
- */
+/** Prints the status. Without `--watch`, rejects if a group or a `--connect` server is down. */
 export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watchStatus(options);
   const view = await fetchClusterView(options);

@@ -33,7 +33,7 @@ function rateText(bytes: number, seconds: number): string {
   return `${sizeText(seconds > 0 ? bytes / seconds : 0)}/s`;
 }
 
-/** Describes skipped input in one line. A multi-line reason from user code is fitted to it. */
+/** Describes skipped input in one line. Line breaks in the reason are removed. */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
 }

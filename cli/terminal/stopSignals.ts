@@ -3,9 +3,7 @@ import process from 'node:process';
 
 const signalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/**
- * Traps SIGINT, SIGTERM and SIGHUP, so they do not end the process. Dispose it to stop trapping.
- */
+/** Traps SIGINT, SIGTERM and SIGHUP until it is disposed, so that they do not end the process. */
 export class StopSignals {
   readonly #onSignal = (): void => this.#controller.abort();
   readonly #controller = new AbortController();

@@ -43,7 +43,7 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
 /**
  * Returns the edges to emphasize, which lead from each state to its next sibling in source order.
  * If a state has no such edge, the edges from its descendants to that sibling are emphasized
- * instead. A descendant has emphasized edges to at most one target.
+ * instead. At most one emphasized edge leaves each state.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const mainEdgeBySource = new Map<string, Edge>();

@@ -31,9 +31,7 @@ export function startPreVote(
   };
 }
 
-/**
- * Increments the term and votes for this server. RequestVote is sent once both are durable (§5.2).
- */
+/** Increments the term and votes for itself. Requests votes once both are durable (§5.2). */
 export function startElection(
   context: ServerContext,
   event: { readonly type: string; readonly atMs: number },

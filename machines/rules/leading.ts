@@ -1,6 +1,4 @@
-/**
- * Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). For reads, see `reads.ts`.
- */
+/** Leader rules for replication, commits and heartbeats (§5.3, §5.4.2). */
 
 import { serversOf } from '../configuration.js';
 import {
@@ -72,9 +70,7 @@ export function leaveOffice(): RuleResult {
   };
 }
 
-/**
- * Appends proposals, and replicates them in parallel with the local write (raft.tla ClientRequest).
- */
+/** Appends proposals, and replicates them while the local write runs (raft.tla ClientRequest). */
 export function clientRequest(context: ServerContext, event: EventOf<'ClientRequest'>): RuleResult {
   if (event.proposals.length === 0) return { patch: {}, effects: [] };
   return appendAndReplicate(context, toEntries(context, event.proposals, event.wallMs), event.atMs);

@@ -39,9 +39,7 @@ export function persistEntries(context: ServerContext, entries: readonly Entry[]
   };
 }
 
-/**
- * Builds the effect that empties the stored log, so that it starts after the snapshot `base` (§7).
- */
+/** Builds the effect that resets the stored log to start after a snapshot's last entry (§7). */
 export function persistBase(context: ServerContext, base: LogBase): Persist {
   return {
     type: 'persist',

@@ -192,9 +192,7 @@ class ElectionSituations implements Watch {
   /** The candidates of each term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
-  /**
-   * The term of the last deposed leader that was counted. It prevents counting one leader twice.
-   */
+  /** The term of the last deposed leader that was counted, to avoid counting it twice. */
   #deposedTerm = 0;
 
   step(server: ServerId, step: ServerStep): undefined {

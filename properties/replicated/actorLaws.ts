@@ -19,14 +19,10 @@ export const actorLawNames = {
   progress: 'Instances Finish Their Work',
 } as const;
 
-/**
- * If a timer is due more than this far ahead, its instance has moved to a group with a slow clock.
- */
+/** A timer can be due this far ahead only if its instance moved to a group with a lagging clock. */
 const skewedTimerMs = 1_000;
 
-/**
- * Returns the invariants for one run. The first invariant also updates `observer` for the others.
- */
+/** Returns the invariants for one run. The first also updates `observer`, which the others read. */
 export function actorLaws(observer: PeerObserver): readonly GroupsLaw[] {
   return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw].map((law) => law(observer));
 }
@@ -139,9 +135,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     const owner = peer.state.value === 'working' ? 'a child' : 'an instance';
     sometimes[`an upgrade changed the timer of ${owner}`]++;
   };
-  /**
-   * The start time of each timer, keyed by the peer's key and the time it entered the timed state.
-   */
+  /** The start time of each timer, by peer key and the time when the peer entered the state. */
   const startsMs = new Map<string, number>();
   const deadlineOf = (peer: Peer, upgradeMs = Number.POSITIVE_INFINITY) => {
     const timer = timerOf(peer);

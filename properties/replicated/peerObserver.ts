@@ -89,8 +89,7 @@ export class PeerObserver {
         logTimeMs: () => logTimeMs,
         linesOf(key) {
           const shard = shardOf('peer', key);
-          // Even with a 1-byte limit, a chunk holds one record. That is the peer, alone in its
-          // shard.
+          // A chunk always holds at least one record: here the peer, which is alone in its shard.
           const { piece } = machine.give({ first: shard, last: shard }, undefined, 1);
           const [header, line] = decoder.decode(piece).split('\n');
           return [header!, line?.startsWith('[') === true ? line : undefined];
@@ -99,9 +98,7 @@ export class PeerObserver {
     };
   }
 
-  /**
-   * Updates the recorded peers of a group. Does nothing if another server applied the entry first.
-   */
+  /** Updates a group's recorded peers. Does nothing if another server applied the entry first. */
   record({ group, index, machine }: AppliedInGroup): void {
     this.changes = [];
     if (index <= (this.#lastIndexes.get(group) ?? 0)) return;

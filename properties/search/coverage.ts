@@ -30,9 +30,7 @@ export const rareTransitions: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/**
- * A campaign of at least this many runs must take all transitions but rare and unreachable ones.
- */
+/** With this many runs, a campaign must take every transition that is not rare or unreachable. */
 export const runsToCover = 3_000;
 
 /**

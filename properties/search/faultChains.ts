@@ -23,9 +23,7 @@ interface ChainLink<C> {
   /** This fault's start relative to the previous fault's start or end. It may be negative. */
   readonly gapMs: number;
   readonly commands: readonly C[];
-  /**
-   * The client that sends all the commands. Using one client keeps them going to the same leader.
-   */
+  /** The one client that sends all the commands, so that they keep going to the same leader. */
   readonly client: number;
   readonly everyMs: number;
   /** Queries during the fault, each from a different client. */

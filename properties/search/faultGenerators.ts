@@ -13,9 +13,7 @@ import {
   targetOf,
 } from '../../sim/faults/fault.js';
 
-/**
- * Generates a fault's start time in ms. Half are just past a multiple of 250, so faults overlap.
- */
+/** Generates a fault's start, in ms. Half of the starts cluster every 250 ms, so faults overlap. */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarterSecondAndOffset = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(
@@ -35,9 +33,7 @@ export function isSketched(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 
-/**
- * Random parameters that fit any kind of fault. `kind` is an index into the run's enabled kinds.
- */
+/** Random parameters that fit any kind of fault. `kind` is an index into the enabled kinds. */
 export interface FaultSketch {
   readonly at: number;
   readonly dur: number;

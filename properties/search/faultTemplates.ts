@@ -93,8 +93,7 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
             during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
-            // Send commands just before the transfer, so that the target's log lags when it is
-            // chosen.
+            // Send commands just before the transfer, so that the target's log lags behind.
             ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
             ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
             ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),

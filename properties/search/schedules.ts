@@ -256,9 +256,7 @@ function windowsOf<C>(
   ];
 }
 
-/**
- * The faults of a stress run: constant reordering and replay, and frequent leadership transfers.
- */
+/** The faults of a stress run: constant reordering and replay, and many leadership transfers. */
 function harshWindows(forMs: number): FaultWindow[] {
   const transfers = Array.from({ length: Math.floor(forMs / 250) }, (_, n) => ({
     at: 250 * (n + 1),

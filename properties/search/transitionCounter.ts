@@ -53,9 +53,7 @@ export class TransitionCounter {
     return Object.assign(Object.create(machine), overrides);
   }
 
-  /**
-   * Registers a machine's transitions without instrumenting it. The caller reports them via `take`.
-   */
+  /** Registers a machine's transitions without instrumenting it. Report each one with `take`. */
   expect(machine: AnyStateMachine): void {
     for (const name of transitionNames(machine.root).values()) {
       if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);

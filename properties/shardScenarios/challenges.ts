@@ -1,6 +1,4 @@
-/**
- * The challenge tests of the MIT 6.5840 labs: moved data is deleted, and failures stay isolated.
- */
+/** The MIT 6.5840 challenge tests: moved data is deleted, and a failed group blocks no others. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioAssertions.js';
 import { evenKeys, slotOf } from './lab/shardClerks.js';

@@ -174,9 +174,7 @@ interface AppendScenarioOptions {
   readonly joined: readonly number[];
   /** The number of characters per append. */
   readonly length: number;
-  /**
-   * The pause between appends, in ms. It is short, but not 0, if the original MIT test has none.
-   */
+  /** The pause between appends, in ms. A short pause is used if the original MIT test has none. */
   readonly everyMs: number;
   readonly change: (lab: ShardLab) => void;
 }

@@ -1,7 +1,7 @@
 /**
- * The clients of a simulated cluster that runs a user's sharded state machine. Each client has the
- * router of `ShardedClient`. A request of the schedule holds a list: one command is executed,
- * several form a transaction, and several queries form a consistent read.
+ * The clients of a simulated cluster that runs a user's sharded state machine. Each client uses the
+ * router of `ShardedClient`. Each scheduled request is a list. A single command is executed on its
+ * own, several commands form a transaction, and several queries form a consistent read.
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -29,7 +29,7 @@ import { withTiedParts } from './lostData.js';
 import type { MachineRequest } from './machineModel.js';
 import { planCommand } from './runShardSchedule.js';
 
-/** The client whose commands are events of the plan. */
+/** The id of the client that acts as the operator: its commands change the shard plan. */
 export const operator = 9;
 
 /** The timeout of a request to one group, and of a call with all its retries, in ms. */
@@ -38,7 +38,7 @@ const retryDelayMs = 50;
 
 export interface MachineWorkloadOptions {
   readonly machine: Shardable<unknown, unknown, unknown, unknown>;
-  /** Undefined if results are not checked. */
+  /** The sequential specification for checking results, or undefined to skip that check. */
   readonly model: Model<any, MachineRequest, readonly unknown[]> | undefined;
   readonly batching: boolean;
 }
@@ -60,7 +60,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   #operator: GroupClient | undefined;
   #batchCount = 0;
   #isUndecided = false;
-  /** The shards whose data may have been lost with a group, and when. */
+  /** For each shard whose data may have been lost with its group, the time of the loss. */
   readonly #lostShards = new Map<number, number>();
 
   constructor(options: MachineWorkloadOptions, context: WorkloadContext) {
@@ -75,7 +75,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     const input = command ? { commands: command } : { queries: query as readonly unknown[] };
     const shards = this.#shardsOf(input);
     const lostCount = shards.filter((shard) => this.#lostShards.has(shard)).length;
-    // Skip a request that mixes lost and intact shards: its effect on the latter is unpredictable.
+    // Skip a request on both lost and intact shards: its effect on the intact ones is unknown.
     if (lostCount > 0 && lostCount < shards.length) return;
     const { clock, tracer } = this.#context;
     const kind = command ? 'command' : 'query';
@@ -96,7 +96,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     });
   }
 
-  /** Checks the history so far. Undefined if there is no model. */
+  /** Checks the history so far for linearizability. Returns undefined if there is no model. */
   linearize(): Linearization | undefined {
     const { model } = this.#options;
     const history = this.history.map((operation): MachineOperation => {
@@ -168,7 +168,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     return { owners, router };
   }
 
-  /** Whether a request is a one-phase transaction into which the router batched commands. */
+  /** Whether a request is a batch of commands that the router sent as one one-phase transaction. */
   #isBatch(request: unknown): boolean {
     const order = jsonShardCodec.transactions!.readOrder(request);
     if (order?.order !== 'run' || order.commands.length < 2) return false;
@@ -191,7 +191,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     });
   }
 
-  /** Offers an event to one group after another, until one of them accepts it as the planner. */
+  /** Sends a plan change to each group in turn, until it reaches the group that stores the plan. */
   #changePlan(event: ShardsEvent, isRepeated: boolean, attempt = 0): void {
     const groups = [...this.#context.groups.keys()];
     if (attempt >= groups.length && !isRepeated) return;

@@ -35,7 +35,7 @@ export interface PlayShardsOptions {
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
 }
 
-/** Gives simulated clients a request's shard, and the group to try after a redirect. */
+/** Routing for simulated clients: finds a request's shard, and the group that a redirect names. */
 export const shardDirections: Directions = {
   partOf: (request) => (request as Partial<Add> | undefined)?.shard ?? 0,
   whereInstead(outcome) {
@@ -62,7 +62,7 @@ export function moveCommand(move: Shards & { readonly to: string }): unknown {
   return jsonShardCodec.order({ order: 'begin', ...move });
 }
 
-/** The command that applies an event to the plan. */
+/** Returns the command that applies an event to the shard plan. */
 export function planCommand(event: ShardsEvent): unknown {
   return jsonShardCodec.order({ order: 'plan', event });
 }
@@ -79,7 +79,7 @@ const sumsModel: Model<number, Add | undefined, number> = {
   },
 };
 
-/** Only checks that replicas agree. The single-cluster search covers the other invariants. */
+/** The per-group invariants only check that replicas agree. Single-cluster runs check the rest. */
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [

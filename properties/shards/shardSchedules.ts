@@ -14,7 +14,7 @@ import { moveCommand, planCommand } from './runShardSchedule.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
-/** A group gets this long to recover after the faults, and as long again to finish its work. */
+/** The time that a group gets to recover after the faults. It gets as much again to finish work. */
 const recoveryMs = 4_000;
 /** The time, in virtual ms, by which the groups have usually elected leaders. */
 const readyMs = 500;
@@ -25,7 +25,7 @@ const groupNames = ['west', 'east', 'north'] as const;
 const leaderFaultKinds = [
   ...(['crash', 'kill', 'crashAll', 'pause', 'isolate', 'transfer'] as const),
 ] satisfies readonly FaultKind[];
-/** Faults that neither aim to change the leader nor need an operator's repair. */
+/** The remaining faults: those that do not target the leader, and need no manual repair. */
 const otherFaultKinds = [
   ...(['crashLoop', 'stall', 'outOfMemory'] as const),
   ...(['partition', 'deafen', 'mute', 'clog', 'flap'] as const),
@@ -121,7 +121,7 @@ function cutOff() {
   return fc.record({ at: randomTime(), dur, group: fc.nat(2), midst: midMoveTime() });
 }
 
-/** Builds a fault in `group`. Half hit the leader, which runs moves and transaction recovery. */
+/** Builds a fault in `group`. Half of the faults target the leader, since it drives shard moves. */
 export function windowOf(sketch: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
   const server = sketch.ms % 2 === 0 ? 'leader' : sketch.server;
   return { ...faultWindow({ ...sketch, server }, kinds), group };
@@ -144,7 +144,7 @@ export interface MoveRequest {
   readonly to: number;
   /** The group that receives the request, and may reject it. Null means the shards' owner. */
   readonly from: number | null;
-  /** The delay until a competing move of the same shards to another group, in ms. */
+  /** If set, a competing move of the same shards to another group follows after this many ms. */
   readonly competingMoveDelayMs: number | null;
 }
 

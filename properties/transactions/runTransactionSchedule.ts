@@ -75,7 +75,7 @@ export function transactionsRun(
   return { groups, askers: clients, isHeld: isAnyShardLocked };
 }
 
-/** Returns a pseudo-invariant that only reports applied entries and counts coverage. */
+/** Returns an observer in the form of an invariant. It reports applied entries and never fails. */
 function observerLaw(
   onApplied: (applied: AppliedInGroup) => void,
   sometimes: () => GroupsWatch['sometimes'],

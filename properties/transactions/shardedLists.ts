@@ -1,4 +1,4 @@
-/** A list in each of eight shards. Lists reveal which appends were applied, and in which order. */
+/** A test state machine with one list in each of eight shards. A list records the append order. */
 import type { Shardable } from '../../services/shardable/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 

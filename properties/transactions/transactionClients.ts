@@ -51,7 +51,7 @@ export class TransactionClients {
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** Batches transactions while another is in flight. Not used by clients that will crash. */
+  /** Batches new transactions while one is in flight. Clients that are set to crash bypass it. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
@@ -106,7 +106,7 @@ export class TransactionClients {
     });
   }
 
-  /** Sends one step outside any transaction. It may find its shard locked. */
+  /** Sends one step as a plain command, outside any transaction. Its shard may be locked. */
   #sendCommand(client: number, step: ListStep): void {
     const { history } = this;
     const calledMs = this.#groups.nowMs;
@@ -152,7 +152,7 @@ export class TransactionClients {
     this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
-  /** Returns the probe that a client sends through. A client set to crash gets a new one. */
+  /** Returns the liveness probe for a client's requests. A client that will crash gets its own. */
   #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
     const clock = exactClock(this.#groups.clock);
     const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;

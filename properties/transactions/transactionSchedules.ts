@@ -12,7 +12,7 @@ import type { TransactionRequest } from './transactionClients.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
-/** A group gets this long to recover after the faults, and as long again to finish its work. */
+/** The time that a group gets to recover after the faults. It gets as much again to finish work. */
 const recoveryMs = 4_000;
 /** The time, in ms, at which the shards are distributed over the groups. */
 const spreadMs = 500;

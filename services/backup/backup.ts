@@ -1,4 +1,4 @@
-/** Backup and restore for programs, with promises. `backupReader.ts` explains the technique. */
+/** The promise-based API for backup and restore. `backupReader.ts` explains the technique. */
 import { type FoundOptions, randomStoreId } from '../../actors/bootstrap.js';
 import { portOfClient } from '../../actors/client/createClient.js';
 import type { RequestPort } from '../../actors/client/sessionClient.js';
@@ -19,7 +19,7 @@ export interface BackupConnection {
   execute(command: never): Promise<unknown>;
 }
 
-/** One group, or all groups of a sharded state machine by their names. */
+/** What to back up: a connection to one group, or connections to all groups by group name. */
 export type BackupSource =
   | BackupConnection
   | { readonly groups: Readonly<Record<string, BackupConnection>> };
@@ -35,7 +35,7 @@ export interface BackupOptions {
 
 /**
  * Streams a backup of a running cluster. The state is captured when the first chunk is requested.
- * The iteration throws a {@link BackupError} on failure; the chunks so far are then worthless.
+ * On failure, the iteration throws a {@link BackupError}, and the chunks so far must be discarded.
  *
  * @example
  * await pipeline(backup(server), createGzip(), createWriteStream('orders.backup.gz'));
@@ -47,7 +47,7 @@ export async function* backup(
   const { signal, timeoutMs, clock = systemClock() } = options;
   const connections = 'execute' in source ? [['', source] as const] : Object.entries(source.groups);
   const groups = () => new Map(connections.map(([name, group]) => [name, portOf(group)]));
-  // Validate the connections now, so that a wrong kind fails here and not in a later attempt.
+  // Validate the connections now, so that an unsupported one fails before the first attempt.
   groups();
   const id = randomStoreId(systemRandom());
   const reader = new BackupReader({ id, service: 'program', clock, groups, timeoutMs });
@@ -84,7 +84,7 @@ function portOf(connection: object): RequestPort {
   throw new TypeError('backup: give a server, a cluster or a client, or { groups } of these');
 }
 
-/** Opens the bytes of a backup. It is called once for each pass over them. */
+/** Opens a backup as a stream of bytes. A restore calls it once for each pass over the data. */
 export type OpenBackup = () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 /** Reads a whole backup and checks its checksums. Rejects with a {@link BackupError}. */
@@ -100,7 +100,7 @@ export async function inspectBackup(open: OpenBackup): Promise<VerifiedBackup> {
 
 /** Options for {@link restoreServer}. */
 export interface RestoreServerOptions extends FoundOptions {
-  /** For example `() => createReadStream('orders.backup')`. */
+  /** Opens the backup to restore, for example `() => createReadStream('orders.backup')`. */
   readonly backup: OpenBackup;
   /** The group to restore, if the backup has several. Groups keep their names. */
   readonly group?: string | undefined;
@@ -140,7 +140,7 @@ export async function restoreServer(options: RestoreServerOptions): Promise<Back
 
 const writeBytesMax = 1024 * 1024;
 
-/** Runs the second pass of a restore. */
+/** Runs the second pass of a restore, which writes the verified backup to the stores. */
 export async function writeRestored(
   open: OpenBackup,
   options: RestoreWriterOptions,

@@ -1,6 +1,6 @@
 /**
- * The format of a backup (docs/formats.md): a header, and the snapshots of the groups' state
- * machines, interleaved. It has the checksummed frames of `actors/snapshots/snapshotFormat.ts`.
+ * The format of a backup (docs/formats.md): a header, followed by the interleaved snapshots of the
+ * groups' state machines. It uses the checksummed frames of `actors/snapshots/snapshotFormat.ts`.
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { frameCrc, snapshotFormat } from '../../actors/snapshots/snapshotFormat.js';
@@ -10,9 +10,10 @@ import { crc32 } from '../../actors/wire/crc32.js';
 import { ByteFeed, type ByteParser } from '../../actors/wire/incrementalParser.js';
 import type { LogBase } from '../../machines/log.js';
 
-export const backupFormat = { magic: [0x52, 0x42, 0x41, 0x4b], version: 1 } as const; // RBAK
+// The magic bytes spell "RBAK" in ASCII.
+export const backupFormat = { magic: [0x52, 0x42, 0x41, 0x4b], version: 1 } as const;
 
-/** The state of the header's group `n`, counted from 0, is section `firstGroup + n`. */
+/** The section ids. The state of the group at header index `n` is in section `firstGroup + n`. */
 export const backupSections = { header: 1, firstGroup: 2, end: 255 } as const;
 export const backupGroupsMax = backupSections.end - backupSections.firstGroup;
 
@@ -23,7 +24,7 @@ export interface BackupGroup extends LogBase {
 
 /** The metadata at the start of a backup. */
 export interface BackupHeader {
-  /** A random name of the backup. */
+  /** A random id that identifies the backup. */
   readonly id: string;
   /** `kv` for the key-value store, `program` for any other state machine. */
   readonly service: 'kv' | 'program';
@@ -65,7 +66,10 @@ export class BackupDecoder {
   #length = 0;
   #isComplete = false;
 
-  /** `onState` gets a group's position in the header, and a chunk that is valid during the call. */
+  /**
+   * `onState` receives a group's index in the header, and a chunk of that group's state. The chunk
+   * is valid only during the call.
+   */
   constructor(onState: (group: number, chunk: Uint8Array) => void) {
     this.#onState = onState;
     this.#feed = new ByteFeed(this.#parse());
@@ -128,7 +132,7 @@ export class BackupDecoder {
   }
 }
 
-/** Returns the CRC of a valid prologue. */
+/** Validates the fixed-size prologue at the start of a backup, and returns its CRC. */
 function checkPrologue(prologue: Uint8Array): number {
   const { magic, version } = backupFormat;
   if (magic.some((byte, offset) => prologue[offset] !== byte))

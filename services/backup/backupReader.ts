@@ -51,9 +51,9 @@ import { MetadataParser, validateGroups } from './groupMetadata.js';
 
 export interface BackupReaderOptions extends Pick<BackupHeader, 'id' | 'service'> {
   readonly clock: Clock;
-  /** Returns the groups for the next attempt, or why there can be no backup. */
+  /** Returns the groups to back up in the next attempt, or an error message. */
   readonly groups: () => ReadonlyMap<string, RequestPort> | string;
-  /** No new attempt at a cut starts after this time, in ms. Default: 10,000. */
+  /** How long to retry capturing a consistent state, in ms. Default: 10,000. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -69,7 +69,7 @@ interface GroupStream {
 }
 
 const firstPauseMs = 125;
-/** The total bytes that one round reads from all groups, and the minimum for each group. */
+/** The bytes to read per round: in total over all groups, and at least from each group. */
 const roundBytes = 512 * 1024;
 const chunkBytesMin = 64 * 1024;
 const outputBytesMax = 1024 * 1024;
@@ -90,7 +90,10 @@ export class BackupReader {
     this.#deadlineMs = options.clock.monotonicMs() + (options.timeoutMs ?? 10_000);
   }
 
-  /** Calls must not overlap. The first one captures the cut. An error closes the reader. */
+  /**
+   * Reads the next chunk. The first call captures the consistent state. Calls must not overlap, and
+   * an error closes the reader.
+   */
   read(done: OnChunk): void {
     const finish = (error?: BackupError): void => {
       if (this.#state === 'closed') return;
@@ -107,7 +110,7 @@ export class BackupReader {
     else done(new Uint8Array(0));
   }
 
-  /** Releases the views. The callback of a pending `read` is not called. Idempotent. */
+  /** Releases the groups' frozen state. A pending `read` never calls back. Idempotent. */
   close(): void {
     this.#state = 'closed';
     this.#cancelRetry?.();
@@ -139,7 +142,7 @@ export class BackupReader {
       if (this.#state === 'closed' || error!.code === 'BACKUP_FAILED') return done(error);
       if (clock.monotonicMs() >= this.#deadlineMs)
         return done(new BackupError('BACKUP_FAILED', `no backup is possible: ${error!.message}`));
-      // Wait before the retry, so that the cluster serves for at least as long as it was paused.
+      // Wait before retrying, so that the cluster is not paused for more than half of the time.
       this.#cancelRetry = clock.schedule(pauseMs, () => this.#attempt(done));
     };
     captureCut(links, pauseMs, (bases) => {
@@ -177,7 +180,7 @@ export class BackupReader {
     done(problem === undefined ? undefined : new BackupError('BACKUP_INTERRUPTED', problem));
   }
 
-  /** Reads one chunk of each stream, so that no group's view sits idle before it is fully read. */
+  /** Reads one chunk from every group, so that no group's frozen state expires while idle. */
   #readRound(streams: readonly GroupStream[], done: (error?: BackupError) => void): void {
     if (streams.length === 0) return done();
     const bytesMax = Math.max(chunkBytesMin, Math.floor(roundBytes / streams.length));

@@ -1,4 +1,4 @@
-/** Opens a view in each group, such that all the views show the same instant. */
+/** Captures a consistent cut: a frozen view of each group's state, all as of the same instant. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { LogBase } from '../../machines/log.js';
 import { BackupError } from './backupFormat.js';
@@ -9,7 +9,7 @@ type OnCut = (bases: readonly LogBase[] | BackupError) => void;
 /** How long a server may take to apply the entries that its leader has, in ms. */
 const catchUpMs = 5_000;
 
-/** Makes one attempt at a cut, which pauses the groups' requests for at most `pauseMs`. */
+/** Tries once to freeze all groups at the same instant. Requests pause for at most `pauseMs`. */
 export function captureCut(links: readonly GroupLink[], pauseMs: number, done: OnCut): void {
   // A single group needs only a linearizable read. With several groups, this first request instead
   // checks that all of them respond before any is paused.
@@ -35,7 +35,7 @@ function freezeAll(links: readonly GroupLink[], ms: number, done: OnCut): void {
   );
 }
 
-/** Ends the pauses, and checks that no group has committed an entry since it was frozen. */
+/** Resumes the paused groups, and checks that none has committed an entry since it was frozen. */
 function validate(
   links: readonly GroupLink[],
   views: readonly StepResult[] | BackupError,

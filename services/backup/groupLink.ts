@@ -9,7 +9,7 @@ export interface StepResult {
   readonly bytes: Uint8Array;
 }
 
-/** A little more than a server's own timeout, in ms. */
+/** The timeout of one request, in ms. It is slightly longer than the server's own timeout. */
 const responseTimeoutMs = 6_000;
 
 export class GroupLink {
@@ -26,7 +26,7 @@ export class GroupLink {
     this.#clock = clock;
   }
 
-  /** Calls `done` exactly once. */
+  /** Sends one step of the backup protocol to the group. Calls `done` exactly once. */
   send(step: BackupStep, done: (result: StepResult | BackupError) => void): void {
     let isSettled = false;
     const settle = (result: StepResult | BackupError): void => {
@@ -58,13 +58,13 @@ export class GroupLink {
     );
   }
 
-  /** Releases the group's view, without waiting. If the request is lost, the view expires. */
+  /** Releases the group's frozen state, without waiting. If the request is lost, it expires. */
   close(): void {
     this.#port.request(encodeBackupRequest({ id: this.#id, type: 'close' }), () => {});
   }
 }
 
-/** Runs `start` on all items at once. When all have ended, passes on the results or an error. */
+/** A callback version of `Promise.all`. It waits for all items, even if one of them fails. */
 export function gather<I, T>(
   items: readonly I[],
   start: (item: I, done: (result: T | BackupError) => void) => void,

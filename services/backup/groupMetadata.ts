@@ -1,4 +1,4 @@
-/** Reads the shard metadata at the start of each group's state, and checks it as a whole. */
+/** Parses the shard metadata at the start of each group's state, and checks it across groups. */
 import { maxOf } from '../../machines/arrays.js';
 import { type Shards, subtractRange } from '../shardable/shardRanges.js';
 import type { PackedGroupShards } from '../shards/groupShardMetadata.js';
@@ -6,9 +6,9 @@ import { isRecovering, memberNames, plannedIdOf } from '../shards/identity/group
 import { type ShardConfiguration, supersedes, unplanned } from '../shards/shardConfiguration.js';
 import { ShardedRestore } from '../shards/shardedSnapshot.js';
 
-/** Parses the start of a group's state, and ignores the rest. */
+/** Parses the shard metadata at the start of a group's snapshot, and ignores the rest. */
 export class MetadataParser {
-  /** Undefined if the machine has no shards, or if the cluster has only ever had one group. */
+  /** The parsed metadata. Undefined if the machine is not sharded, or only ever had one group. */
   metadata: PackedGroupShards | undefined;
   /** The number of bytes before the state machine's own snapshot. */
   metadataBytes = 0;
@@ -41,7 +41,7 @@ export class MetadataParser {
     if (this.#hasReachedState) this.finish();
   }
 
-  /** Call at the end of the state. Idempotent. */
+  /** Ends the parsing. Call it after the last chunk of the group's state. Idempotent. */
   finish(): void {
     if (!this.#isComplete) this.#parser.finish();
     this.#isComplete = true;
@@ -51,8 +51,9 @@ export class MetadataParser {
 export type MetadataByGroup = ReadonlyMap<string, PackedGroupShards | undefined>;
 
 /**
- * Returns why these simultaneous states do not form a complete, working cluster, or undefined if
- * they do. Open moves and transactions are allowed: the restored cluster finishes them.
+ * Checks that the groups' metadata describes a complete, working cluster. Returns an error message,
+ * or undefined if it does. Unfinished moves and transactions are allowed, because the restored
+ * cluster finishes them.
  */
 export function validateGroups(groups: MetadataByGroup): string | undefined {
   if ([...groups.values()].every((metadata) => metadata === undefined)) return undefined;
@@ -97,7 +98,7 @@ function validateOwners(groups: MetadataByGroup, plan: ShardConfiguration): stri
     : `shard ${nextShard} is in a group that was not included`;
 }
 
-/** Checks that the destination of every open move is present, because it may own the shards. */
+/** Checks that each unfinished move's destination is in the backup, as it may own the shards. */
 function validateMoves(groups: MetadataByGroup): string | undefined {
   const move = [...groups.values()]
     .flatMap((metadata) => metadata?.open ?? [])
@@ -105,7 +106,7 @@ function validateMoves(groups: MetadataByGroup): string | undefined {
   return move && `shard ${move.first} is moving to group ${move.to}, which was not included`;
 }
 
-/** Returns the shards of a group, without those that the destination of a move has accepted. */
+/** Returns a group's shards, except those that another group has already accepted in a move. */
 function shardsOf(name: string, groups: MetadataByGroup): readonly Shards[] {
   const metadata = groups.get(name);
   if (metadata === undefined) return [{ first: 0, last: Number.POSITIVE_INFINITY }];

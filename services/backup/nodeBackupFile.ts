@@ -15,7 +15,7 @@ const attemptsMax = 3;
 
 /**
  * Writes a backup of a running cluster to a file, and resolves with its size in bytes. The file
- * appears only when it is complete and durable. An interrupted backup starts over, twice at most.
+ * appears only when it is complete and durable. An interrupted backup is retried up to twice.
  */
 export async function backupToFile(
   source: BackupSource,
@@ -65,7 +65,7 @@ export async function writeAtomically(
   return bytes;
 }
 
-/** Makes the names in a folder durable. Windows cannot open a folder, and does not need to. */
+/** Makes a folder's entries durable. Skipped on Windows, which neither allows nor needs it. */
 export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   const folder = await open(path, 'r');

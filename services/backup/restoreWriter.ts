@@ -1,6 +1,6 @@
 /**
- * Restores a backup in two passes. `BackupInspector` verifies all of it, and only then does
- * `RestoreWriter` bootstrap stores with its states as their snapshots.
+ * Restores a backup in two passes. First, `BackupInspector` verifies the whole backup. Then
+ * `RestoreWriter` bootstraps new stores, with the groups' states as their snapshots.
  *
  * Each server of the new cluster is restored on its own. The cluster's identity is therefore not
  * random: it is derived from the backup's id and the new addresses.
@@ -22,14 +22,14 @@ import { BackupDecoder, BackupError, type BackupHeader } from './backupFormat.js
 import { MetadataParser } from './groupMetadata.js';
 import { type NewCluster, restoredMetadata } from './restoredMetadata.js';
 
-/** A backup whose checksums are right. */
+/** A backup whose checksums have been verified. */
 export interface VerifiedBackup {
   readonly header: BackupHeader;
-  /** The start of each group's state, in the order of the header. */
+  /** The shard metadata of each group and its size in bytes, in the order of the header. */
   readonly starts: readonly Pick<MetadataParser, 'metadata' | 'metadataBytes'>[];
 }
 
-/** The first pass. Both methods throw a {@link BackupError} for a damaged backup. */
+/** The first pass of a restore: verifies the backup. Throws a {@link BackupError} if damaged. */
 export class BackupInspector {
   readonly #parsers: MetadataParser[] = [];
   readonly #decoder = new BackupDecoder((group, chunk) => this.#parserOf(group).push(chunk));
@@ -50,7 +50,7 @@ export class BackupInspector {
   }
 }
 
-/** A server to create. */
+/** A server to create from the backup. */
 export interface RestoreTarget {
   /** The group's name in the backup. */
   readonly group: string;
@@ -75,7 +75,7 @@ interface Output {
   /** The group's position in the header. */
   readonly position: number;
   readonly frames: FrameWriter;
-  /** The frames that the next write stores. */
+  /** The encoded frames that have not been written to the store yet. */
   pending: ByteWriter;
   /** How many more bytes of the old shard metadata must be skipped. */
   skippedBytes: number;
@@ -84,8 +84,9 @@ interface Output {
 }
 
 /**
- * The second pass: call `open`, `write` for each chunk, and `commit`, one after another. Always
- * call `close`. A store that was left without its snapshot accepts the same restore again.
+ * The second pass of a restore: writes the stores. Call `open`, then `write` for each chunk, then
+ * `commit`, without overlap. Always call `close`. An interrupted restore can be repeated on the
+ * same store.
  */
 export class RestoreWriter {
   readonly #options: RestoreWriterOptions;
@@ -179,8 +180,8 @@ export class RestoreWriter {
   }
 
   /**
-   * Returns a name that depends on the backup, on the addresses of all groups, and on `subject`.
-   * Servers that were restored with different addresses therefore reject each other.
+   * Derives an id from the backup, the addresses of all groups, and `subject`. Servers that were
+   * restored with different addresses get different ids, and therefore reject each other.
    */
   #tagOf(subject: unknown): string {
     const { backup, addressesOf } = this.#options;
@@ -199,7 +200,7 @@ export class RestoreWriter {
     }
   }
 
-  /** Runs `step` on one output after another, up to the first error. */
+  /** Runs `step` on each output in turn, and stops at the first error. */
   #forEach(step: (output: Output, next: OnDone) => void, done: OnDone, position = 0): void {
     const output = this.#outputs[position];
     if (output === undefined) return done(undefined);

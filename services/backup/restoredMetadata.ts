@@ -12,8 +12,9 @@ export interface NewCluster {
 }
 
 /**
- * Open moves and transactions stay as they are. Redis addresses, sites and the records of finished
- * recoveries are dropped: `validateGroups` has shown that every group has applied those.
+ * Returns a group's shard metadata for the new cluster. Unfinished moves and transactions are kept.
+ * Redis addresses and sites are dropped. So are the records of finished recoveries, which every
+ * group has applied (`validateGroups` checks that).
  */
 export function restoredMetadata(
   group: string,

@@ -1,4 +1,4 @@
-/** Notifies workers that their job has ended, so they can stop. Each job is watched once. */
+/** Notifies workers that their job has ended, so they can stop. Workers share one watch per job. */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ActorConnection } from '../replicated/changes/followChanges.js';
 import { jobAt } from './mapReduceMachines.js';

@@ -12,10 +12,7 @@ import { requestJson, withAdminClient } from './shards.js';
 export interface RepairOptions extends ServersOptions {
   /** Prints the result of the final cluster check as one JSON document. */
   readonly json?: boolean;
-  /**
-   * Whether a repair may lose data, by dropping outdated slot copies or recreating lost slots
-   * empty.
-   */
+  /** Allows data loss: a repair may drop outdated slot copies, and recreate lost slots empty. */
   readonly acceptLoss?: boolean;
 }
 

@@ -20,7 +20,7 @@ class DefiniteOutcomesWatch implements Watch {
     'a request was unknown': 0,
     'a client moved': 0,
   };
-  /** The log index at which each command was executed, by command id (session and sequence). */
+  /** Each command's log index, under both of its ids: index and term, and session and sequence. */
   readonly #executedAtIndex = new Map<string, number>();
   /** Maps each command that was reported as not done to the client that received the report. */
   readonly #notDoneClients = new Map<string, number>();

@@ -58,9 +58,7 @@ export class DurableDisk {
     return index < this.baseIndex || this.termAt(index) === term;
   }
 
-  /**
-   * Splits a write into the parts that become durable in order: term and vote, log base, entries.
-   */
+  /** Splits a write into parts, in the order they reach the disk: term and vote, base, entries. */
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
     const termAndVote = { ...write, base: undefined, entries: [] };
@@ -92,9 +90,7 @@ export class DurableDisk {
 
 export class DurableDisks {
   readonly #disks = new Map<ServerId, DurableDisk>();
-  /**
-   * Servers with a damaged disk. The model cannot predict what they recover at their next start.
-   */
+  /** Servers with a damaged disk, whose state after a restart the model cannot predict. */
   readonly #damagedServers = new Set<ServerId>();
 
   of(server: ServerId): DurableDisk | undefined {

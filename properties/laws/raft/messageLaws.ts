@@ -119,9 +119,7 @@ class ElectionTimeoutsWatch implements Watch {
   }
 }
 
-/**
- * Checks that TimeoutNow starts an election at once, unless the message is stale (thesis §3.10).
- */
+/** Checks that a follower campaigns at once on a TimeoutNow that is not stale (thesis §3.10). */
 export const obeysTimeoutNow: Law = {
   name: 'Leader’s Word',
   sentence: 'A follower campaigns immediately on TimeoutNow, unless the message is stale.',

@@ -27,10 +27,9 @@ interface LeaderMessage {
 /** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
-  /**
-   * The cluster's commit index when the read arrived. The next field is the latest leader's term.
-   */
+  /** The cluster's commit index when the read arrived. */
   readonly committed: number;
+  /** The latest term that had a leader when the read arrived. */
   readonly electedTerm: number;
 }
 

@@ -87,13 +87,9 @@ class OneOwnerWatch implements GroupsWatch {
   readonly #serving = new Map<string, readonly Shards[]>();
   /** The groups that have served each shard. Only the first shard of each range is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
-  /**
-   * Groups that lost their majority and were restored, but have not yet applied the recovery entry.
-   */
+  /** Groups that were restored after losing their majority, and have yet to apply the recovery. */
   readonly #unawareGroups = new Set<string>();
-  /**
-   * Whether any group has lost its majority. Shards may then lack an owner until the faults end.
-   */
+  /** Whether any group has lost its majority. Shards may then be unowned until the faults end. */
   #hasLoss = false;
 
   constructor(view: ShardView) {
@@ -198,9 +194,7 @@ function describeOverlap(
   return undefined;
 }
 
-/**
- * The invariant that each group ends up with exactly the shards that the newest plan assigns it.
- */
+/** The invariant that each group ends up with exactly the shards that the newest plan gives it. */
 export function planComesTrue(view: ShardView): GroupsLaw {
   return {
     name: 'The Plan Comes True',

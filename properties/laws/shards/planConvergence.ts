@@ -1,6 +1,4 @@
-/**
- * Checks that once the faults end, no group keeps shards that its plan assigns to another group.
- */
+/** Checks that after the faults, no group keeps shards that its plan assigns to another group. */
 import { clipRanges } from '../../../services/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';

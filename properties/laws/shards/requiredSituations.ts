@@ -1,6 +1,4 @@
-/**
- * The situations that must each occur at least once in a few hundred runs of `simulate --groups`.
- */
+/** The situations that must occur at least once in a few hundred runs of `simulate --groups`. */
 
 export const requiredOfGroups: readonly string[] = [
   // faults

@@ -19,9 +19,7 @@ import type { Task } from '../../../sim/scenarios/lab/task.js';
 
 export const groupName = (group: number) => `g${group}`;
 
-/**
- * Returns the server addresses of these groups for the shard plan. Each group has three servers.
- */
+/** Returns the addresses of these groups for the shard plan. Each group has three servers. */
 export function groupAddresses(...groups: readonly number[]): ShardGroups {
   const servers = (name: string) => ['x', 'y', 'z'].map((server) => `${name}${server}:7000`);
   return Object.fromEntries(groups.map(groupName).map((name) => [name, servers(name)]));

@@ -102,9 +102,7 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
-/**
- * The maximum pause between calls, per client. Scaling it keeps the total request rate constant.
- */
+/** The maximum pause between calls is this times the client count, for a constant total rate. */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {

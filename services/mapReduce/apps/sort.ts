@@ -1,4 +1,7 @@
-/** Sorts lines by UTF-16 code units. The outputs are ranges, so their concatenation is sorted. */
+/**
+ * Sorts lines by UTF-16 code units. Keys are partitioned by range, so the output files are sorted
+ * when concatenated.
+ */
 import type { MapReduceApp } from '../job/app.js';
 
 /** Lines that start with ASCII are spread over the partitions. All others go to the last one. */

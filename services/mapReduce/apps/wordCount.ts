@@ -2,11 +2,11 @@
 import type { MapReduceApp } from '../job/app.js';
 import { WordTable } from './wordTable.js';
 
-/** The word counter that all map calls share, so that V8 keeps its optimized code. */
+/** One table is shared by all map calls, so that V8 does not discard the class's optimized code. */
 const table = new WordTable();
 
 export const wordCount: MapReduceApp<number> = {
-  // Takes the split as one string, because reading it line by line is about 50 % slower.
+  // Read the input as one string, because reading it line by line is about 50 % slower.
   map(_, contents, emit) {
     table.clear();
     table.addAll(contents);

@@ -49,7 +49,7 @@ export class WordTable {
     this.#wordsLength = 0;
   }
 
-  /** Calls `onWord` with each word and its count. The caller adds up words that repeat. */
+  /** Calls `onWord` with each word and a count. A word may repeat; the caller sums its counts. */
   forEach(onWord: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');
     for (let entryIndex = 1; entryIndex <= this.#entryCount; entryIndex++) {
@@ -66,8 +66,8 @@ export class WordTable {
       if (this.#scanBuffer.length < 2 * carriedBytes)
         this.#scanBuffer = withDoubledCapacity(this.#scanBuffer);
       const freeSpace = this.#scanBuffer.subarray(carriedBytes);
-      // The slice may end in half a surrogate pair. That half would need three bytes, which do not
-      // fit, so `encodeInto` leaves it for the next round.
+      // The slice may end with half a surrogate pair. That is safe: the half needs three bytes,
+      // which do not fit, so `encodeInto` leaves it for the next iteration.
       const part = text.slice(offset, offset + freeSpace.length);
       const { read, written } = encoder.encodeInto(part, freeSpace);
       offset += read;
@@ -75,7 +75,10 @@ export class WordTable {
     }
   }
 
-  /** Counts the buffer's words. Moves an unfinished word to the front and returns its length. */
+  /**
+   * Counts the words in the scan buffer. Moves an unfinished last word to the start of the buffer,
+   * and returns that word's length.
+   */
   #scan(length: number, isLast: boolean): number {
     const text = this.#scanBuffer;
     const classOfByte = characterClasses!;

@@ -70,8 +70,8 @@ async function* transcode(
 }
 
 /**
- * Reads the input's first bytes, and yields the output of `convert`. `convert` receives those bytes
- * as `head`. It also receives `wholeInput`, which starts with the same bytes.
+ * Peeks at the input's first bytes, and yields the output of `convert`. `convert` receives those
+ * bytes as `head`, and the complete input, including those bytes, as `wholeInput`.
  */
 async function* withHead(
   input: Bytes,

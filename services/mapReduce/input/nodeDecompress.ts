@@ -57,7 +57,7 @@ async function feedDecompressor(input: Bytes, stream: zlib.Gunzip): Promise<void
   stream.end();
 }
 
-/** Resolves when the stream has processed the chunk or closed. Errors go to its reader. */
+/** Writes a chunk, and resolves once it is processed or the stream closes. Never rejects. */
 function write(stream: zlib.Gunzip, chunk: Uint8Array): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
@@ -72,7 +72,7 @@ function unexpectedDataError(offset: number): CorruptInput {
   return new CorruptInput(`unexpected data after byte ${offset}`);
 }
 
-/** A part of a zstd frame. */
+/** One field of a zstd frame, such as a block header or the block's content. */
 interface Field {
   readonly length: number;
   /** Whether the parser needs the field's value, a little-endian integer. */

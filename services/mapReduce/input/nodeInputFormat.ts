@@ -31,8 +31,8 @@ const exportAsText = 'export its contents as text first';
 /** Unusable file formats. Each signature is matched against the first bytes, read as Latin-1. */
 // oxlint-disable no-control-regex
 const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy: string])[] = [
-  // Also match tar files without "ustar": their first header has a padded name, a mode and a
-  // checksum.
+  // This also matches old tar files without the "ustar" magic, by the padded name, mode and
+  // checksum in their first header.
   [
     'a tar archive',
     /^(?:.{257}ustar(?:\0| {2}\0)|.{99}\0[0-7 ]{6}.{42}[0-7 ]{6}\0)/su,
@@ -138,9 +138,9 @@ function utf32Encoding(head: Buffer): string | undefined {
 }
 
 /**
- * Detects UTF-16 without a byte-order mark. When UTF-16 is read in the right byte order, either
- * most characters are from the alphabets below U+0900, or most 0x0A bytes belong to line feeds.
- * Neither holds for UTF-8 with a stray null byte. Runs of null bytes do not count as UTF-16.
+ * Detects UTF-16 without a byte-order mark. Read in the right byte order, UTF-16 text passes one of
+ * two tests: most characters are below U+0900, or most 0x0A bytes are part of a line feed. UTF-8
+ * with a stray null byte passes neither. Runs of null bytes do not count as UTF-16.
  */
 function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
   if (!head.includes(0)) return undefined;

@@ -6,16 +6,16 @@ import type { ByteRange, JobPlan } from './jobPlan.js';
 export interface Assignment {
   readonly stage: JobStage;
   readonly task: number;
-  /** The id of this attempt. The names of the files that the attempt writes contain it. */
+  /** The unique id of this attempt. It is part of the name of each file that the attempt writes. */
   readonly token: number;
   readonly plan: JobPlan;
-  /** The token of each map task's successful attempt, whose files the reduce tasks read. */
+  /** For each map task, the id of its successful attempt, whose files the reduce tasks read. */
   readonly maps: readonly number[];
-  /** The token of each reduce task's successful attempt, whose output the publish task moves. */
+  /** For each reduce task, the id of its successful attempt. That attempt's output is published. */
   readonly reduces: readonly number[];
   /** The byte ranges of the input records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];
-  /** Set after a failed attempt: the worker tracks its current record, to attribute a crash. */
+  /** Whether the worker tracks its current record, to find the cause of a crash. Set on retries. */
   readonly isCareful: boolean;
 }
 

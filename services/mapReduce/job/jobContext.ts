@@ -14,11 +14,11 @@ export interface Attempt {
   readonly untilMs: number;
   /** Whether the attempt has timed out, in which case its task has been requeued. */
   readonly isLate: boolean;
-  /** How many of the task's records were already marked as skipped when this attempt started. */
+  /** The number of this task's records that were marked as skipped when the attempt started. */
   readonly leftOut: number;
 }
 
-/** An input record of a map task: a line or, in a combined task, a whole file. */
+/** An input record of a map task: a line, or a whole file if the task combines several files. */
 export interface TaskRecord extends ByteRange {
   readonly task: number;
 }
@@ -31,11 +31,11 @@ export interface Skipped extends TaskRecord {
 export interface JobContext {
   /** The job's plan. Undefined until the job is submitted. */
   readonly plan: JobPlan | undefined;
-  /** The token of each map task's successful attempt. Empty until all map tasks are done. */
+  /** For each map task, the id of its successful attempt. Empty until all map tasks are done. */
   readonly maps: readonly number[];
-  /** The token of each reduce task's successful attempt. Empty until all of them are done. */
+  /** For each reduce task, the id of its successful attempt. Empty until all of them are done. */
   readonly reduces: readonly number[];
-  /** The token of the successful attempt at each task of this stage, or 0 if there is none. */
+  /** For each task of the current stage, the id of its successful attempt, or 0 if none yet. */
   readonly tasks: readonly number[];
   /** The number of completed tasks in the current stage. */
   readonly doneCount: number;

@@ -2,8 +2,8 @@
  * Handles failed attempts: the task is retried up to the attempt limit.
  *
  * If skipping is enabled, a record is skipped once two attempts have failed on it, as in the
- * MapReduce paper (§4.6). A map task that exhausts its attempts without a culprit record is skipped
- * as a whole.
+ * MapReduce paper (§4.6). If a map task runs out of attempts and no record can be blamed, its whole
+ * input is skipped.
  */
 import type { JobContext, JobEventOf, Skipped, TaskRecord } from './jobContext.js';
 import { type ByteRange, formatLocation, splitOf } from './jobPlan.js';
@@ -12,9 +12,8 @@ import { finishTask, skippedToken } from './jobTasks.js';
 /** A job fails if it would have to skip more records and splits than this. */
 export const skippedMax = 1_000;
 /**
- * A task gets at least this many attempts once the input record that makes it fail is known. The
- * first crash of a process does not identify the record. Two more failures are needed before the
- * record is skipped.
+ * The minimum attempt limit for a task that fails on a known record. Skipping a record can take
+ * three attempts: the first crash does not identify the record, and then it must fail twice.
  */
 const attemptsForBadRecord = 3;
 /** Failure reasons come from user code, so they are truncated to this length. */
@@ -103,7 +102,7 @@ function countFailure(context: JobContext, task: number, failure: Failure): JobC
   const split = { ...splitOf(plan!, task), task, reason: failure.reason };
   // The whole split is skipped now, so drop the entries for its individual records.
   const skipped = context.skipped.filter((skippedRecord) => skippedRecord.task !== task);
-  // Complete the task with a token that no attempt has, so reduce tasks read nothing from it.
+  // Complete the task with a dummy attempt id, so that reduce tasks read no files from it.
   return skipRecord({ ...updated, ...finishTask(updated, task, skippedToken), skipped }, split);
 }
 
@@ -135,9 +134,9 @@ function failureText(context: JobContext, task: number, failure: Failure): strin
 }
 
 /**
- * Converts a job's stored `context.failure` into the message to show. The stored wording itself
- * cannot change, because it is part of the state digest in existing logs. Replaying such a log
- * would stop the server with `RAFT_DIVERGED`.
+ * Converts a job's stored `context.failure` into the message to show. The stored wording must not
+ * change, because it is part of the state digest in existing logs. If it changed, replaying those
+ * logs would stop the server with `RAFT_DIVERGED`.
  */
 export function failureMessage(stored: string): string {
   const skipLimit = /^(\d+ records are) left out already/u;

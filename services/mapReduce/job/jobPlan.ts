@@ -6,22 +6,22 @@
 import type { Parameters } from './app.js';
 
 export interface InputFile {
-  /** The name passed to map, relative to `inFolder`. If `parts` is set, it is only a label. */
+  /** The file name that map receives, relative to `inFolder`. With `parts`, it is only a label. */
   readonly name: string;
   readonly bytes: number;
   /** The file's path, if it differs from `name`. */
   readonly path?: string | undefined;
   /**
-   * The files that this entry combines into one task, if any. These are either several small files,
-   * or one file that cannot be split. The task's byte offsets run through these files in order. An
-   * empty file counts as one byte.
+   * The files that one task reads in full, if this entry is not split: either several small files,
+   * or one file that cannot be split. The task's byte offsets refer to the concatenation of these
+   * files, in which an empty file counts as one byte.
    */
   readonly parts?: readonly InputPart[] | undefined;
 }
 
 /** An input file that one map task reads in full. */
 export interface InputPart extends InputFile {
-  /** Whether the file needs decoding from its start: it is compressed, not UTF-8, or uses CR. */
+  /** Whether the file needs decoding: it is compressed, is not UTF-8, or has CR line ends. */
   readonly isEncoded?: boolean | undefined;
 }
 
@@ -44,7 +44,10 @@ export interface JobPlan {
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
-  /** Whether to skip input on which `map` fails: the record if known, else the whole split. */
+  /**
+   * Whether to skip input on which `map` fails. The failing record is skipped if it is known, and
+   * otherwise the task's whole input.
+   */
   readonly isSkipping: boolean;
   /** The encoding of input without a byte-order mark. Default: UTF-8. */
   readonly encoding?: string | undefined;
@@ -97,7 +100,7 @@ export function mapTaskCount({ files, splitBytes }: JobPlan): number {
   return files.reduce((count, file) => count + splitCountOf(file, splitBytes), 0);
 }
 
-/** Returns a map task's file and the first task of that file. Throws if there is no such task. */
+/** Returns a map task's file, and the number of that file's first task. Throws if out of range. */
 function locateTask({ files, splitBytes }: JobPlan, task: number) {
   let first = 0;
   for (const file of files) {
@@ -120,7 +123,7 @@ export function splitOf(plan: JobPlan, task: number): Split {
   return { name: file.name, from, to: Math.min(file.bytes, from + plan.splitBytes) };
 }
 
-/** Translates a byte range of a map task into a range of the actual file that contains it. */
+/** Converts a map task's byte range to a range in the real file, for tasks that combine files. */
 export function locateRange(plan: JobPlan, task: number, range: ByteRange): Split {
   const file = fileOf(plan, task);
   let { from, to } = range;

@@ -72,7 +72,7 @@ function sizeOf({ bytes, parts }: InputFile): number {
   return parts === undefined ? bytes : parts.reduce((sum, part) => sum + part.bytes, 0);
 }
 
-/** Skipped input: a record or split on which the map function failed (see `isSkipping`). */
+/** Input that was skipped because the map function failed on it (see `isSkipping`). */
 export interface LeftOut {
   readonly name: string;
   /** The byte range in the file. `to` is exclusive. */

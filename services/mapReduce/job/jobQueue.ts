@@ -1,4 +1,4 @@
-/** The board: the cluster's queue of unfinished jobs, which workers watch. */
+/** The cluster's queue of unfinished jobs, called the board. Workers watch it to find work. */
 import { assign, setup } from 'xstate';
 
 export interface BoardContext {

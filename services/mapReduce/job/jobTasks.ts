@@ -66,7 +66,7 @@ function nextRetry(context: JobContext): number | undefined {
   );
 }
 
-/** Assigns a requeued or new task, if there is one, to a worker that has none. */
+/** Assigns a requeued or new task to a worker, unless the worker is busy or no task is left. */
 export function assignTask(context: JobContext, worker: string): Partial<JobContext> {
   const { plan, again: retryQueue, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
@@ -91,11 +91,11 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
   };
 }
 
-/** Completes a task: the attempt with this token wins, so later stages read its files. */
+/** Completes a task with the attempt `token`. Later stages read only that attempt's files. */
 export function completeAttempt(context: JobContext, token: number): Partial<JobContext> {
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
-  // This attempt successfully processed any records that were marked as skipped after it started,
-  // so remove those records from the skipped list.
+  // Records that were marked as skipped after this attempt started were processed by it after all,
+  // so remove them from the skipped list.
   let keptCount = 0;
   const skipped = context.skipped.filter((item) => item.task !== task || keptCount++ < leftOut);
   return { ...finishTask(context, task, token), skipped };
@@ -118,7 +118,7 @@ export function recordsSkippedBy({ skipped }: JobContext, { task, leftOut }: Att
   return skippedInTask.slice(0, leftOut).map(({ from, to }) => ({ from, to }));
 }
 
-/** Requeues the tasks of overdue attempts. Those attempts stay valid, and may still win. */
+/** Requeues the tasks of overdue attempts. An overdue attempt can still complete its task. */
 export function expireAttempts(context: JobContext): Partial<JobContext> {
   const isExpired = ({ isLate, untilMs }: Attempt) => !isLate && untilMs <= now();
   const expiredTasks = context.attempts.filter(isExpired).map(({ task }) => task);
@@ -136,5 +136,5 @@ export function untilFirstDeadline({ attempts }: JobContext): number {
   return Math.max(0, minOf([24 * 60 * 60 * 1_000, ...remainingMs]));
 }
 
-/** Stands in for an attempt's token if the map task's whole split was skipped. */
+/** The dummy attempt id of a map task whose whole input was skipped. */
 export const skippedToken = -1;

@@ -106,7 +106,7 @@ function readOrEmpty(read: () => string): string {
 /** The name suffix of a folder that is being removed. */
 const removalSuffix = '.gone';
 
-/** Creates a job's folder. If `isLocal`, records that the job ends with this process. */
+/** Creates a job's folder. If `isLocal`, records this process as its owner, for later cleanup. */
 export function makeJobFolder({ path: folder }: JobFolder, isLocal: boolean): void {
   makeFolder(folder);
   if (isLocal) claimJobFolder(folder);
@@ -140,7 +140,7 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
   }
 }
 
-/** Removes a folder with retries, because writes begun before its renaming may still add files. */
+/** Deletes a renamed folder. It retries, because writes in progress may still add files. */
 function removeWithRetries(folder: string): void {
   for (let retriesLeft = 3; ; retriesLeft--) {
     try {
@@ -191,7 +191,7 @@ function occupiedError(folder: string, owner: JobOwner | undefined): JobRefused 
   );
 }
 
-/** Ignores errors: another process may be removing the folder, and a leftover blocks no job. */
+/** Removes a folder and ignores errors. Another process may be removing it at the same time. */
 function removeIfPossible(folder: string): void {
   try {
     removeWithRetries(folder);

@@ -1,4 +1,4 @@
-/** Imports a user's module, even with an upper-case extension or in UTF-16, as on Windows. */
+/** Imports a user's module, even if it is UTF-16 or has an upper-case extension (as on Windows). */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';
 import path from 'node:path';
@@ -47,7 +47,7 @@ function isUtf16(file: string): boolean {
   }
 }
 
-/** Returns a loader hook module that gives `loadResult` for `href`, and passes other URLs on. */
+/** Returns a loader hook module that yields `loadResult` for `href`, and delegates other URLs. */
 function hookFor(href: string, loadResult: object): string {
   const program = `export const load = (url, context, next) =>
     url === ${JSON.stringify(href)} ? ${JSON.stringify(loadResult)} : next(url, context);`;

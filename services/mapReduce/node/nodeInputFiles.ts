@@ -97,8 +97,8 @@ function fileOfParts(parts: readonly InputPart[], splitBytes: number): InputFile
   const [first, ...others] = parts as readonly [InputPart, ...InputPart[]];
   if (others.length === 0 && first.isEncoded !== true) return first;
   const bytes = parts.reduce((sum, part) => sum + Math.max(1, part.bytes), 0);
-  // Give the entry a name that no file has. A worker from an older release ignores `parts`, and
-  // then fails visibly when it opens that name.
+  // Use a name that matches no file. An older worker ignores `parts` and tries to open the name, so
+  // it fails instead of reading the wrong data.
   const name = others.length === 0 ? `${first.name} (decoded)` : combinedName(first, others.length);
   return { name, bytes: Math.min(bytes, splitBytes), parts };
 }

@@ -1,4 +1,4 @@
-/** Runs a whole job. Without a cluster, this process coordinates and its children are workers. */
+/** Runs a whole job. Without a cluster, this process is the coordinator and spawns the workers. */
 import { existsSync, rmdirSync } from 'node:fs';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
 import type { JobSnapshot } from '../job/job.js';
@@ -211,7 +211,7 @@ class Run implements MapReduceRun {
     }
   }
 
-  /** Reports the job's progress. `ended` gives the final snapshot, or undefined after `leave`. */
+  /** Watches the job and reports progress. `ended` yields the final snapshot, unless detached. */
   #watch() {
     const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;
@@ -250,7 +250,7 @@ class Run implements MapReduceRun {
     return { job, outputs, skipped, progress };
   }
 
-  /** Removes temporary folders. After `leave`, the job continues and keeps its folder. */
+  /** Removes temporary folders. If the caller has detached, the running job keeps its folder. */
   #cleanUp(finalSnapshot: JobSnapshot | undefined): void {
     const { plan, job, isLocal, isNewFolder } = this.#context;
     if (isLocal || (finalSnapshot !== undefined && finalSnapshot.value !== 'done'))

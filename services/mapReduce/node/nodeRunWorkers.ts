@@ -25,7 +25,7 @@ export interface RunWorkersOptions {
   readonly workers: number;
   /** The approximate size of each worker's key-value buffer, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
-  /** Kills the workers, even during a task. */
+  /** Aborting this signal kills the workers, even during a task. */
   readonly signal: AbortSignal;
   /** Called with the reason when a worker process has ended and will be replaced. */
   readonly onLost?: ((reason: string) => void) | undefined;
@@ -107,7 +107,7 @@ class WorkerPool {
     this.#stopController.abort();
   }
 
-  /** Runs one worker until the pool stops, and restarts its process whenever that ends. */
+  /** Runs one worker until the pool stops. Restarts the worker's process whenever it exits. */
   async superviseWorker(): Promise<void> {
     const { signal } = this.#stopController;
     while (!signal.aborted) {

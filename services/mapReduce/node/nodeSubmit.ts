@@ -145,7 +145,7 @@ async function submitAndEnqueue(
   try {
     await boardAt(connection).execute({ type: 'post', job: name }, { signal });
   } catch (error) {
-    // The job may have reached the board despite the error, so cancel it to avoid wasted work.
+    // The job may have been queued despite the error, so cancel it to avoid wasted work.
     await job.execute({ type: 'cancel' }, { timeoutMs: 1_000 }).catch(() => {});
     throw error;
   }

@@ -22,7 +22,7 @@ export interface TaskRequest {
 export type TaskReport =
   /** The process is ready for tasks. */
   | { readonly type: 'ready' }
-  /** The task's output is durable. The token distinguishes this from the app's own messages. */
+  /** The task's output is durable. `token` distinguishes this from messages that the app sends. */
   | { readonly type: 'done'; readonly token: number }
   | {
       readonly type: 'failed';

@@ -1,4 +1,4 @@
-/** A worker for all jobs of a cluster. It serves the first queued job that has a free task. */
+/** A worker for all jobs of a cluster. It works on the first queued job with an unassigned task. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
@@ -39,9 +39,10 @@ export interface RunWorkerOptions {
 }
 
 /**
- * Delays in ms. `retry` is the wait before a failed request is retried. `idle` is the longest wait
- * for a change while no job has an available task. `empty` is the longest wait while the board has
- * no jobs.
+ * Delays, in ms:
+ * - `retry`: the wait before a failed request is retried.
+ * - `idle`: the longest wait for a change while no job has an available task.
+ * - `empty`: the longest wait for a change while the job queue is empty.
  */
 const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
 
@@ -80,9 +81,8 @@ function hasQueuedJobs({ context }: SnapshotFrom<Board>): boolean {
 }
 
 /**
- * Works on the first job that has a task that no worker is running. Returns whether there was any
- * work. Timed-out tasks are tried last, because a task that hangs another worker may hang this
- * worker too.
+ * Works on the first job with an unassigned task. Returns whether there was any work. Timed-out
+ * tasks are tried last, because a task that hangs another worker may hang this worker too.
  */
 async function workOnNextJob(
   jobs: readonly string[],
@@ -103,7 +103,7 @@ async function workOnNextJob(
   return false;
 }
 
-/** Whether a queued job has ended. A queued job lacks a plan only if it ended long ago. */
+/** Whether a queued job has ended. If its plan is missing, the job ended long ago. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }

@@ -20,7 +20,7 @@ export function processorQuota(root?: string): number | undefined {
 function readCpuQuota(file: CgroupFileReader): number | undefined {
   const v1Files = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
   const text = file('cpu.max') || v1Files.map(file).join(' ');
-  // No limit is written as "max" in v2 and as -1 in v1.
+  // An unlimited quota is "max" in cgroup v2 and -1 in v1. Neither matches this pattern.
   const [, quota, period] = /^(\d+)\s+(\d+)/u.exec(text) ?? [];
   return quota === undefined || Number(period) === 0 ? undefined : Number(quota) / Number(period);
 }

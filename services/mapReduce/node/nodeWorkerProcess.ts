@@ -1,4 +1,4 @@
-/** The parent's handle to a worker process. An app that ends the process fails its task. */
+/** The parent's handle to a worker process. If the process exits, its current task fails. */
 import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';

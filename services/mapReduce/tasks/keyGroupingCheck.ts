@@ -1,6 +1,6 @@
 /** Detects ungrouped input to a streaming reducer: a key's lines must be adjacent. */
 
-/** The default limit, in characters, of each of the two key sets (current and previous). */
+/** The default size limit, in characters, of each of the two generations of remembered keys. */
 const lengthMaxDefault = 8 * 1024 * 1024;
 /** The estimated overhead per key, in characters. */
 const keyOverhead = 48;
@@ -16,9 +16,9 @@ export class SeenKeys {
   }
 
   /**
-   * Records that the lines of a key begin. Throws if the key has occurred before. Only the last few
-   * hundred thousand keys are remembered. That is enough to detect a locale-aware sort. Such a sort
-   * can separate equal keys, but it puts far fewer other keys between them.
+   * Records the start of a new key's lines. Throws if the key has occurred before. Only the last
+   * few hundred thousand keys are remembered. That is enough to detect a locale-aware sort, which
+   * can separate equal keys, but only by a short distance.
    */
   add(key: string): void {
     if (this.#latestKeys.has(key) || this.#earlierKeys.has(key)) throw repeatedKeyError(key);

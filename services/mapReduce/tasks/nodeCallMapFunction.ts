@@ -16,14 +16,14 @@ import { runInNewContext } from 'node:vm';
 import type { Emit, Json, MapAnswer } from '../job/app.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 
-/** The longest pause between checks for unfinished map calls, in ms. Pauses grow up to this. */
+/** The maximum backoff between checks for unfinished map calls, in ms. */
 const pauseMsMax = 100;
 /** A task fails if a map call's asynchronous work could still emit pairs after this many ms. */
 const settleTimeoutMs = 60_000;
 
 const remedy = 'it must await all work that emits';
 
-/** Each map call's context object stays reachable as long as any of its async resources does. */
+/** Keeps a map call's context object reachable while any asynchronous work of that call exists. */
 const context = new AsyncLocalStorage<object>();
 
 /** A call that started asynchronous work. */
@@ -75,7 +75,7 @@ export class MapCalls {
     }
   }
 
-  /** Throws if a map call emitted after returning. The app may have caught `emit`'s own error. */
+  /** Throws if a map call emitted after returning. `emit` throws too, but an app may catch that. */
   assertNoLateEmit(): void {
     if (this.#lateEmitError !== undefined) throw this.#lateEmitError;
   }

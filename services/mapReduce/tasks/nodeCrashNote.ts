@@ -17,7 +17,7 @@ export interface LastRecord extends ByteRange {
   readonly token: number;
 }
 
-/** The file's descriptor in the worker, after the standard streams and the IPC channel. */
+/** The worker's file descriptor for the crash note. 0 to 3 are the standard streams and IPC. */
 export const crashNoteDescriptor = 4;
 
 /** The note holds three float64 values: the attempt's token, and the record's start and end. */
@@ -76,7 +76,7 @@ function openUnlinkedFile(): number | 'ignore' {
     new CrashNote(descriptor).clear();
     return descriptor;
   } catch {
-    // Without the file, crashes just cannot be attributed to a record.
+    // The file is optional. Without it, a crash cannot be attributed to a record.
     return 'ignore';
   }
 }

@@ -95,7 +95,7 @@ export async function streamReduce(
   await flush(output);
 }
 
-/** Splits a stream into lines by the rules for files. Unicode line separators end no line. */
+/** Splits a stream into lines at LF or CRLF, as for files. Unicode line separators are ignored. */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const splitter = new LineSplitter({ name: 'the input' });
   const validateLine = (line: string): string => {

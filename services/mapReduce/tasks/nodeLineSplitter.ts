@@ -1,4 +1,4 @@
-/** Splits byte chunks into lines that end with LF or CRLF. The last one needs no terminator. */
+/** Splits byte chunks into lines that end with LF or CRLF. The last line needs no terminator. */
 import { assertUtf8 } from '../input/nodeUtf8.js';
 
 const lineEnd = 10;
