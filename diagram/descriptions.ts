@@ -114,7 +114,7 @@ export function notesOf({
   ];
 }
 
-/** Formats how often a transition was taken, in at most {@link takenLengthMax} characters. */
+/** Formats how often a transition was taken, in at most six characters. */
 export function takenText(taken: number | true): string {
   if (taken === true) return 'taken';
   if (taken === 0) return 'never';
@@ -123,7 +123,7 @@ export function takenText(taken: number | true): string {
   return `${Math.round(taken / 1e3 ** unitIndex)}${units[unitIndex]}`;
 }
 
-/** The maximum length of the text that {@link takenText} returns. */
+/** The maximum length of a formatted transition count, in characters. */
 export const takenLengthMax = 6;
 
 function longTakenText(taken: number | true): string {

@@ -13,7 +13,7 @@ export interface PlaygroundOptions {
   /** Writes the page to this file instead of serving it. */
   readonly out?: string;
   readonly host: string;
-  /** Default: `usualPort`, or any free port if that one is taken. */
+  /** The port to listen on. Default: 7400, or any free port if that one is taken. */
   readonly port?: number;
 }
 

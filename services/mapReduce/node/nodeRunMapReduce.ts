@@ -199,7 +199,7 @@ class Run implements MapReduceRun {
     const working = runWorkersAt(connection, { workers, memoryBytes, signal });
     let finalSnapshot: JobSnapshot | undefined;
     try {
-      // `working` settles before the job has ended only if the workers fail.
+      // The workers finish before the job has ended only if they fail.
       finalSnapshot = await Promise.race([watch.ended, working.then(() => undefined)]);
       return this.#result(finalSnapshot);
     } finally {
