@@ -1,4 +1,4 @@
-/** Subscribes to the state of a replicated job or board. */
+/** Subscribes to the state of a replicated MapReduce job, or of the job board that lists jobs. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 

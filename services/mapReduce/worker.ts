@@ -76,7 +76,10 @@ export function assignmentOf(
   return { stage: value as JobStage, task, token, plan, maps, reduces, leftOut, isCareful };
 }
 
-/** Retries an event until acknowledged or the job ends. Returns the snapshot, unless aborted. */
+/**
+ * Sends an event until it is acknowledged or the job ends. Returns the job's snapshot, or undefined
+ * if the signal aborts.
+ */
 async function sendWithRetry(
   options: WorkerOptions,
   event: JobEvent,
@@ -99,7 +102,7 @@ async function sendWithRetry(
   return undefined;
 }
 
-/** Waits until `ms` have passed, the signal aborts, or `subscribe`'s callback is called. */
+/** Waits until `ms` have passed, the signal aborts, or the callback given to `subscribe` fires. */
 function pause(
   { clock = systemClock(), signal }: Pick<WorkerOptions, 'clock' | 'signal'>,
   ms: number,

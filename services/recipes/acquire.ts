@@ -5,7 +5,7 @@ import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from '.
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 import type { Holder, Semaphore } from './semaphore.js';
 
-/** The actor logic of one lock or semaphore. */
+/** The XState actor logic that represents one replicated lock or semaphore. */
 export type SemaphoreLogic = ReplicatedLogic<Semaphore>;
 
 export interface AcquireOptions extends OwnerOptions, LeaseTimes {
@@ -13,7 +13,7 @@ export interface AcquireOptions extends OwnerOptions, LeaseTimes {
   readonly holder?: string | undefined;
 }
 
-/** A held permit. It is valid until its signal aborts. */
+/** A permit of a lock or semaphore that this client holds. It is valid until its signal aborts. */
 export class Grant extends Lease {
   /** A fencing token, higher than that of every earlier grant of this lock. */
   readonly token: number;
@@ -48,7 +48,9 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /** The latest fencing token when the claim was queued. The claim will get a higher token. */
+  /**
+   * The latest fencing token at the time the claim was queued. Its permit will have a higher one.
+   */
   readonly lastToken: number;
 }
 
@@ -94,7 +96,9 @@ class Acquisition {
       : this.#createGrant(ownGrant.token, sentMs);
   }
 
-  /** Waits for the queued claim's permit. Resolves with undefined if its lease needs renewal. */
+  /**
+   * Waits until the queued claim is granted. Resolves with undefined when it is time to renew it.
+   */
   async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
     const { clock, claim } = this.#client;
     const { leaseMs, validForMs } = this.#leaseTimes;

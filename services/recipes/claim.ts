@@ -1,6 +1,6 @@
 /**
- * Leased claims, as the recipe machines store them. A claim expires by log time unless its owner
- * renews it.
+ * Defines claims. A claim is a client's lease on a resource, such as a lock or a queue item. It
+ * expires unless its owner renews it. Expiry is measured in log time (the timestamps in the log).
  *
  * A lease runs from the timestamp of the owner's last command. The owner knows when it sent that
  * command, so it has a lower bound for the expiry.
@@ -9,7 +9,7 @@
 import { minOf } from '../../machines/arrays.js';
 import { now } from '../replicated/validation/stepContext.js';
 
-/** A leased claim: it expires unless its owner renews it. */
+/** A client's lease on a resource, such as a lock. It expires unless the client renews it. */
 export interface Claim {
   /** A unique id for the claim, of at most 64 characters. */
   readonly claim: string;
@@ -17,7 +17,7 @@ export interface Claim {
   readonly untilMs: number;
 }
 
-/** The maximum lease of a claim, and the maximum lengths of its id and its owner's name. */
+/** The limits on a claim: the duration of its lease, and the lengths of its id and owner name. */
 export const claimLimits = {
   /** The longest lease: one day. */
   leaseMsMax: 24 * 60 * 60 * 1_000,
@@ -35,7 +35,7 @@ export function createClaim({ claim, leaseMs }: { claim: string; leaseMs: number
   return { claim: validateString('claim', claim, claimLengthMax), untilMs: now() + leaseMs };
 }
 
-/** Extends a claim's lease to that of `renewal`. A renewal never shortens a lease. */
+/** Moves a claim's expiry to the expiry of `renewal`, unless that would shorten the lease. */
 export function extendClaim<T extends Claim>(current: T, renewal: Claim): T {
   return { ...current, untilMs: Math.max(current.untilMs, renewal.untilMs) };
 }
@@ -49,7 +49,7 @@ function validateString(field: string, text: unknown, lengthMax: number): string
   throw new RangeError(`${field}: expected a string of 1 to ${lengthMax} characters`);
 }
 
-/** Whether the lease has expired by log time. */
+/** Whether the lease has expired, judged by the timestamp of the log entry being applied. */
 export function isExpired({ untilMs }: Claim): boolean {
   return untilMs <= now();
 }

@@ -1,4 +1,4 @@
-/** A replicated counter. Each addition applies once, so clients that add 1 get distinct totals. */
+/** A replicated counter. Each addition is applied exactly once, so it can generate unique ids. */
 import { assign, setup } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
@@ -28,7 +28,7 @@ export interface Counter {
   value(): Promise<number>;
 }
 
-/** Creates a client for the counter that `logic` addresses. */
+/** Creates a client for the replicated counter that the actor logic `logic` refers to. */
 export function counterOf(logic: ReplicatedLogic<typeof counter>): Counter {
   return {
     add: async (by = 1) => (await logic.execute({ type: 'add', by })).snapshot.context.value,

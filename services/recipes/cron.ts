@@ -1,7 +1,7 @@
 /**
- * The cron machine. An instance is one job: it records which ticks were claimed and who is running.
- * A tick is a scheduled time, in ms since the Unix epoch. Only the runners (the clients that run
- * the job) know the schedule.
+ * The state machine of one cron job. It records which ticks were claimed, and which runner is
+ * running the job. A tick is a scheduled time, in ms since the Unix epoch. Only the runners (the
+ * clients that run the job) know the schedule.
  *
  * A run covers all ticks that were due when it was claimed, so no tick is claimed twice and a late
  * job does not run once per missed tick. A run never starts before its tick in log time, and runs
@@ -15,7 +15,7 @@ import { type Claim, createClaim, extendClaim, msUntilFirstExpiry, validateName 
 export interface CronRun extends Claim {
   /** The display name of the runner. */
   readonly runner: string;
-  /** The first tick that this run covers. */
+  /** The first scheduled time (tick) that this run covers, in ms since the Unix epoch. */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run of this job. */
   readonly token: number;
@@ -24,19 +24,26 @@ export interface CronRun extends Claim {
 }
 
 export interface CronContext {
-  /** Every tick (scheduled time) up to this time is claimed, or precedes the job's creation. */
+  /**
+   * The time up to which all scheduled runs have been claimed. Initially the job's creation time.
+   */
   readonly lastMs: number;
   /** The token of the latest run; 0 if there has been none. */
   readonly lastToken: number;
   readonly run?: CronRun | undefined;
-  /** The tick that is waiting to run again, because its run was declined or its lease expired. */
+  /**
+   * The scheduled time of a run that must be repeated, because it was declined or lost its lease.
+   */
   readonly owedMs?: number | undefined;
 }
 
 export type CronEvent =
   /** A no-op that creates the job or reads its state. */
   | { readonly type: 'look' }
-  /** Claims `tickMs` and all ticks up to the runner's time `atMs`. Ignored after `latestMs`. */
+  /**
+   * Asks to run the job for the scheduled times from `tickMs` to `atMs`, the runner's current time.
+   * The event is ignored if it is applied after the deadline `latestMs`.
+   */
   | {
       readonly type: 'claim';
       readonly claim: string;
@@ -59,7 +66,7 @@ export type CronEvent =
 
 type EventOf<T extends CronEvent['type']> = Extract<CronEvent, { type: T }>;
 
-/** The cron machine: grants the ticks of a job to one runner at a time. */
+/** The cron machine: grants each scheduled run of a job to one client (runner) at a time. */
 export const cron = setup({
   types: { context: {} as CronContext, events: {} as CronEvent },
   guards: {

@@ -12,7 +12,7 @@ import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 export interface FollowShardsOptions<C> extends OwnerOptions {
   /** The connection to the Raft group that receives the configurations. */
   readonly connection: Pick<ShardConnection<C>, 'execute'>;
-  /** The codec that the group passed to `sharded`. */
+  /** The command codec. It must be the one that the group's servers passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 

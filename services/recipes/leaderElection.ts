@@ -1,6 +1,6 @@
 /**
- * Leader election. Of all candidates, one runs its work at a time. A leader that loses its lease is
- * notified by a signal, and its successor has a higher token.
+ * Leader election for applications: at most one candidate runs its work at a time. A leader that
+ * loses its lease is notified by an abort signal, and its successor has a higher fencing token.
  *
  * An election is a lock whose waiters are the candidates.
  */
@@ -11,7 +11,7 @@ import { type Semaphore, semaphore } from './semaphore.js';
 /** The election machine: a semaphore with one permit. */
 export const election = semaphore(1);
 
-/** The context that an elected leader's `work` function receives. */
+/** The leadership context, which an elected leader's `work` function receives. */
 export interface Office {
   /** A fencing token, higher than that of every earlier leader. */
   readonly token: number;

@@ -1,6 +1,6 @@
 /**
- * The client side of a lease. It is renewed every third of its duration, and the owner gives it up
- * before anyone else can acquire it.
+ * The client side of a lease. The owner renews the lease every third of its duration. If renewal
+ * fails, the owner stops using the resource before another client can acquire it.
  *
  * The machine measures a lease in log time, from the timestamp of the owner's last command. The
  * owner measures it on its monotonic clock, starting just before it sent that command, and stops
@@ -19,9 +19,12 @@ export class LeaseLost extends Error {
 }
 
 export interface LeaseTimes {
-  /** The lease duration, in ms of log time. Default: 10,000. */
+  /** The lease duration in ms, measured by the timestamps in the log. Default: 10,000. */
   readonly leaseMs?: number | undefined;
-  /** How long before the expiry the owner stops, in ms. Default: a fifth of `leaseMs`. */
+  /**
+   * The safety margin: the owner treats the lease as lost this many ms before it expires. Default:
+   * a fifth of `leaseMs`.
+   */
   readonly marginMs?: number | undefined;
 }
 

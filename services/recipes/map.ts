@@ -13,7 +13,7 @@ export interface MapEntry<V = unknown> {
 }
 
 export type MapEvent =
-  /** If `version` is given, the entry must have that version. 0 means that it must be absent. */
+  /** Sets a key. If `version` is given, the entry must have that version (0: must be absent). */
   | {
       readonly type: 'set';
       readonly key: string;
@@ -30,7 +30,7 @@ export interface MapContext {
 
 const conflictPrefix = 'conflict: ';
 
-/** The map machine. All entries together may be up to 1 MiB of JSON. */
+/** The state machine of the replicated map. Its entries may total up to 1 MiB of JSON. */
 export const map = setup({
   types: { context: {} as MapContext, events: {} as MapEvent },
   actions: {
@@ -68,7 +68,10 @@ export interface ReplicatedMap<V> {
   entries(): Promise<ReadonlyMap<string, MapEntry<V>>>;
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
-  /** Sets the value if the entry has this version (0: absent). Resolves with whether it did. */
+  /**
+   * Compare-and-swap: sets the value only if the entry has this version, where 0 means absent.
+   * Resolves with true if the value was set.
+   */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**
    * Replaces a value with the result of `change`, and resolves with that result. Calls `change`
@@ -77,7 +80,7 @@ export interface ReplicatedMap<V> {
   update(key: string, change: (value: V | undefined) => V | undefined): Promise<V | undefined>;
 }
 
-/** Creates a client for the map that `logic` addresses. */
+/** Creates a client for the replicated map that the actor logic `logic` refers to. */
 export function mapOf<V>(logic: ReplicatedLogic<typeof map>): ReplicatedMap<V> {
   const entries = async () =>
     (await logic.read()).context.entries as ReadonlyMap<string, MapEntry<V>>;

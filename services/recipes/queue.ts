@@ -35,7 +35,7 @@ export interface QueueContext {
 
 export type QueueEvent =
   | { readonly type: 'push'; readonly value: unknown }
-  /** Takes the next item. If the claim already holds one, renews its lease instead. */
+  /** Takes the next item. If this consumer (`claim`) already holds an item, renews its lease. */
   | { readonly type: 'take'; readonly claim: string; readonly leaseMs: number }
   | {
       readonly type: 'renew';
@@ -47,7 +47,7 @@ export type QueueEvent =
   | { readonly type: 'acknowledge'; readonly token: number }
   /** Requeues an item. Does nothing if it is no longer held under this token. */
   | { readonly type: 'giveBack'; readonly token: number }
-  /** Requeues the item held under this claim, if any. */
+  /** Requeues the item that this consumer (`claim`) holds, if any. */
   | { readonly type: 'leave'; readonly claim: string };
 
 type EventOf<T extends QueueEvent['type']> = Extract<QueueEvent, { type: T }>;
@@ -140,7 +140,7 @@ function acknowledgeItem(context: QueueContext, { token }: EventOf<'acknowledge'
   throw new Error(`no item is held under token ${token}: it was requeued or acknowledged`);
 }
 
-/** Requeues the held items that match, in their original order. */
+/** Moves the taken items that satisfy `shouldRequeue` back to their original queue positions. */
 function requeueItems(context: QueueContext, shouldRequeue: (item: TakenItem) => boolean) {
   const requeued = context.taken
     .filter(shouldRequeue)

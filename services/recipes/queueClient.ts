@@ -6,7 +6,7 @@ import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface TakeOptions extends OwnerOptions, LeaseTimes {}
 
-/** An item that this consumer has taken. It is held until its `signal` aborts. */
+/** A queue item that this consumer has taken. The consumer owns it until its `signal` aborts. */
 export class Taken<V> extends Lease {
   readonly value: V;
   /** The item's sequence number: 1 for the first item pushed, 2 for the second, and so on. */
@@ -50,7 +50,7 @@ export interface ReplicatedQueue<V> {
   size(): Promise<{ readonly ready: number; readonly taken: number }>;
 }
 
-/** Creates a client for the queue that `logic` addresses. */
+/** Creates a client for the replicated queue that the actor logic `logic` refers to. */
 export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   return {
     async push(value) {
@@ -65,7 +65,7 @@ export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   };
 }
 
-/** How often a waiting consumer asks for an item although the queue seems unchanged, in ms. */
+/** How often a waiting consumer polls for an item if it has seen no change in the queue, in ms. */
 const pollIntervalMs = 10_000;
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {

@@ -1,4 +1,4 @@
-/** What all recipes' clients share: a clock, a unique claim id, retries and watches. */
+/** Code that the clients of locks, queues and other recipes share: ids, retries and watches. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -20,7 +20,7 @@ const retryDelayMs = 100;
 export class RecipeClient {
   readonly clock: Clock;
   readonly signal: AbortSignal | undefined;
-  /** A random 128-bit claim id, unique even across restarts of the same program. */
+  /** A random 128-bit id for this client's lease. It is unique even across program restarts. */
   readonly claim: string;
 
   constructor({ clock = systemClock(), random = systemRandom(), signal }: OwnerOptions) {
@@ -34,7 +34,7 @@ export class RecipeClient {
    * Sends an idempotent event until it is confirmed. Returns the resulting snapshot and the
    * monotonic time at which the event was sent. Retries if the response took longer than
    * `validForMs`, because the lease may have expired. If `isUninterruptible` is set, the signal
-   * does not abort a call in flight. The caller then learns what it has acquired and must release.
+   * does not abort a call in flight, so the caller learns whether it has something to release.
    */
   async executeWithRetry<M extends AnyStateMachine>(
     logic: ReplicatedLogic<M>,
@@ -70,7 +70,10 @@ export class RecipeClient {
     });
   }
 
-  /** Watches an instance until `select` returns a value. Gives undefined on timeout or abort. */
+  /**
+   * Watches an instance until `select` returns a value, and resolves with that value. Resolves with
+   * undefined on timeout or abort.
+   */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
     timeoutMs: number,
@@ -101,7 +104,7 @@ export class RecipeClient {
   }
 }
 
-/** Whether the command may not have been applied, and sending it again could succeed. */
+/** Whether the error is transient, so that sending the command again could succeed. */
 function isRetryable(error: unknown): boolean {
   return (
     error instanceof RaftError && error.outcome !== 'done' && !permanentErrorCodes.has(error.code)

@@ -1,15 +1,15 @@
-/** The cron client, which every server runs: claims a job's scheduled times and runs the job. */
+/** The cron client. Every server runs it, and competes for each scheduled run of a job. */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
 import { Lease, type LeaseTimes, validateLeaseTimes } from './lease.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
-/** The actor logic of one job. */
+/** The XState actor logic that represents one replicated cron job. */
 export type CronLogic = ReplicatedLogic<Cron>;
 
 export interface Schedule {
-  /** Returns the first tick after `ms`, in ms since the Unix epoch. Must be a pure function. */
+  /** Returns the first scheduled time after `ms`, in ms since the Unix epoch. Must be pure. */
   next(ms: number): number;
 }
 
@@ -17,20 +17,25 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   readonly schedule: Schedule;
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
-  /** Whether one run covers all missed ticks (`once`, the default), or they are skipped. */
+  /**
+   * How to handle missed runs: `once` (the default) makes up for all with one run, and `skip` drops
+   * them.
+   */
   readonly missed?: 'once' | 'skip' | undefined;
-  /** How late a tick may still be claimed if `missed` is `skip`, in ms. Default: 5,000. */
+  /** How late a run may still start if `missed` is `skip`, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
   /**
-   * Whether a tick is run again if its runner died, threw or lost its lease. `atLeastOnce` runs the
-   * tick again. The default, `atMostOnce`, does not.
+   * The delivery guarantee. With `atLeastOnce`, a run is repeated if its runner died, threw or lost
+   * its lease. With the default, `atMostOnce`, it is not.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
 
 /** The argument that a cron job's function receives for each run. */
 export interface Run {
-  /** The scheduled time, in Unix ms. The run also covers later ticks that were already due. */
+  /**
+   * The scheduled time, in Unix ms. A late run also replaces the runs that became due since then.
+   */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run, even of the same tick. */
   readonly token: number;
@@ -42,12 +47,12 @@ export interface Run {
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
-/** The retry delay for claiming a tick that is due by the local clock but not yet by log time. */
+/** The retry delay if a run is due by the local clock but not yet by the cluster's clock, in ms. */
 const claimRetryDelayMs = 100;
 /** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
 
-/** A schedule with a tick every `periodMs`, counted from the Unix epoch plus `offsetMs`. */
+/** Returns a schedule that fires every `periodMs`, counted from the Unix epoch plus `offsetMs`. */
 export function every(periodMs: number, offsetMs = 0): Schedule {
   if (!(Number.isSafeInteger(periodMs) && periodMs >= 1 && Number.isSafeInteger(offsetMs))) {
     throw new RangeError(
@@ -58,9 +63,10 @@ export function every(periodMs: number, offsetMs = 0): Schedule {
 }
 
 /**
- * Runs `work` for each tick that this runner wins, one at a time. Resolves once the signal has
- * aborted and the last run has ended. Rejects with a `RaftError` if the connection stops. Also
- * rejects if `work` throws, so `work` must catch errors that should not stop the runner.
+ * Runs `work` for each scheduled time that this runner claims, one run at a time. Resolves once the
+ * signal has aborted and the last run has ended. Rejects with a `RaftError` if the connection
+ * stops. Also rejects if `work` throws, so `work` must catch errors that should not stop the
+ * runner.
  */
 export async function runCron(
   logic: CronLogic,
@@ -116,7 +122,7 @@ class CronRunner {
     return schedule.next(missed === 'skip' ? Math.max(lastMs, fromMs) : lastMs);
   }
 
-  /** Returns the new context once the job changes, or the old one after the timeout. */
+  /** Waits for the job's state to change and returns the new context, or `context` on timeout. */
   async #waitForChange(context: CronContext, timeoutMs: number): Promise<CronContext> {
     const { lastToken, owedMs } = context;
     const newContext = await this.#client.watch(this.#logic, timeoutMs, ({ context: current }) =>
@@ -144,7 +150,10 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /** Returns a tick's deadline if missed ticks are skipped. A requeued tick has no deadline. */
+  /**
+   * Returns the latest time at which the run for `tickMs` may be claimed. There is no deadline
+   * unless `missed` is `skip`, and none for a run that is being repeated.
+   */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
@@ -173,7 +182,7 @@ class CronRunner {
     return context;
   }
 
-  /** Runs the claimed tick, or declines it if the signal aborted meanwhile. */
+  /** Executes the run that was just claimed. Hands it back instead if the signal has aborted. */
   async #runOrDecline(context: CronContext, sentMs: number): Promise<CronContext> {
     const run = context.run!;
     if (this.#client.signal?.aborted !== true) return this.#runWork(run, sentMs);

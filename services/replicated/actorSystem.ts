@@ -1,17 +1,18 @@
 /**
- * Runs one step of an instance under rules 4, where an instance is a system of actors.
+ * Runs one step of an instance that is a system of actors, as in version 4 of the step semantics
+ * (see `semanticsVersions.ts`).
  *
  * The actors are XState's own, so mailboxes, `sendTo`, `stopChild` and error propagation behave as
- * under `createActor`. Only their surroundings are replaced:
+ * under `createActor`. Only their environment is replaced:
  *
- * - Actors are rebuilt from the stored state before the step, and packed again after it. Each has a
+ * - Actors are rebuilt from the stored state before the step, and serialized after it. Each has a
  *   number that is unique in its instance; references and timers are stored with these numbers.
  * - Delayed events become timer commands.
- * - Logic with side effects is replaced by a stand-in, which is driven by the activity's reports.
+ * - Logic with side effects is replaced by a stub, which mirrors the activity on the leader.
  * - Plain function actions are collected for the leader instead of being run.
  *
- * An error in a child goes to its parent, as in XState. An error that reaches the root, a value
- * that is not data, and an exceeded limit refuse the whole step.
+ * An error in a child goes to its parent, as in XState. The whole step is rejected if an error
+ * reaches the root, a value cannot be serialized, or a limit is exceeded.
  */
 import {
   type AnyActorLogic,
@@ -61,10 +62,10 @@ import {
 import { now } from './validation/stepContext.js';
 import { effectsRemedy } from './validation/validateMachine.js';
 
-/** Limits on the actors of one instance. A step that exceeds one is refused. */
+/** Limits on the actors of one instance. A step that exceeds a limit is rejected. */
 export const systemLimits = {
   actorsMax: 1_000,
-  /** How deeply children may be nested. A chain of sends may be twice as long. */
+  /** The maximum nesting depth of child actors. Nested sends may go twice as deep. */
   depthMax: 64,
   /** The most events that actors may send each other in one step. */
   sendsMax: 10_000,
@@ -72,11 +73,11 @@ export const systemLimits = {
 
 export interface SystemOptions {
   readonly root: HostedChart;
-  /** The `effects` option of `replicate`. */
+  /** `'leader'` if side effects are allowed; the leader then runs them. */
   readonly effects: 'leader' | undefined;
 }
 
-/** A child that an upgrade starts. */
+/** A child actor to start, because a new version of the machine invokes it in an active state. */
 export interface NewInvocation {
   readonly parent: number;
   readonly id: string;
@@ -95,7 +96,7 @@ interface Member {
   readonly logic: HostedLogic | undefined;
   /** The snapshot from before the step. Undefined if the step created the actor. */
   before?: unknown;
-  /** The stored form of an ended actor whose snapshot this version cannot resolve. */
+  /** The stored actor, kept unchanged if it has ended and the current machine cannot restore it. */
   opaque?: PackedActor;
 }
 
@@ -119,14 +120,16 @@ export class ActorSystem implements SystemHost {
   #delivered: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
-  /** The step's first refusal. It is stored here because XState catches thrown errors. */
+  /** The first error that rejects the step. It is stored because XState catches thrown errors. */
   #refusal: Error | undefined;
-  /** The actors that the state being packed refers to. */
+  /** The actors that are reachable from the state that is being serialized. */
   readonly #reached = new Set<Member>();
-  /** Receives the events that leader actions send after the step has ended. */
+  /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
-  /** A system runs one step (`begin`, `deliver` or `invoke`). Call `recycle` before the next. */
+  /**
+   * Creates a system for one call of `begin`, `deliver` or `invoke`. To reuse it, call `recycle`.
+   */
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
@@ -136,8 +139,9 @@ export class ActorSystem implements SystemHost {
   }
 
   /**
-   * Prepares the system for a `deliver` to any instance of its machine, because creating the root
-   * actor costs about as much as a step. Returns false if the last step may still use the system.
+   * Resets the system so that it can `deliver` to another instance of the same machine. Reuse pays,
+   * because creating the root actor costs about as much as a step. Returns false if the previous
+   * step may still use the system.
    */
   recycle(key: string): boolean {
     const root = this.#members.get(0)!;
@@ -177,7 +181,7 @@ export class ActorSystem implements SystemHost {
     return this.#finish(restored);
   }
 
-  /** Packs a state that an upgrade has adapted, and starts children in its active states. */
+  /** Starts the child actors that an upgrade has added, and returns the serialized state. */
   invoke(base: StepBase, invocations: readonly NewInvocation[]): StepResult {
     const restored = this.#restore(base);
     // oxlint-disable-next-line typescript/unbound-method -- `input` does not use `this`
@@ -272,7 +276,7 @@ export class ActorSystem implements SystemHost {
     member.before = snapshot;
   }
 
-  /** Resolves a reference. An event from the leader may refer to an actor that is gone. */
+  /** Returns the actor with this number. An event from the leader may name one that is gone. */
   #referenceTo(number: number): AnyActorRef {
     const known = this.#members.get(number);
     if (known !== undefined) return known.actor;
@@ -300,7 +304,7 @@ export class ActorSystem implements SystemHost {
     return member;
   }
 
-  // ---- what XState's actors ask of their system
+  // ---- methods that XState's actors call on their system
 
   nextSessionId(): string {
     if (this.#phase !== 'restoring') this.#nextNumber = ++this.#lastActor;
@@ -341,7 +345,8 @@ export class ActorSystem implements SystemHost {
 
   onMicrostep(actor: AnyActorRef, event: EventObject, taken: readonly unknown[]): void {
     if (actor !== this.#receiver) return;
-    // The first microstep is the event's own. Eventless transitions carry the same event.
+    // Only the first microstep tells whether the event was handled. Later, eventless transitions
+    // are reported with the same event.
     this.#isHandled = event === this.#delivered && taken.length > 0;
     this.#receiver = undefined;
   }
@@ -424,7 +429,7 @@ export class ActorSystem implements SystemHost {
       this.#emitted.push(event as EventObject);
   }
 
-  /** Returns logic whose snapshots follow the reports of an activity that the leader runs. */
+  /** Returns stub logic whose snapshots mirror an activity that runs on the leader. */
   #activityStandIn(actor: number): AnyActorLogic {
     const transition = (snapshot: object, event: ReportEvent, { self }: AnyActorScope): object => {
       if (event.type === 'xstate.stop') return { ...snapshot, status: 'stopped', input: undefined };
@@ -445,7 +450,7 @@ export class ActorSystem implements SystemHost {
     return { ...blankLogic, transition, getInitialSnapshot } as AnyActorLogic;
   }
 
-  // ---- packing
+  // ---- serializing
 
   #finish(base: StepBase | undefined, isUpgrade = false): StepResult {
     this.#phase = 'over';
@@ -456,7 +461,7 @@ export class ActorSystem implements SystemHost {
     const isChanged = base === undefined || isUpgrade || this.#hasChanges();
     const activities = base?.activities ?? [];
     const activityEvents = this.#activityEvents.length === 0 ? none : this.#activityEvents;
-    // An event for an activity may hold references, through which the activity sends later.
+    // An event for an activity may contain actor references, to which the activity can send later.
     if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
     if (this.#reached.size > 0) this.#reached.clear();
     const timers = this.#timers.map((timer) => ('type' in timer ? timer : this.#packTimer(timer)));
@@ -476,7 +481,7 @@ export class ActorSystem implements SystemHost {
   readonly #isRunning = ({ actor }: Activity): boolean =>
     hostedActor.isRunning(this.#members.get(actor!)!.actor);
 
-  /** Whether this is the activity error from the delivered event, left unhandled by `onError`. */
+  /** Whether `error` is an activity's error that this step delivered and no `onError` handled. */
   #isActivityError(error: unknown): boolean {
     const event = this.#delivered as ReportEvent | undefined;
     return parseBuiltInEvent(event?.type ?? '')?.kind === 'error' && event!.error === error;
@@ -522,7 +527,7 @@ export class ActorSystem implements SystemHost {
     return started;
   }
 
-  /** Returns the number of an actor of this instance, and notes that the state refers to it. */
+  /** If `value` is an actor of this instance, marks it as reachable and returns its number. */
   #reach(value: object): number | undefined {
     const member = this.#memberOf(value);
     if (member !== undefined) this.#reached.add(member);
@@ -543,7 +548,7 @@ export class ActorSystem implements SystemHost {
       }
     }
     const actors: PackedActor[] = [];
-    // Packing an actor adds the actors that it refers to, and the loop then visits them too.
+    // Serializing an actor adds the actors that it refers to to `reached`, so the loop sees them.
     for (const member of reached) if (member !== root) actors.push(this.#packChild(member));
     if (actors.length > systemLimits.actorsMax) throw tooManyActors();
     actors.sort((a, b) => a.number - b.number);
@@ -593,7 +598,8 @@ export class ActorSystem implements SystemHost {
     const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
     let fields: object = { ...snapshot, input: undefined };
     if (logic?.kind === 'reducer') fields = logic.original.getPersistedSnapshot(snapshot);
-    // The outcome of an `activity()` may be large or secret, and clients receive the state.
+    // Store only an activity's status: its outcome may be large or secret, and clients see the
+    // state.
     if (logic?.kind === 'activity') fields = { status: snapshot['status'] };
     const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
     return pack(Object.fromEntries(defined), 'snapshot', this.#references.extension);
@@ -623,7 +629,9 @@ const errorObserver = { error: () => {} };
 const { cancel, emit, raise, sendTo, spawnChild, stopChild } = builtInActionTypes;
 const replicatedActionTypes = new Set<string>([cancel, emit, raise, sendTo, spawnChild, stopChild]);
 
-/** Adds actors for activities begun under rules 1 and 2, whose stored state lists no actors. */
+/**
+ * Adds an actor for each activity in a state from step semantics 1 or 2, which stored no actors.
+ */
 export function withActivityActors(base: StepBase): StepBase {
   if (base.activities.every(({ actor }) => actor !== undefined)) return base;
   const actors = [...(base.state.actors ?? [])];
@@ -662,7 +670,7 @@ function entryOrderOf(snapshot: AnyMachineSnapshot): readonly string[] | undefin
   return isImplied ? undefined : activeNodes(snapshot).map(({ id }) => id);
 }
 
-/** Wraps a reducer, so that its actors do not share an initial context that they may mutate. */
+/** Wraps `fromTransition` logic, so that each of its actors gets its own copy of the context. */
 function isolatedReducer(logic: AnyActorLogic): AnyActorLogic {
   return {
     ...logic,
@@ -684,7 +692,9 @@ function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): ob
   return logic.restoreSnapshot?.(persisted, undefined as never) ?? persisted;
 }
 
-/** Checks that an event can leave its instance, and turns its errors into plain objects. */
+/**
+ * Copies an event that leaves its instance. Errors become plain objects; actor references throw.
+ */
 function copyAsData(event: EventObject, path: string): EventObject {
   return unpack(pack(event, path, asData), path) as EventObject;
 }

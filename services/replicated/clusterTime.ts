@@ -4,8 +4,8 @@ import { withLogTime } from './sandbox/nondeterminismGuards.js';
 import { withStepContext } from './validation/stepContext.js';
 
 /**
- * Returns a copy of a snapshot whose `can` runs as a step would at `clusterNowMs()`. A guard that
- * draws random values gets other ones than the step will.
+ * Returns a copy of a snapshot whose `can` method evaluates guards at the time `clusterNowMs()`. A
+ * guard that uses random numbers may still decide differently in the real step.
  */
 export function withClusterTime<S extends AnyMachineSnapshot>(
   snapshot: S,

@@ -1,9 +1,9 @@
-/** Detects steps whose result does not follow from their input. */
+/** Detects nondeterministic machines, by running a step twice with the same input. */
 import { pack } from './packing/pack.js';
 import { NotDeterministic } from './sandbox/nondeterminismGuards.js';
 import type { StepResult } from './stepResult.js';
 
-/** How many kinds of step are remembered. Clients could send any number of event types. */
+/** The most kinds of step to remember. The limit is needed because clients choose event types. */
 const checkedKindsMax = 1_000;
 
 type Step = () => StepResult;

@@ -1,4 +1,7 @@
-/** Divergence detection: the leader proposes its digest, and a server that differs stops. */
+/**
+ * Detects replicas that have diverged. The leader writes a digest of its state to the log, and a
+ * server whose own digest differs stops.
+ */
 
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
@@ -21,7 +24,7 @@ export class StateChecks {
     this.schedule();
   }
 
-  /** After each command: schedules a proposal of the digest, unless one is scheduled. */
+  /** Schedules a proposal of the state digest, unless one is pending. Called after each command. */
   schedule(): void {
     this.#cancelTimer ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
       this.#cancelTimer = undefined;
@@ -56,7 +59,10 @@ export function assertSameDigest(
   );
 }
 
-/** A ring buffer of digests by log index. The leader's digest arrives several entries later. */
+/**
+ * A ring buffer of this server's state digests by log index. They are kept because the leader's
+ * digest for an index arrives several entries later.
+ */
 export class RecentDigests {
   readonly #indexes: Float64Array;
   readonly #digestHalves: Int32Array;

@@ -21,7 +21,7 @@ interface Call {
 }
 
 const callsMax = 64;
-/** An event that is longer than this as JSON gets its own entry. */
+/** An event whose JSON is longer than this is not batched, but gets its own log entry. */
 const eventLengthMax = 4_096;
 
 const batchers = new WeakMap<ActorConnection, EventBatcher>();
@@ -36,11 +36,11 @@ export class EventBatcher {
   readonly clock: Clock;
   readonly #connection: ActorConnection;
   /**
-   * Whether the connection is a server, cluster or client. A custom connection may inspect commands
-   * to authorize them, and a `ShardedClient` has its own batching.
+   * Whether the connection is a built-in server, cluster or client, which allows batching. A custom
+   * connection may inspect commands to authorize them, and a `ShardedClient` does its own batching.
    */
   readonly #isNative: boolean;
-  /** Set once a result has shown that the cluster has feature level 4. */
+  /** Whether the cluster is known to support batches, which require feature level 4. */
   #isSupported = false;
   #inFlight = 0;
   #calls: Call[] = [];
@@ -54,7 +54,7 @@ export class EventBatcher {
     this.#isNative = 'events$' in connection || Symbol.asyncDispose in connection;
   }
 
-  /** Sends the queued events, and then executes any command in a log entry of its own. */
+  /** Flushes the queued events, and then executes `command` in a log entry of its own. */
   executeAlone<R>(command: object, options?: CallOptions): Promise<R> {
     this.flush();
     return this.#connection.execute(command as never, options);
@@ -105,7 +105,7 @@ export class EventBatcher {
       const batch = { duty: 'batch', commands: calls.map(({ command }) => command) };
       ({ results } = await this.#execute<BatchResult>(batch, timeoutMs));
     } catch (error) {
-      // A rejected batch has no effect, so its events can be resent singly for their own results.
+      // A rejected batch has no effect, so resend its events one by one to get a result for each.
       const { code } = error instanceof RaftError ? error : { code: undefined };
       if (code !== 'RAFT_APPLY_THREW' && code !== 'RAFT_TOO_LARGE') {
         for (const { reject } of calls) reject(error);

@@ -26,7 +26,10 @@ export interface FailureCause {
   readonly activity: Activity | undefined;
 }
 
-/** Returns a failed copy. The caller must have removed the event's timer or activity. */
+/**
+ * Returns a copy of the instance that is marked as failed. The caller must already have removed the
+ * timer or activity whose event caused the failure.
+ */
 export function markFailed(
   instance: Instance,
   { delivery, error, activity }: FailureCause,

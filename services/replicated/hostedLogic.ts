@@ -1,4 +1,4 @@
-/** Prepares the logic of an instance's actors for hosting: the root's, and that of any child. */
+/** Wraps the XState logic of an instance's root and child actors, so that servers can run it. */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { reconfigured } from '../../machines/xstateInternals.js';
 import { childLogicsOf, isMachine } from './packing/childLogic.js';
@@ -21,7 +21,10 @@ export type HostedLogic =
     }
   /** Pure logic such as `fromTransition`, which every server runs. */
   | { readonly kind: 'reducer'; readonly original: AnyActorLogic }
-  /** Logic with side effects, which only the leader runs: `activity()`, or any other. */
+  /**
+   * Logic with side effects, which only the leader runs. The kind is `activity` for `activity()`,
+   * and `effect` for other logic such as `fromPromise`.
+   */
   | { readonly kind: 'activity' | 'effect'; readonly original: AnyActorLogic };
 
 export type HostedChart = HostedLogic & { readonly kind: 'machine' };
@@ -45,14 +48,14 @@ function hostMachine(original: AnyStateMachine): HostedChart {
   return { kind: 'machine', original, machine, logic, isOrderSensitive };
 }
 
-/** Returns the logic that a parent has under this name. */
+/** Returns the child logic that the parent's machine defines under the name `src`. */
 export function childLogic(parent: HostedLogic | undefined, src: string): HostedLogic | undefined {
   if (parent?.kind !== 'machine') return undefined;
   const logic = childLogicsOf(parent.original).get(src);
   return logic === undefined ? undefined : hostLogic(logic);
 }
 
-/** Returns the `source` of an activity, from the `src` of each actor between it and the root. */
+/** Encodes the `src` names on the path from the root actor to an activity as one string. */
 export function activitySource(path: readonly string[]): string {
   return path.length === 1 ? path[0]! : JSON.stringify(path);
 }
@@ -70,7 +73,7 @@ function hasEventlessRegion(node: AnyStateNode, isInParallel: boolean): boolean 
   return Object.values(node.states).some((child) => hasEventlessRegion(child, areRegions));
 }
 
-/** Copies a machine, with a fresh initial context per actor and a limit on microsteps. */
+/** Copies a machine. The copy gives each actor a fresh initial context, and limits microsteps. */
 function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   const { config } = machine;
   const context = config.context as unknown;

@@ -1,10 +1,11 @@
 /**
- * Steps the instances of one machine. The state of an instance is plain JSON: each step unpacks it,
- * runs the transition, and packs the result. A server that has just restored a snapshot therefore
- * behaves like one that never stopped, a step that throws has no effect, and in-place mutations do
- * not leak.
+ * Runs the transitions of one machine's instances. The state of an instance is plain JSON: each
+ * step decodes it, runs the transition, and encodes the result. A server that has just restored a
+ * snapshot therefore behaves like one that never stopped, a step that throws has no effect, and
+ * in-place mutations do not leak.
  *
- * This class chooses the stepper that the log's rules require, and runs it in the sandbox.
+ * This class picks the implementation for the log's version of the step semantics, and runs it in
+ * the sandbox.
  */
 
 import type { AnyActorLogic, AnyStateMachine, EventObject } from 'xstate';
@@ -26,9 +27,9 @@ export interface HostedMachineOptions {
   readonly machine: AnyStateMachine;
   /** Returns the input for a new instance. */
   readonly input: (key: string) => unknown;
-  /** The `traps` option of `replicate`. */
+  /** Whether to run the first step of each kind twice, to detect nondeterminism. */
   readonly traps: boolean | undefined;
-  /** The `effects` option of `replicate`. */
+  /** `'leader'` if side effects are allowed; the leader then runs them. */
   readonly effects?: 'leader' | undefined;
 }
 
@@ -36,8 +37,9 @@ export class HostedMachine {
   readonly name: string;
   readonly chart: HostedChart;
   /**
-   * Whether the machine uses a feature that releases without rules 4 refuse. No server of such a
-   * release can host the machine, so its instances can be actor systems under any rules.
+   * Whether the machine uses a feature that requires version 4 of the step semantics. Older servers
+   * cannot host such a machine at all, so it runs as an actor system whichever version the log
+   * uses.
    */
   readonly needsActorSystem: boolean;
   readonly #input: (key: string) => unknown;
@@ -56,7 +58,10 @@ export class HostedMachine {
     this.#systemOptions = { root: this.chart, effects };
   }
 
-  /** Computes the initial state. `input` defaults to the option. The machine may throw. */
+  /**
+   * Computes a new instance's initial state. Without `input`, the `input` option supplies it.
+   * Errors from the machine propagate.
+   */
   begin(
     key: string,
     stepContext: StepContext,
@@ -76,7 +81,7 @@ export class HostedMachine {
     );
   }
 
-  /** Applies an event to a state without activities. Returns undefined if nothing changes. */
+  /** Applies an event to a state that has no activities. Returns undefined if nothing changes. */
   step(state: PackedState, event: EventObject, stepContext: StepContext): StepResult | undefined {
     const delivery = { event: pack(event, 'event') };
     const result = this.deliver(
@@ -148,29 +153,34 @@ export class HostedMachine {
     return new ActorSystem(this.#systemOptions, key);
   }
 
-  /** Call this outside a step: creating the stepper runs the machine, which may call `random`. */
+  /**
+   * Returns the stepper, and creates it on first use. Do not call this during a step: creating the
+   * stepper runs the machine, which may call `random`.
+   */
   #singleActor(): SingleActorStepper {
     return (this.#singleActorStepper ??= new SingleActorStepper(this.chart.machine));
   }
 
-  /** Whether the first step of each kind runs twice. */
+  /** Whether the determinism check is enabled, which runs the first step of each kind twice. */
   #isChecked({ isSimulated }: StepContext, isSystem: boolean): boolean {
     return isSystem ? this.#traps !== false : areTrapsEnabled(this.#traps, isSimulated);
   }
 
-  /** Runs a step in the sandbox. That includes packing, since context getters are user code. */
+  /**
+   * Runs a step in the sandbox. Serialization runs there too, since context getters are user code.
+   */
   #inSandbox<T>(context: StepContext, salt: string, isSystem: boolean, step: () => T): T {
     return inSandbox({ context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem }, step);
   }
 }
 
-/** Names the kind of a step for the determinism check: its event type and the receiver's state. */
+/** Returns the key by which the determinism check groups steps: event type and receiver state. */
 function kindOf({ state }: StepBase, { event, to }: Delivery, isSystem: boolean): string {
   const { type } = event as { readonly type: string };
   const receiver = to === undefined ? undefined : state.actors?.find(({ number }) => number === to);
   const value: Packed = receiver?.state?.value ?? state.value;
   const states = typeof value === 'string' ? value : JSON.stringify(value);
-  // The type of an activity's report contains its id, which may be different for every actor.
+  // Strip the actor id from the type of an activity's event, because it may differ for each actor.
   const name = receiver?.snapshot === undefined ? type : type.replace(/\.actor\..*/su, '');
   return `${isSystem} ${receiver?.src ?? ''} ${name} ${states}`;
 }

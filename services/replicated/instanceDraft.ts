@@ -22,31 +22,36 @@ export interface DraftOptions {
   readonly stepContext: StepContext;
   /** The version of the step semantics; see `semanticsVersions.ts`. */
   readonly rules: number;
-  /** How long a final instance is retained, in ms of log time. */
+  /** How long an instance is retained after it reaches a final state, in ms of log time. */
   readonly finalKeptMs: number;
   /** The highest timer or activity number assigned so far, across all instances. */
   readonly lastNumber: number;
 }
 
-/** The part of an instance that a step starts from. A draft can be stepped again. */
+/**
+ * The part of an instance that a step reads. A {@link Draft} qualifies, so steps can be chained.
+ */
 export type DraftBase = Omit<Instance, 'version' | 'digest'>;
 
 /** The tentative next state of an instance. */
 export interface Draft extends DraftBase {
-  /** The parsed form of `text`. */
+  /** The instance's state, as parsed from the JSON in `text`. */
   readonly state: PackedState;
   readonly lastNumber: number;
-  /** False if the draft equals its base and emits nothing, so that it need not be stored. */
+  /** Whether the step changed the instance or emitted events. If not, the draft is not stored. */
   readonly isChanged: boolean;
-  /** Whether a transition of the receiving actor, with or without a target, took the event. */
+  /** Whether the event triggered a transition in the receiving actor, even a targetless one. */
   readonly handled: boolean;
-  /** The events that the root emitted, and the messages of any actor to other instances. */
+  /** The events that the root actor emitted, and the messages sent to other instances. */
   readonly emitted: readonly EventObject[];
   readonly effects: readonly LeaderAction[];
   readonly activityEvents: readonly ActivityEvent[];
 }
 
-/** Drafts a new instance. Without `input`, the `input` option of `replicate` supplies it. */
+/**
+ * Computes the initial state of a new instance. Without `input`, the `input` option of `replicate`
+ * supplies it.
+ */
 export function beginDraft(
   release: MachineRelease,
   address: string,
@@ -61,8 +66,9 @@ export function beginDraft(
 }
 
 /**
- * Drafts the effect of an event. If it comes from a timer or is an activity's outcome, the caller
- * must already have removed that timer or activity from `base`. Throws if the event is refused.
+ * Computes an instance's state after an event, without storing it. If the event comes from a timer
+ * or an activity, the caller must already have removed that from `base`. Throws if the event is
+ * rejected.
  */
 export function stepDraft(
   release: MachineRelease,
@@ -95,7 +101,7 @@ export function joinDrafts(first: Draft, second: Draft): Draft {
   };
 }
 
-/** Applies a step's result to its base. Throws if the instance would exceed a limit. */
+/** Builds a draft from an instance and a step's result. Throws if it would exceed a limit. */
 export function applyStep(
   base: DraftBase,
   result: StepResult,
@@ -122,7 +128,7 @@ export function applyStep(
 
 type Schedule = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
 
-/** Idle instances share this array. */
+/** An empty array that all instances without timers or activities share, to save memory. */
 const none: readonly never[] = [];
 
 function nextSchedule(base: DraftBase, result: StepResult, options: DraftOptions): Schedule {

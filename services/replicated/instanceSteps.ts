@@ -42,7 +42,7 @@ import { seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {
   readonly releases: Releases;
-  /** How long a final instance is retained, in ms of log time. */
+  /** How long an instance is retained after it reaches a final state, in ms of log time. */
   readonly finalKeptMs: number;
   readonly isSimulated?: boolean | undefined;
 }
@@ -54,7 +54,7 @@ export interface StepListener {
 }
 
 interface EventSource {
-  /** Seeds the step's random numbers. */
+  /** The number of the timer or activity. It seeds the step's random number generator. */
   readonly number: number;
   readonly activity?: Activity;
 }
@@ -75,7 +75,7 @@ export class InstanceSteps extends InstanceViews {
     this.upgrader = new Upgrader({
       releases,
       getStore: () => this.store,
-      // Reads also migrate with seed 0, so they show the same state that is stored later.
+      // Use seed 0, as reads do when they migrate a state, so that both get the same result.
       draftOptions: () => ({
         ...this.#draftOptions(0),
         stepContext: this.stepContext(this.logTimeMs, 0),
@@ -117,7 +117,10 @@ export class InstanceSteps extends InstanceViews {
     return { index, at: logTimeMs, results };
   }
 
-  /** Applies one instance's events, unless their id has been seen. Has no effect if it throws. */
+  /**
+   * Applies a list of events to one instance, unless the command's id marks it as a duplicate. Has
+   * no effect if it throws.
+   */
   sendAll(command: SendCommand, index: number, logTimeMs: number): SendResult {
     const address = this.#prepare(command, logTimeMs);
     const { store } = this;
@@ -151,7 +154,10 @@ export class InstanceSteps extends InstanceViews {
     return { index, outcomes, ...created, ...this.#presentView(address) };
   }
 
-  /** Does the work that precedes every client event, and returns the instance's address. */
+  /**
+   * Prepares for a client's event: sets the machine version and fires due timers. Returns the
+   * address of the target instance.
+   */
   #prepare(command: InstanceCommand | SendCommand, logTimeMs: number): string {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
@@ -165,7 +171,7 @@ export class InstanceSteps extends InstanceViews {
     return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
   }
 
-  /** Returns the view of an instance whose draft was the last one stored. */
+  /** Returns an instance's current view. The argument must be the most recently stored draft. */
   #viewAfter({ address, isChanged, state }: Draft): InstanceView {
     const { version, release } = this.store;
     if (!isChanged) return this.viewOf(this.store.get(address)!);
@@ -174,7 +180,8 @@ export class InstanceSteps extends InstanceViews {
 
   #failUpgrade(instance: Instance, error: Error): void {
     const { release: refusedBy, lastNumber } = this.store;
-    // No actor has this number, so `retry` after a later upgrade only resumes the instance.
+    // Address the event to actor -1, which does not exist. A later `retry` then delivers nothing,
+    // and only resumes the instance.
     const delivery = { event: { type: 'xstate.replicated.upgrade' }, to: -1 };
     const failed = markFailed(instance, { delivery, error, activity: undefined });
     const failure = { ...(instance.failure ?? failed.failure!), refusedBy };
@@ -184,9 +191,12 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- messages
 
-  /** Applies a message like an event from a client. Returns the reason if it is rejected. */
+  /**
+   * Applies a message from another instance like a client's event. Returns why it was rejected, if
+   * so.
+   */
   receive(address: string, event: Packed): UndeliveredEvent['reason'] | undefined {
-    // A server that lacks the log's version of the machines must stop, not reject the message.
+    // This throws if the server lacks the active machine version. The server must then stop.
     this.release();
     this.#fireInstanceTimers(address, this.logTimeMs);
     try {
@@ -201,7 +211,7 @@ export class InstanceSteps extends InstanceViews {
     }
   }
 
-  /** Tells the watchers of an existing instance about a rejected event, as a change. */
+  /** Notifies an instance's watchers that an event was rejected. This counts as a change. */
   reportRejection(address: string, event: Packed, error: Error): void {
     const { lastNumber } = this.store;
     this.store.change({ ...this.store.get(address)!, lastNumber });
@@ -216,7 +226,9 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /** Applies an activity's outcome, unless it was cancelled or a later leader claimed it. */
+  /**
+   * Applies an activity's outcome, unless the activity was cancelled or claimed by a later leader.
+   */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
@@ -234,7 +246,7 @@ export class InstanceSteps extends InstanceViews {
     this.#applyInternalEvent({ ...instance, activities }, delivery, source);
   }
 
-  /** Applies the reports of a running activity in order, for as long as it runs. */
+  /** Applies the events that a running activity has sent, in order. Stops if the activity ends. */
   report(command: ReportCommand): void {
     const { store } = this;
     this.upgrader.adapt(store.activities.get(command.number));
@@ -256,7 +268,7 @@ export class InstanceSteps extends InstanceViews {
     }
   }
 
-  /** Applies an event from a plain function action, if its instance is still active here. */
+  /** Applies an event that a plain function action sent, if this group still runs the instance. */
   relay(address: string, delivery: Delivery, index: number): void {
     this.upgrader.adapt(address);
     const instance = this.store.isServed(address) ? this.store.get(address) : undefined;
@@ -287,7 +299,9 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- timers
 
-  /** Fires up to `firedMax` due timers. Timers armed meanwhile wait, so that none is starved. */
+  /**
+   * Fires up to `firedMax` due timers. Timers set meanwhile wait for the next call, for fairness.
+   */
   fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
@@ -300,9 +314,9 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Removes a final instance whose retention has expired. One exception applies after the log has
-   * moved from version 1 to version 2 of the step semantics (`semanticsVersions.ts`). An instance
-   * that had ended in an error then becomes a failed instance instead.
+   * Removes a finished instance whose retention period is over. The exception is an instance that
+   * ended in an error under version 1 of the step semantics. If the log now uses version 2 or
+   * later, that instance is kept and marked as failed.
    */
   #expire(instance: Instance): void {
     const { error, ...state } = parseState(instance.text);
@@ -344,7 +358,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- steps
 
-  /** Applies an event, and begins the instance if needed. Has no effect if it throws. */
+  /** Applies an event, creating the instance if needed. Has no effect if it throws. */
   #applyEvent(address: string, event: Packed, seed: number): Draft {
     const release = this.release();
     const options = this.#draftOptions(seed);

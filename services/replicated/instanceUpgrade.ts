@@ -40,19 +40,20 @@ import { matchStates } from './stateMatching.js';
 import { timerDelayMs } from './stepResult.js';
 
 export interface ReleaseChange {
-  /** The version whose charts armed the instance's timers and started its invocations. */
+  /** The old version of the machines, which started the instance's timers and invocations. */
   readonly previous: MachineRelease;
   readonly release: MachineRelease;
 }
 
-/** Thrown if the new chart lacks the state of an instance's root. */
+/** Thrown if an instance's root actor is in a state that the new version of the machine lacks. */
 export class MissingState extends Error {}
 
 /** Returns the instance's draft under the new version. A failed instance stays failed. */
 export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: DraftOptions): Draft {
   const { failure, reason } = base;
   if (failure === undefined) return new InstanceUpgrade(change, base, options).draft();
-  // The instance may have failed on the event of an `after`, and that event's type may change.
+  // If an `after` timer caused the failure, the upgrade may rename its event. So treat the failed
+  // event as a pending timer, with the number 0.
   const { event, to } = failure;
   const type = (event as EventObject | undefined)?.type ?? '';
   const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to };
@@ -86,7 +87,7 @@ interface Invocation {
   readonly definition: InvokeDefinition;
 }
 
-/** One actor that runs a machine, under one version. */
+/** The state of one machine actor, under either the old or the new version of its machine. */
 interface ActorVersion {
   readonly chart: HostedChart;
   readonly state: PackedMachineState;
@@ -117,7 +118,7 @@ class InstanceUpgrade {
   #timers: readonly Timer[];
   #lastNumber: number;
   readonly #newInvocations: NewInvocation[] = [];
-  /** The new id of each invocation of the root. */
+  /** Maps the old id of each invocation in the root actor to its new id. */
   readonly #rootIds = new Map<string, string>();
 
   constructor(change: ReleaseChange, base: DraftBase, options: DraftOptions) {
@@ -148,7 +149,7 @@ class InstanceUpgrade {
     if (!hosted.hasState(this.#root)) throw new MissingState();
     const isFinal = templateOf(hosted.chart.machine, this.#root.value).status === 'done';
     if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
-    // `migrate` may have revived a final instance, which has a timer for its removal.
+    // Drop the removal timer of a finished instance, because `migrate` may have revived it.
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
     this.#logics.set(0, [previous.machines.get(this.#machineName)?.chart, hosted.chart]);
     this.#adaptMachine(0);
@@ -178,7 +179,7 @@ class InstanceUpgrade {
     return { ...draft, timers: this.#timers, lastNumber: this.#options.lastNumber };
   }
 
-  /** Renames the stored outcome of an activity that began under rules 1 or 2. */
+  /** Updates the actor id in an activity's stored outcome event from step semantics 1 or 2. */
   renameOutcome(event: Packed): Packed {
     const { type, actorId } = event as { readonly type: string; readonly actorId?: string };
     const id = actorId === undefined ? undefined : this.#rootIds.get(actorId);
@@ -275,7 +276,7 @@ class InstanceUpgrade {
     const delays = delaysOf(node);
     const elapsed = oldDelays.filter((delay) => timerOf(delay) === undefined);
     let spareElapsed = elapsed.filter((delay) => !delays.includes(delay)).length;
-    // A timer whose delay has changed keeps its number, which `upgradeDraft` relies on.
+    // Reuse the old timers for changed delays, because `upgradeDraft` finds a timer by its number.
     const spareTimers = oldDelays.flatMap((one) =>
       delays.includes(one) ? [] : (timerOf(one) ?? []),
     );
@@ -317,7 +318,7 @@ class InstanceUpgrade {
     return delayMs === undefined ? undefined : Math.min(nowMs, timer.dueMs - delayMs);
   }
 
-  /** Evaluates a delay as of `atMs`. Returns undefined if it needs the event or throws. */
+  /** Evaluates a delay at the time `atMs`. Returns undefined if that throws or reads the event. */
   #delayMs(delay: Delay, number: number, version: ActorVersion, atMs: number): number | undefined {
     if (typeof delay === 'number') return timerDelayMs(delay);
     const { machine } = version.chart;
@@ -351,7 +352,10 @@ class InstanceUpgrade {
 
   // ---- invocations
 
-  /** Renames, stops and plans the invoked children of an actor. Returns its children. */
+  /**
+   * Renames or stops an actor's invoked children to match the new chart, and records the children
+   * to start. Returns the remaining children.
+   */
   #adaptInvocations({ number, before, after, matches }: ActorChange) {
     const children = new Map(after.state.childIds);
     const hadChild = new Set(before.state.childIds?.map(([id]) => id));
@@ -485,7 +489,7 @@ function inputOf(
   }
 }
 
-/** Stands for the event that entered a state, which is not stored. */
+/** A placeholder for the event that entered a state, which is not stored. Reading it throws. */
 const absentEvent = new Proxy(
   {},
   {
@@ -495,7 +499,7 @@ const absentEvent = new Proxy(
   },
 );
 
-/** Classifies logic by the form of its state. All kinds of activity share one form. */
+/** Returns the storage format of a logic's state. The kinds `effect` and `activity` share one. */
 function classOf({ kind }: HostedLogic): string {
   return kind === 'effect' ? 'activity' : kind;
 }

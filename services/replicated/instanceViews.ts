@@ -14,7 +14,7 @@ export class InstanceViews {
   readonly #releases: Releases;
   readonly #isSimulated: boolean;
   #store = new InstanceStore();
-  /** The latest log time, in ms. */
+  /** The timestamp of the most recently applied log entry, in ms. */
   logTimeMs = 0;
 
   constructor(releases: Releases, isSimulated: boolean) {
@@ -31,7 +31,10 @@ export class InstanceViews {
     this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
   }
 
-  /** Returns the log's machine version, or `fallbackVersion`. Throws if it is missing here. */
+  /**
+   * Returns the version of the machines that the log uses, or `fallbackVersion` if it has none yet.
+   * Throws if this server lacks the code of that version.
+   */
   release(fallbackVersion = this.#releases.newest.version): MachineRelease {
     return this.#releases.get(this.#store.release || fallbackVersion);
   }
@@ -71,7 +74,7 @@ export class InstanceViews {
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
-  /** Returns the state that watchers see. A failed migration gives an error state, not a throw. */
+  /** Returns the state that watchers see. If its migration throws, returns an error state. */
   stateOf(instance: Instance): PackedState {
     try {
       return this.#migratedState(instance);

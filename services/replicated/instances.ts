@@ -77,7 +77,7 @@ export interface InstancesOptions extends InstanceStepsOptions {
   readonly onActionError?: ActionErrorListener | undefined;
 }
 
-/** What a server does only while it leads. */
+/** The background tasks that a server runs only while it is the leader. */
 interface LeaderTasks {
   readonly leaderContext: Office<SystemCommand>;
   readonly runner: ActivityRunner;
@@ -103,7 +103,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #isReplaying = false;
   #leaderTasks: LeaderTasks | undefined;
   #lastIndex = 0;
-  /** Set by sharding: which shards this group serves, and how to reach the others. */
+  /** Whether this group serves a shard. Undefined unless the machines are sharded. */
   #serves: ((shard: number) => boolean) | undefined;
   #route: RouteCommand | undefined;
 

@@ -37,12 +37,12 @@ const chunkLength = 64 * 1024;
 /** The maximum length of a line. It is high because timers' events can be as large as commands. */
 const lineBytesMax = 512 * 1024 * 1024;
 
-/** Idle instances share this array. */
+/** An empty array that all instances without timers or activities share, to save memory. */
 const none: readonly never[] = [];
 
 const encoder = new TextEncoder();
 
-/** Serializes the instances as the caller pulls chunks. A large instance makes a long chunk. */
+/** Serializes the instances lazily, in chunks. An instance is never split across chunks. */
 export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => snapshotChunks(view) };
 }
@@ -84,7 +84,7 @@ export function parseInstanceLine(line: string): Omit<Instance, 'digest'> {
   return { ...parseInstanceHeader(line.slice(0, tab)), text: line.slice(tab + 1) };
 }
 
-/** Stores the receipt, message or watermark of a parsed line. Returns false if it has none. */
+/** Restores a snapshot line that holds a receipt, message or watermark. Returns false otherwise. */
 export function restoreRecord(store: InstanceStore, record: object): boolean {
   const { receipt, message, watermark } = record as Readonly<Record<string, unknown>>;
   if (isReceipt(receipt)) store.receipts.add(receipt);

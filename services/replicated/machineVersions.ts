@@ -1,6 +1,6 @@
 /**
- * The versions of the machines whose code a server has. The log determines which version applies to
- * an entry, on every server and at every replay. A server that lacks that version stops.
+ * Holds the versions of the machines that a server can run. The log determines which version
+ * applies to an entry, on every server and at every replay. A server that lacks that version stops.
  */
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
@@ -18,7 +18,7 @@ import { actorSystemRules, newestRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { StepContext } from './validation/stepContext.js';
 
-/** An instance as an earlier version of the machines left it. */
+/** The state of an instance that was written by an earlier version of the machines. */
 export interface OldInstance {
   readonly machine: string;
   readonly key: string;
@@ -52,9 +52,9 @@ export interface OldChild {
 }
 
 /**
- * Converts an instance of version `from` to this version. The function must be deterministic. Every
- * server runs it once for each instance after the upgrade, and for reads until then. Clients run it
- * while the log uses an older version of the machines than they do.
+ * Converts an instance of version `from` to this version. The function must be deterministic. After
+ * an upgrade, every server runs it once for each instance, and also to read an instance that is not
+ * converted yet. A client runs it while the cluster uses an older version than the client does.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
@@ -64,7 +64,7 @@ export interface MachineRelease {
   readonly machines: ReadonlyMap<string, HostedMachine>;
   /** Converts the states of earlier versions. If undefined, they are used unchanged. */
   readonly migrate: Migrate | undefined;
-  /** The `traps` option of `replicate`; see `areTrapsEnabled`. */
+  /** Whether to run the first step of each kind twice, to detect nondeterminism. */
   readonly traps: boolean | undefined;
 }
 
@@ -137,7 +137,7 @@ export function migrateState(
   return inSandbox(options, () => migration.packRoot(migrate(old, from)));
 }
 
-/** Stands for a reference to an actor in a context that is being migrated. */
+/** A placeholder for an actor reference in a context that is being migrated. */
 class ActorToken {
   readonly number: number;
 
@@ -151,7 +151,7 @@ const withTokens = withActors(
   (number) => new ActorToken(number),
 );
 
-/** Converts a state to the argument of `migrate`, and its result back. */
+/** Converts a stored state to the argument of `migrate`, and converts the result back. */
 class Migration {
   readonly #state: PackedState;
   readonly #actors: Map<number, PackedActor>;

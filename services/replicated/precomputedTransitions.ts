@@ -37,7 +37,10 @@ interface Plan {
   readonly target: AnyMachineSnapshot | undefined;
 }
 
-/** By event type, a plan for each candidate transition. Present only if all are simple. */
+/**
+ * Maps an event type to a precomputed plan for each of its transitions. An event type is listed
+ * only if all its transitions can take the fast path.
+ */
 type PlansByType = ReadonlyMap<string, ReadonlyMap<AnyTransitionDefinition, Plan>>;
 
 /** Returns logic that behaves like `machine`, for an actor of a `HostedSystem`. */

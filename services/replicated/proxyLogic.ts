@@ -1,6 +1,7 @@
 /**
- * The XState side of an actor that stands for a replicated instance: it shows the snapshots that a
- * port delivers, and passes its events to that port. Actors on servers and in browsers share it.
+ * Implements a local XState actor that is a proxy for a replicated instance. The actor shows the
+ * snapshots that a `ProxyPort` delivers, and sends its events through that port. Servers and
+ * browsers both use this code.
  */
 import type { AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
 import { observersOf } from '../../machines/xstateInternals.js';
@@ -14,15 +15,15 @@ export interface ProxyUpdate {
   snapshot(before: AnyMachineSnapshot): AnyMachineSnapshot;
 }
 
-/** How a proxy reaches its instance. */
+/** The transport through which a proxy actor communicates with its replicated instance. */
 export interface ProxyPort {
-  /** Called each time an actor starts. Delivers updates until it is cancelled. */
+  /** Subscribes to the instance's updates. Called each time a proxy actor starts. */
   follow(self: ActorSelf, onUpdate: (update: ProxyUpdate) => void): Unsubscribe;
   /** Sends an event. The port passes a later rejection to `reportRejection`. May throw. */
   send(self: ActorSelf, event: EventObject): void;
   /**
-   * Called when the actor is about to end with the snapshot `last`. Returns false if none of its
-   * events is pending. Otherwise calls `done` once all have their outcomes.
+   * Waits for the actor's pending events before it ends with the snapshot `last`. Returns false if
+   * no event is pending. Otherwise calls `done` once all have been applied or rejected.
    */
   drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean;
 }
@@ -82,8 +83,8 @@ export class ProxyActors {
   }
 
   /**
-   * Ends the actor with the snapshot `last` once its events have their outcomes. It cannot end
-   * sooner, because XState removes the listeners for `@rejected` from an actor that has ended.
+   * Ends the actor with the snapshot `last`, once all its events have been applied or rejected. It
+   * cannot end sooner, because XState removes an ended actor's listeners for `@rejected`.
    */
   #end(before: AnyMachineSnapshot, last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
     this.#unsubscribe(self);

@@ -28,9 +28,9 @@ import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
 /**
- * A pair buffer that does not attribute errors to the current input record while it spills to disk.
- * A record is to blame for errors in its own pairs. It is not to blame for errors in sorting and
- * writing the pairs of earlier records.
+ * A pair buffer that separates spill errors from record errors. An error in the pairs of the
+ * current input record is attributed to that record. An error while the buffer sorts earlier pairs
+ * and spills them to disk is not.
  */
 export class MapBuffer extends PairBuffer {
   readonly #record: CurrentRecord;
@@ -63,7 +63,7 @@ export class MapBuffer extends PairBuffer {
   }
 }
 
-/** Garbage is collected after each spill only if the buffer has at least this many bytes. */
+/** The task forces a garbage collection after each spill if its buffer is at least this large. */
 const collectAfterSpillBytesMin = 4 * 1024 * 1024;
 
 /** The resources that a task runs with. */
@@ -72,7 +72,7 @@ export interface TaskEnvironment {
   readonly folder: JobFolder;
   /** The approximate size of the buffer for pairs, in bytes. */
   readonly bytesMax: number;
-  /** Reports the current record to the parent process. */
+  /** Tells the parent process which input record is being processed, in case of a crash. */
   readonly crashNote?: CrashNote | undefined;
 }
 
@@ -112,7 +112,7 @@ export async function mapTask(assignment: Assignment, environment: TaskEnvironme
   }
 }
 
-/** Merges the spilled runs and the buffered pairs into the intermediate files. */
+/** Merges the sorted spill files and the pairs still in memory into the intermediate files. */
 async function writeMerged(
   bufferedRuns: Runs,
   spills: readonly (readonly string[])[],
@@ -154,20 +154,21 @@ interface MapContext {
   readonly folder: JobFolder;
 }
 
-/** A split, with the file name that the app sees. */
+/** An input split, with the file name that the map function receives. */
 interface NamedSplit {
   /** The name passed to the map function. */
   readonly name: string;
-  /** The split, whose `name` is the file's path. */
+  /** The byte range to read. Its `name` field holds the file's path. */
   readonly split: Split;
-  /** The byte offset of this file within the input of a task that has several files. */
+  /** Where this file starts, in bytes, if a task's input files are laid end to end. */
   readonly offset?: number;
 }
 
 /**
- * Maps a task's input: one split, or several whole files in turn. Rejects with a {@link
- * RecordFailure} if a record is to blame. If the task has several files or an encoded file, each
- * whole file counts as one record. The exception is a plain file that the app reads line by line.
+ * Runs the map function on a task's input: one split, or several whole files in turn. Rejects with
+ * a {@link RecordFailure} if an input record caused the error. If the task has several files or an
+ * encoded file, each whole file counts as one record, except for a plain file that the app reads
+ * line by line.
  */
 async function mapInput(assignment: Assignment, context: MapContext): Promise<void> {
   const { plan, task } = assignment;
@@ -218,7 +219,7 @@ async function mapParts(
   }
 }
 
-/** Decodes a file into a temporary plain file, and maps that split by split. */
+/** Decodes a file into a temporary plain file, and runs the map function on each split of it. */
 async function mapEncoded(
   { name, path = name }: InputPart,
   assignment: Assignment,

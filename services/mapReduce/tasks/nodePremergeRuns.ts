@@ -5,7 +5,7 @@ import { writeRun } from './nodeAtomicFile.js';
 import { readRun } from './nodeSortedRunReader.js';
 import type { KeyOrder } from './pairLine.js';
 
-/** The maximum number of open runs, each with a 64 KiB buffer. */
+/** The maximum number of sorted run files that are open at once. Each has a 64 KiB buffer. */
 const runsMax = 64;
 
 export interface PremergeOptions {
@@ -14,7 +14,7 @@ export interface PremergeOptions {
   readonly mergedPath: (index: number) => string;
 }
 
-/** `paths` lists the sorted run files to read, and `created` those that premerging produced. */
+/** `paths` lists the sorted files to read. `created` lists the files that premerging wrote. */
 export interface PremergedRuns {
   readonly paths: readonly string[];
   readonly created: readonly string[];

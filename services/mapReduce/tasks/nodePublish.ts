@@ -6,15 +6,15 @@ import { removeJobFolder } from '../job/nodeJobFolders.js';
 import { syncFolder } from './nodeAtomicFile.js';
 
 /**
- * Publishes the outputs of the attempts that completed the reduce tasks. Idempotent, so it can
- * finish what another worker started. If another program's file occupies an output path, rejects
- * before moving any file.
+ * Moves the output of each successful reduce attempt to its final path. This is idempotent, so it
+ * can finish what another worker started. If another program's file occupies an output path,
+ * rejects before moving any file.
  */
 export async function publish({ reduces }: Assignment, folder: JobFolder): Promise<void> {
   reduces.forEach((token, reduce) => {
     const output = folder.output(reduce);
-    // Check the output before the attempt's file. If another worker has just renamed that file to
-    // the output, the second check then finds it gone.
+    // The order of these checks matters. If another worker has just renamed the attempt's file to
+    // `output`, the second check finds that file gone, so no false conflict is reported.
     if (existsSync(output) && existsSync(folder.attemptOutput(reduce, token))) {
       throw new Error(`${output} was created by another program and is not overwritten`);
     }

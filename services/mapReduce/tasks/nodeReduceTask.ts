@@ -10,7 +10,7 @@ import { premergeRuns } from './nodePremergeRuns.js';
 import { readRun } from './nodeSortedRunReader.js';
 import { type KeyValues, keyOrder, outputLines } from './pairLine.js';
 
-/** Resolves when the output is durable. Rejects with the app's error. */
+/** Runs a reduce task, and resolves when its output is durable. Rejects if the app throws. */
 export async function reduceTask(
   assignment: Assignment,
   environment: TaskEnvironment,

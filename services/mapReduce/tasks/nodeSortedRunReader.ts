@@ -1,4 +1,7 @@
-/** Reads sorted runs through small buffers. Values that exceed the buffer are read on demand. */
+/**
+ * Reads sorted runs (files of key-value pairs) through small buffers. Values that do not fit into
+ * the buffer are read on demand.
+ */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { collectAfterReading, retainForJit } from './nodeGarbageCollection.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
@@ -31,7 +34,10 @@ export function readRun(path: string): Generator<KeyValues> {
   });
 }
 
-/** Yields entries, each valid until the next is requested. Throws for an unterminated line. */
+/**
+ * Yields each line's key and values, which stay valid until the next line is requested. Throws if
+ * the last line has no newline.
+ */
 export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   const buffer = retainForJit(new ReadBuffer(open()));
   try {
@@ -65,8 +71,8 @@ function* readLongLine(buffer: ReadBuffer): Generator<KeyValues> {
       return (values ??= buffer.takeLine());
     },
   };
-  // Skip the values if they were not read. A later read of `values` then gives an empty string, not
-  // the values of another line.
+  // Skip the values if the consumer did not read them. If it reads `values` later, it then gets an
+  // empty string instead of the values of another line.
   values ??= buffer.skipLine();
 }
 
@@ -92,7 +98,7 @@ class ReadBuffer {
     return count > 0;
   }
 
-  /** Consumes text through the last occurrence of `byte`. Empty if there is none. */
+  /** Consumes and returns the text up to and including the last `byte`, or '' if there is none. */
   takeThroughLast(byte: number): string {
     return this.#take(this.#length === 0 ? 0 : this.#bytes.lastIndexOf(byte, this.#length - 1) + 1);
   }
@@ -101,7 +107,7 @@ class ReadBuffer {
     return this.#offsetAfterFirst(byte) > 0;
   }
 
-  /** Consumes text through the first occurrence of `byte`. Empty if there is none. */
+  /** Consumes and returns the text up to and including the first `byte`, or '' if there is none. */
   takeThroughFirst(byte: number): string {
     return this.#take(this.#offsetAfterFirst(byte));
   }

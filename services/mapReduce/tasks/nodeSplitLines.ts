@@ -17,12 +17,12 @@ const chunkBytes = 256 * 1024;
 const lineEnd = 10;
 
 export interface SplitLinesOptions {
-  /** The split, whose `name` is the file's path. */
+  /** The byte range to read. Its `name` field holds the file's path. */
   readonly split: TitledSplit;
   readonly leftOut: readonly ByteRange[];
   /** The tracker of the current record. It is set to each line before that line is yielded. */
   readonly record: CurrentRecord;
-  /** The file's offset within a task that has several files, in bytes. Default: 0. */
+  /** Where this file starts, in bytes, if a task's input files are laid end to end. Default: 0. */
   readonly offset?: number | undefined;
 }
 
@@ -35,7 +35,6 @@ export class SplitLines implements Iterable<string> {
   #isOpen = true;
   #failure: { readonly error: unknown } | undefined;
 
-  /** Opens the file, and throws if that fails. */
   constructor(options: SplitLinesOptions) {
     this.#options = options;
     this.#skippedOffsets = new Set(options.leftOut.map(({ from }) => from));

@@ -6,7 +6,7 @@ import type { Split } from '../job/jobPlan.js';
 
 /** The read size while searching for the end of the last line, in bytes. */
 const lookaheadBytes = 64 * 1024;
-/** The last line may extend this many bytes beyond the split. */
+/** The maximum number of bytes by which a split's last line may extend beyond the split. */
 const lineBytesMax = 128 * 1024 * 1024;
 
 const lineEnd = 10;
@@ -65,7 +65,7 @@ async function fillBuffer(file: FileHandle, bytes: Buffer, position: number): Pr
   return filled;
 }
 
-/** Extends `bytes` to the end of its last line. */
+/** Reads more of the file, until the last line in `bytes` is complete. */
 async function extendToLineEnd(
   file: FileHandle,
   bytes: Buffer<ArrayBuffer>,

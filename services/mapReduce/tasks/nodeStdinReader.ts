@@ -1,4 +1,7 @@
-/** Reads standard input synchronously, because reduce iterates its values without yielding. */
+/**
+ * Reads standard input synchronously, because a reduce function iterates over its values
+ * synchronously.
+ */
 import { readSync } from 'node:fs';
 import type { ByteSource } from './nodeSortedRunReader.js';
 
@@ -6,7 +9,10 @@ const lineEnd = 10;
 /** The retry delay for a non-blocking pipe that has no data, in ms. */
 const retryDelayMs = 5;
 
-/** Creates a byte source as the only reader of a file descriptor, which it does not close. */
+/**
+ * Creates a byte source for a file descriptor. Nothing else may read from the descriptor, and the
+ * caller must close it.
+ */
 export function pipeSource(descriptor = 0): ByteSource {
   let lastByte = lineEnd;
   return {

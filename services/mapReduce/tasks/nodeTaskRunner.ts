@@ -18,7 +18,7 @@ export interface PerformOptions {
   readonly jobName: string;
   /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
-  /** Reports the current record to the parent process, in case this process dies on it. */
+  /** Tells the parent process which input record is being processed, in case of a crash. */
   readonly crashNote?: CrashNote | undefined;
 }
 

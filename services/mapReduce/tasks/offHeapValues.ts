@@ -11,7 +11,7 @@ import { pushAll } from '../../../machines/arrays.js';
 
 /** The chunk size in 32-bit words: 256 KiB. */
 const chunkWords = 2 ** 16;
-/** No record starts in a chunk that has fewer free words than this. */
+/** A new record goes into a new chunk if the current chunk has fewer free words than this. */
 const freeWordsMin = 16;
 const headerWords = 2;
 /** A batch of values ends once it reaches this many bytes. */
@@ -25,7 +25,7 @@ interface Chunk {
   readonly bytes: Uint8Array;
 }
 
-/** Chunks for reuse. Reuse saves memory, because the garbage collector frees chunks late. */
+/** The pool of unused chunks. Pooling saves memory, because garbage collection frees them late. */
 const freeChunks: Chunk[] = [];
 
 export class ValueChains {
@@ -33,7 +33,7 @@ export class ValueChains {
   readonly #encoder = new TextEncoder();
   /** Builds the text of one batch. It is empty between batches, so all readers can share it. */
   readonly #batchBuilder = new TextBuilder();
-  /** The address of the next record, in words. */
+  /** The address at which the next record will be written, in 32-bit words. */
   #nextAddress = 0;
 
   /** The memory used by the values of all keys, in bytes. */
@@ -41,7 +41,7 @@ export class ValueChains {
     return 4 * this.#nextAddress;
   }
 
-  /** Appends a value to a chain, or starts a new one. Returns the chain's new address. */
+  /** Appends a value to a key's chain (linked list), or starts a chain. Returns its new address. */
   append(chain: number | undefined, json: string): number {
     let tail = chain;
     let rest = json;
@@ -65,7 +65,7 @@ export class ValueChains {
     return tail!;
   }
 
-  /** Yields a chain's values in order, in comma-separated batches. */
+  /** Yields the values of a chain (one key's linked list) in order, in comma-separated batches. */
   *texts(chain: number): Generator<string> {
     const text = this.#batchBuilder;
     for (let address = chain; ; ) {
@@ -85,7 +85,7 @@ export class ValueChains {
     yield text.take();
   }
 
-  /** Invalidates all chains and returns their memory to the pool. */
+  /** Discards all stored values and returns their memory to the pool. */
   clear(): void {
     this.#nextAddress = 0;
     pushAll(freeChunks, this.#chunks.splice(0));
@@ -104,7 +104,7 @@ export class ValueChains {
     return this.#chunks[chunkIndex]!;
   }
 
-  /** Encodes as much of the text as fits. */
+  /** Writes as much of `text` as fits into `bytes`, as UTF-8, starting at offset `from`. */
   #encode(text: string, bytes: Uint8Array, from: number): { read: number; written: number } {
     if (text.length <= Math.min(loopCopyLengthMax, bytes.length - from)) {
       let index = 0;

@@ -23,14 +23,17 @@ export interface PairBufferOptions {
   readonly onSpilled?: () => void;
 }
 
-/** Estimated bytes of overhead per key: its header, and its slots in the table and sorted lists. */
+/** The estimated overhead per key, in bytes: its header and its slots in the map and arrays. */
 const keyOverheadBytes = 160;
 /** The estimated overhead per heap value, in bytes: its header and the reference to it. */
 const valueOverheadBytes = 48;
 
 export class PairBuffer {
   readonly #options: PairBufferOptions;
-  /** Maps each key to its combined value or, if there is no combiner, its address in `#chains`. */
+  /**
+   * Maps each key to its combined value. Without a combiner, maps it to the address of its values
+   * in `#chains`.
+   */
   #values = new Map<string, Json>();
   readonly #chains = new ValueChains();
   /** The estimated size of the keys and combined values. */
@@ -56,7 +59,7 @@ export class PairBuffer {
     onSpilled?.();
   };
 
-  /** Removes all pairs and returns them as runs, which must be read before the next `add`. */
+  /** Removes all pairs and returns them sorted. The caller must read them before the next `add`. */
   take(): Runs {
     const { app, parts } = this.#options;
     const partitionOf = app.partition?.bind(app) ?? hashPartition;
@@ -76,7 +79,7 @@ export class PairBuffer {
     });
   }
 
-  /** Empties the buffer and releases its memory. Invalidates the runs from `take`. */
+  /** Empties the buffer and releases its memory. The result of `take` becomes invalid. */
   clear(): void {
     this.#values = new Map();
     this.#heapBytes = 0;
@@ -119,7 +122,7 @@ function detachString(text: string): string {
 /** V8 copies substrings shorter than this, so they do not retain their parent string. */
 const sliceLengthMin = 13;
 
-/** Rejects the values that JSON would silently alter, as far as a shallow check can tell. */
+/** Throws for a non-string key, or a value that JSON would silently alter. The check is shallow. */
 function assertPair(key: unknown, value: unknown): void {
   if (typeof key !== 'string') throw new TypeError(`a key must be a string, not ${typeof key}`);
   switch (typeof value) {

@@ -11,10 +11,13 @@ export interface KeyValues {
   readonly values: string;
 }
 
-/** Matches keys to quote: those with control characters, lone surrogates or a leading quote. */
+/**
+ * Matches keys that must be quoted: they contain control characters or lone surrogates, or start
+ * with a quote.
+ */
 const needsQuoting = /^"|[\p{Cc}\p{Cs}]/u;
 
-/** Formats an entry as a line, including the newline. */
+/** Formats a key and its values as a line, including the newline. */
 export function pairLine({ key, values }: KeyValues): string {
   return `${needsQuoting.test(key) ? JSON.stringify(key) : key}\t${values}\n`;
 }
@@ -33,7 +36,7 @@ export function parsePairLine(line: string): KeyValues {
   }
 }
 
-/** Parses an entry's values. Throws if they are malformed. */
+/** Parses the comma-separated JSON values of a key. Throws if they are malformed. */
 export function valuesOf({ key, values }: KeyValues): readonly Json[] {
   try {
     const parsed = JSON.parse(`[${values}]`) as Json[];
@@ -95,7 +98,7 @@ export type KeyOrder = (a: string, b: string) => number;
 
 const byCodeUnits: KeyOrder = (a, b) => (a < b ? -1 : Number(a > b));
 
-/** The app's key order. Ties are broken by code units, so that identical keys stay adjacent. */
+/** Returns the app's key comparator. It breaks ties by code units, to keep equal keys adjacent. */
 export function keyOrder(app: MapReduceApp): KeyOrder {
   const compare = app.compare?.bind(app);
   if (compare === undefined) return byCodeUnits;

@@ -1,4 +1,7 @@
-/** Activities: side effects that only the leader runs. The log carries their outcomes as events. */
+/**
+ * Defines activities: side effects that only the leader runs. Their outcomes are written to the log
+ * and delivered to the machine as events.
+ */
 import { fromPromise, type PromiseActorLogic } from 'xstate';
 import { systemRandom } from '../../../actors/random.js';
 
@@ -12,8 +15,8 @@ export interface ActivityCall<I = unknown> {
   readonly signal: AbortSignal;
   /**
    * A fencing token. Each run of an instance's activity gets a higher token than all earlier runs.
-   * To be safe from deposed leaders, a resource should reject tokens lower than the highest it has
-   * seen. Outside a cluster the token is 0.
+   * To block deposed leaders, a resource should reject tokens lower than the highest it has seen.
+   * Outside a cluster the token is 0.
    */
   readonly token: number;
   /**
@@ -28,7 +31,7 @@ export interface ActivityCall<I = unknown> {
 export type ActivityWork<O = unknown, I = unknown> = (call: ActivityCall<I>) => PromiseLike<O>;
 
 export interface RetryOptions {
-  /** How many attempts may fail before `onError` gets the last error. May be `Infinity`. */
+  /** The maximum number of failed attempts. `onError` gets the last error. May be `Infinity`. */
   readonly attempts: number;
   /** The delay after the first failure, in ms. Default: 1,000. */
   readonly delayMs?: number;
@@ -84,7 +87,10 @@ export function activity<O, I = unknown>(
   return logic;
 }
 
-/** Keeps the ids of activities that run outside a cluster distinct between processes. */
+/**
+ * Returns a random id prefix, so that activities outside a cluster get distinct ids in each
+ * process.
+ */
 function randomPrefix(): string {
   const random = systemRandom();
   return [0, 1, 2].map(() => random.integer(2 ** 32, 'activity id').toString(36)).join('-');

@@ -1,10 +1,10 @@
-/** Converts what an activity returns, reports or throws to the JSON that the log carries. */
+/** Converts the results, events and errors of an activity to JSON, for storage in the log. */
 import { asData, withErrors } from '../packing/extensions.js';
 import { type Extension, type Packed, pack } from '../packing/pack.js';
 import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 
-/** Packs a value. Throws if it is not data, or longer than the state of an instance may be. */
+/** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
 export function packBounded(value: unknown, path: string, extension?: Extension): Packed {
   const json = JSON.stringify(pack(value, path, extension));
   const { stateLengthMax } = limits;
@@ -14,9 +14,9 @@ export function packBounded(value: unknown, path: string, extension?: Extension)
 }
 
 /**
- * Packs the serializable parts of a thrown value. An `Error` keeps its name, message, cause and own
- * fields; it becomes a plain object unless `keepsErrors` is set. Fields that are not data, such as
- * sockets, are left out.
+ * Encodes the serializable parts of a thrown value. An `Error` keeps its name, message, cause and
+ * own fields. It becomes a plain object unless `keepsErrors` is set. Fields that cannot be
+ * serialized, such as sockets, are left out.
  */
 export function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
   const packed = (value: unknown) => packBounded(value, 'error', keepsErrors ? withErrors : asData);

@@ -1,6 +1,7 @@
 /**
- * One run of an activity on the leader, under one claim. It executes the work, and proposes the
- * work's reports in order and then its outcome. Each command is repeated until it has taken effect.
+ * Runs one activity that the leader has claimed. The events that the activity sends (its reports)
+ * are proposed to the log in order, followed by its outcome. Each proposal is retried until it has
+ * taken effect.
  */
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Office } from '../../../actors/applying/leaderContext.js';
@@ -51,10 +52,13 @@ export class ActivityRun {
   readonly #pending: PendingActivity;
   readonly #logic: AnyActorLogic | undefined;
   readonly #definition: ActivityDefinition | undefined;
-  /** Set while an attempt executes. */
+  /** Aborts the current attempt. Undefined while no attempt is running. */
   #abort: AbortController | undefined;
   #cancelTimer: Cancel | undefined;
-  /** Failed attempts that are not recorded in the log, because it is below feature level 4. */
+  /**
+   * The number of failed attempts, counted here if the log is too old (below feature level 4) to
+   * record them.
+   */
   #localFailures = 0;
   #sendToLogic: ((event: EventObject) => void) | undefined;
   readonly #reports: ActivityReport[] = [];
@@ -73,7 +77,7 @@ export class ActivityRun {
     options.leaderContext.clock.defer(() => this.#attempt());
   }
 
-  /** Passes an event to the `receive` listener of callback logic. */
+  /** Passes an event to the `receive` listener of a `fromCallback` actor. */
   send(event: EventObject): void {
     this.#options.leaderContext.clock.defer(() => this.#abort && this.#sendToLogic?.(event));
   }
@@ -86,7 +90,10 @@ export class ActivityRun {
     if (abort) this.#options.leaderContext.clock.defer(() => abort.abort(new Error(reason)));
   }
 
-  /** Whether this is plain XState logic. Release 0.2.0 refuses machines that use such logic. */
+  /**
+   * Whether the logic was made by XState (`fromPromise` etc.) and not by `activity()`. Release
+   * 0.2.0 rejects machines that use such logic.
+   */
   get #isPlainLogic(): boolean {
     return this.#logic !== undefined && this.#definition === undefined;
   }
@@ -136,7 +143,7 @@ export class ActivityRun {
     executor(work, call, done, leaderContext.clock);
   }
 
-  /** Fails the attempt while its work still executes. */
+  /** Fails the current attempt, although the activity's function is still running. */
   #interrupt(error: unknown): void {
     const abort = this.#abort;
     this.#finish({ error });
@@ -151,7 +158,7 @@ export class ActivityRun {
         );
       }
       const path = `an event from ${this.#title}`;
-      // A delivery is packed already.
+      // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
       const packed =
         kind === 'delivery' ? copyOf(value as Packed) : packBounded(value, path, withErrors);
       this.#reports.push({ kind, value: packed });
@@ -213,7 +220,8 @@ export class ActivityRun {
     this.#isProposing = true;
     leaderContext.propose(command, () => {
       if (this.#isStopped) return;
-      // Check the store for success: a command has no effect while its shard is being moved.
+      // Read the store to see whether the command took effect. It has none while its shard
+      // migrates.
       const pending = findPendingActivity(getStore(), this.#pending.activity.number);
       const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReports;
       const resume = () => {

@@ -16,14 +16,16 @@ import { findPendingActivity, type PendingActivity } from './claims.js';
 export type { ActivityExecutor, ActivityOutcome } from './activityRun.js';
 
 export interface RunnerOptions extends RunOptions {
-  /** Returns an activity's logic, or undefined if the log's version of the machine lacks it. */
+  /**
+   * Returns an activity's logic, or undefined if the machine's active version does not define it.
+   */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
   readonly getLogTimeMs: () => number;
 }
 
 interface Lane {
   readonly concurrency: number;
-  /** The tasks that may be claimed, oldest first. */
+  /** The activities that are waiting for a free concurrency slot, oldest first. */
   readonly waiting: Set<Task>;
   /** The tasks that are being claimed or are running. */
   readonly active: Set<Task>;
@@ -55,7 +57,7 @@ export class ActivityRunner {
     this.reconcile();
   }
 
-  /** After each applied entry: aborts activities that have ended, and claims new ones. */
+  /** Aborts activities that are no longer needed, and claims new ones. Called after each entry. */
   reconcile(): void {
     const store = this.#options.getStore();
     const changed = store.activities.takeChanges();
@@ -73,7 +75,7 @@ export class ActivityRunner {
     this.#proposeClaims();
   }
 
-  /** Starts an activity whose claim was applied in this term. */
+  /** Starts an activity once this leader's claim on it has been applied. */
   start(pending: PendingActivity): void {
     const task = this.#tasks.get(pending.activity.number) ?? this.#add(pending);
     if (task.run !== undefined || this.#isStopped) return;
@@ -136,7 +138,7 @@ export class ActivityRunner {
     const { machine } = parseAddress(pending.instance.address);
     const key =
       definition?.concurrency === undefined ? `${machine}/${pending.activity.source}` : logic!;
-    // Callbacks and observables run for as long as their state lasts, so they must not queue.
+    // Callback and observable actors run until their state is exited, so do not limit them.
     const defaultConcurrency =
       definition === undefined ? Number.POSITIVE_INFINITY : limits.activitiesAtOnceMax;
     const concurrency = definition?.concurrency ?? defaultConcurrency;
@@ -145,7 +147,9 @@ export class ActivityRunner {
     return lane;
   }
 
-  /** Proposes one claim at a time. The tasks that arrive meanwhile share the next command. */
+  /**
+   * Proposes claims for the waiting activities in batches, with one command in flight at a time.
+   */
   #proposeClaims(): void {
     if (this.#isClaiming || this.#isStopped) return;
     const tasks: Task[] = [];

@@ -1,4 +1,7 @@
-/** The replicated side of activities: claims, attempts and idempotency keys. */
+/**
+ * Updates the replicated records of activities: which leader has claimed (may run) each one, its
+ * attempts, and its idempotency key.
+ */
 import { type Activity, digestOf, formatDigest, type Instance } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 
@@ -20,7 +23,7 @@ export function findPendingActivity(
   };
 }
 
-/** Finds an activity that runs under this token, in a shard that is not being moved. */
+/** Finds an activity by number and fencing token. Returns undefined while its shard migrates. */
 export function findClaimedActivity(
   store: InstanceStore,
   { number, token }: { readonly number: number; readonly token: number },
@@ -30,7 +33,10 @@ export function findClaimedActivity(
   return store.isServed(pending.instance.address) ? pending : undefined;
 }
 
-/** Claims activities and returns them. Skips ended and moving ones, and those claimed this term. */
+/**
+ * Assigns activities to the leader of `term`, and returns them. Skips activities that have ended,
+ * are in a migrating shard, or were already claimed in this term.
+ */
 export function claimActivities(
   store: InstanceStore,
   activityNumbers: readonly number[],
@@ -64,15 +70,16 @@ export function replaceActivity(
 }
 
 /**
- * Returns an activity's idempotency key. An instance's activity numbers only rise, even across
- * shard moves, so address and number identify an invocation. From feature level 4 on, the first
- * claim stores the key with the log time appended, so that keys also differ between clusters.
+ * Returns an activity's idempotency key. The instance's address and the activity's number identify
+ * an invocation, because an instance never reuses a number, even after a shard move. From feature
+ * level 4 on, the key is stored as `uid` with a timestamp, so that it also differs between
+ * clusters.
  */
 export function idOf({ uid, number }: Activity, { address }: Pick<Instance, 'address'>): string {
   return uid ?? `${formatDigest(digestOf(address, ''))}-${number.toString(36)}`;
 }
 
-/** Records the key and the first attempt of an activity that was claimed below feature level 4. */
+/** Fills in `uid` and `attempt` if the activity was claimed before the log had feature level 4. */
 export function withAttempts(activity: Activity, instance: Pick<Instance, 'address'>): Activity {
   if (activity.claim === undefined || activity.uid !== undefined) return activity;
   return { ...activity, uid: idOf(activity, instance), attempt: 1 };

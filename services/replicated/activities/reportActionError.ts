@@ -1,4 +1,4 @@
-/** The adapter through which the errors of plain function actions reach the console. */
+/** Logs the errors that a machine's plain function actions throw to the console. */
 
 interface Platform {
   readonly console: { error(label: string, error: unknown): void };

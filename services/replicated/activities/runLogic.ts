@@ -1,6 +1,7 @@
 /**
- * Runs XState's `fromPromise`, `fromCallback` and `fromObservable` logic as an activity. The logic
- * is invoked by a small local parent, which passes on everything that the real parent would get.
+ * Runs XState's `fromPromise`, `fromCallback` and `fromObservable` logic as an activity. A small
+ * local actor invokes the logic in place of the replicated parent, and forwards all that it
+ * receives.
  */
 import {
   type AnyActorLogic,
@@ -12,9 +13,9 @@ import {
 } from 'xstate';
 import type { ActivityCall } from './activity.js';
 
-/** Receives what running logic sends to its parent. */
+/** Receives the events and the outcome that a running actor sends to its parent. */
 export interface LogicListener {
-  /** `event`: sent with `sendBack`. `snapshot`: the next value of an observable. */
+  /** Receives an event from `sendBack` (kind `event`) or an observable's value (`snapshot`). */
   onReport(kind: 'event' | 'snapshot', value: unknown): void;
   onDone(output: unknown): void;
   onError(error: unknown): void;
@@ -32,7 +33,7 @@ interface ParentArgs {
 
 const parentsByLogic = new WeakMap<AnyActorLogic, AnyStateMachine>();
 
-/** Starts the logic, and stops it when the signal aborts. Returns a function to send it events. */
+/** Starts the logic, and stops it when the signal aborts. Returns a `send` function for events. */
 export function runLogic(
   logic: AnyActorLogic,
   { input, signal }: ActivityCall,

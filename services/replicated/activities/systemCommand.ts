@@ -14,7 +14,7 @@ import {
 import type { Delivery } from '../stepResult.js';
 
 export type SystemCommand =
-  /** Claims these activities for the leader of the entry's term, which then runs them. */
+  /** Assigns these activities to the leader that proposed the entry, which then runs them. */
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
   | SettleCommand
   | ReportCommand
@@ -26,14 +26,14 @@ export type SystemCommand =
   | {
       readonly duty: 'deliver';
       readonly messages: readonly NumberedMessage[];
-      /** The sender's version of the machines, for a log that has none yet. */
+      /** The machine version that the sending group uses. The receiver adopts it if it has none. */
       readonly release?: number;
     }
   /** Removes messages from the outbox, because another group has applied them. */
   | { readonly duty: 'delivered'; readonly watermarks: readonly Watermark[] }
   /** Delivers messages from the outbox to this group's own instances. */
   | { readonly duty: 'flush' }
-  /** The leader's digest after the command at `index`, for the others to compare. */
+  /** Carries the leader's state digest as of `index`, which each follower compares with its own. */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
   /**
    * Switches the log to a new version of the machines or of the step semantics. `release` encodes
@@ -42,7 +42,7 @@ export type SystemCommand =
   | {
       readonly duty: 'upgrade';
       readonly release: number;
-      /** The store's change number when the instances' compatibility was checked, if it was. */
+      /** The store's version at the time of the compatibility check, if such a check was run. */
       readonly since?: number;
     }
   | OperatorCommand;
@@ -62,7 +62,7 @@ export interface SettleCommand {
   readonly output?: Packed;
   /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
-  /** Replaces `output` and `error` if the attempt failed and is retried after this many ms. */
+  /** Set instead of `output` and `error` if a failed attempt is to be retried: the delay in ms. */
   readonly retryInMs?: number;
 }
 
@@ -71,13 +71,18 @@ export interface ReportCommand {
   readonly duty: 'report';
   readonly number: number;
   readonly token: number;
-  /** The number of earlier reports of this run. It makes the command idempotent. */
+  /**
+   * The number of reports that this run sent earlier. It lets servers detect duplicate commands.
+   */
   readonly after: number;
   readonly reports: readonly ActivityReport[];
 }
 
 export interface ActivityReport {
-  /** `delivery`: an event for an actor whose reference was in the activity's input. */
+  /**
+   * What `value` holds: an `event` for the parent, an observable's `snapshot`, or a `delivery`,
+   * which is an event for an actor whose reference was in the activity's input.
+   */
   readonly kind: 'event' | 'snapshot' | 'delivery';
   readonly value: Packed;
 }

@@ -1,4 +1,7 @@
-/** Serves long polls with an instance's changes or, if those were dropped, its current state. */
+/**
+ * Answers long polls for an instance's changes. If the requested changes are no longer buffered,
+ * responds with the instance's current state.
+ */
 import { parseState } from '../packing/packedState.js';
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -102,7 +105,8 @@ export class ChangeFeed {
     done: (changes: InstanceChanges) => void,
   ): Unsubscribe {
     const current = this.read(address, after);
-    // After a move the watcher needs a version of this group, in case the instance moves again.
+    // If instances have migrated here since `after`, respond at once. The watcher needs a version
+    // number from this group, in case its instance migrates again.
     const hasMoved = this.#source.watchers.recent.hasArrivalAfter(after ?? 0);
     if ('compacted' in current || current.changes.length > 0 || hasMoved) {
       done(current);
@@ -135,7 +139,7 @@ export class ChangeFeed {
     const recent = watchers.recent.after(address, after);
     if (recent === undefined) return this.#currentState(address);
     const { changes, isTruncated } = recent;
-    // All buffered changes have the same `releaseTag`, because an upgrade resets the buffer.
+    // The current `releaseTag` fits all buffered changes, because an upgrade clears the buffer.
     const version = isTruncated ? changes.at(-1)!.version : store.version;
     return { version, changes, ...releaseTag };
   }

@@ -38,17 +38,19 @@ export interface ChangeBatch {
   readonly isTruncated: boolean;
 }
 
-/** Instances that came from another group. Their earlier changes were never in this buffer. */
+/** Records that instances migrated here from another group. This buffer lacks their history. */
 export interface Arrival {
   readonly shards: Shards;
-  /** This group's version after the arrival. */
+  /** This group's version (change counter) just after the instances arrived. */
   readonly version: number;
   /** The version of each instance's last change in the source group. */
   readonly sourceVersions: ReadonlyMap<string, number>;
 }
 
 export class ChangeRing {
-  /** Sorted by version. An arrival is dropped together with the changes that followed it. */
+  /**
+   * The migrations into this group, oldest first. Each is dropped with the changes that follow it.
+   */
   #arrivals: Arrival[] = [];
   #changes: StoredChange[] = [];
   #oldestIndex = 0;
@@ -90,7 +92,10 @@ export class ChangeRing {
       this.#dropOldest();
   }
 
-  /** Returns about 1 MiB of changes after a version, or undefined if some may be missing. */
+  /**
+   * Returns up to about 1 MiB of an instance's changes that are newer than version `after`. Returns
+   * undefined if some of those changes may have been dropped.
+   */
   after(address: string, after: number): ChangeBatch | undefined {
     const version = this.#resumeVersion(address, after);
     if (version === undefined) return undefined;
@@ -100,7 +105,7 @@ export class ChangeRing {
     for (let index = this.#indexOfFirstAfter(version); index < this.#changes.length; index++) {
       const stored = this.#changes[index]!;
       if (stored.address !== address) continue;
-      // If this change directly follows the watcher's version, no dropped change concerned it.
+      // If the watcher has seen the instance's previous version, it has missed no dropped change.
       isComplete ||= stored.previous !== undefined && stored.previous <= version;
       if (!isComplete) return undefined;
       if (length > limits.responseLengthMax) return { changes, isTruncated: true };
@@ -111,8 +116,8 @@ export class ChangeRing {
   }
 
   /**
-   * Returns the version from which this buffer continues the changes after `after`. Returns
-   * undefined if the instance may have changed in another group since then.
+   * Translates the watcher's version `after`, which may come from another group, into a version of
+   * this buffer. Returns undefined if the watcher may have missed changes in another group.
    */
   #resumeVersion(address: string, after: number): number | undefined {
     if (this.#arrivals.length === 0) return after;
@@ -149,7 +154,7 @@ export class ChangeRing {
   }
 }
 
-/** Replaces a dropped change, so that its strings can be garbage-collected. */
+/** A placeholder for dropped changes, so that their strings can be garbage-collected. */
 const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefined, length: 0 };
 
 function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {

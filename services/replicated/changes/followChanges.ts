@@ -1,4 +1,7 @@
-/** Delivers an instance's changes once and in order, by local push or remote long poll. */
+/**
+ * Delivers an instance's changes once and in order. A server in this process pushes them; a remote
+ * server is long-polled.
+ */
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { Stream } from '../../../actors/observing/stream.js';
@@ -27,11 +30,11 @@ import {
 export interface ActorConnection {
   /** The connection's clock. Default: the system clock. */
   readonly clock?: Clock;
-  /** Resolves with an `InstanceResult` for an event. */
+  /** Applies an event to an instance, and resolves with an `InstanceResult`. */
   execute(command: never, options?: CallOptions): Promise<any>;
-  /** Resolves with an `InstanceView`, or with undefined if the instance does not exist. */
+  /** Reads an instance. Resolves with an `InstanceView`, or undefined if it does not exist. */
   query(query: never, options?: ReadOptions): Promise<any>;
-  /** Resolves with {@link InstanceChanges} for a query with `watch`. */
+  /** Long-polls for an instance's changes, and resolves with {@link InstanceChanges}. */
   watch(query: never, options?: WatchOptions): Promise<unknown>;
   /** Returns a connection to each group. Only a connection to sharded machines has this method. */
   connections?(): readonly unknown[] | Promise<readonly unknown[]>;
@@ -129,15 +132,15 @@ class UpdateQueue {
     if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
     const { isCompacted, ...uncompactedUpdate } = update;
-    // Skip updates for an instance that does not exist yet. The first update delivered is never
-    // marked as compacted, because a new subscriber has missed nothing.
+    // Skip updates for an instance that does not exist yet. Clear `isCompacted` (changes were
+    // skipped) on the first update, because a new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
     const toDeliver = this.#instanceExists && isCompacted === true ? update : uncompactedUpdate;
     this.#instanceExists = update.state !== undefined;
     if (this.#pendingUpdates.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
   }
 
-  /** Reports that the connection has stopped, after the queued updates. */
+  /** Delivers the queued updates, and then reports that the connection has stopped. */
   fail(error: RaftError): void {
     this.#clock.defer(() => {
       if (!this.#isClosed) this.#subscriber.onStopped(error);

@@ -30,9 +30,8 @@ export interface Watchable {
 }
 
 /**
- * The key under which a query carries a callback. The server calls the callback with the server's
- * instances. Symbols are not serialized, so the callback works only in reads with consistency
- * *local*.
+ * The query property for a callback through which a server in this process exposes its instances.
+ * Symbols are not serialized, so the callback works only in reads with consistency `local`.
  */
 export const localInstances = Symbol('the instances of this server');
 

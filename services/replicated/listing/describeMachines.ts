@@ -11,7 +11,10 @@ import type {
 } from './machineOverview.js';
 import { type ScanSource, scanInstances } from './scanInstances.js';
 
-/** Does the bounded work of one count query. */
+/**
+ * Returns each machine's chart and instance counts. The counts are partial if a single bounded scan
+ * cannot cover all instances.
+ */
 export function describeMachines(source: ScanSource, release: MachineRelease): MachineOverview[] {
   const { counts, next } = scanInstances(source, { scan: 'count' });
   return [...release.machines].map(([name, hosted]) => {

@@ -1,4 +1,4 @@
-/** Lists and counts across groups, so that each shard counts once even while shards move. */
+/** Lists and counts instances across all groups. Each shard counts once, even while it migrates. */
 import type { StateValue } from 'xstate';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
@@ -21,7 +21,7 @@ export interface InstanceCounts {
    * counts for both `paying` and `paying.card`.
    */
   readonly byState: Readonly<Record<string, number>>;
-  /** `done`: in a final state. `error`: failed. */
+  /** The number of instances that are running, have finished (`done`), or have failed (`error`). */
   readonly byStatus: { readonly active: number; readonly done: number; readonly error: number };
   readonly byMachine: Readonly<Record<string, number>>;
 }
@@ -29,7 +29,7 @@ export interface InstanceCounts {
 const retryDelayMs = 10;
 const timeoutMsDefault = 5_000;
 
-/** Returns up to `limit` instances after an address, and the address at which to continue. */
+/** Returns one page of up to `limit` instances, and the cursor for the next page. */
 export async function listInstances(
   connection: ActorConnection,
   query: InstanceFilter & { readonly limit: number; readonly after: string | undefined },
@@ -99,8 +99,8 @@ function pathsOf(value: StateValue): string[] {
 }
 
 /**
- * Returns results that cover each shard of the query exactly once. A shard that is being moved may
- * be in no answer or in two, so the groups are asked again for the shards that are left.
+ * Returns results that cover each shard of the query exactly once. A migrating shard may appear in
+ * no response or in two, so the groups are queried again for the shards that are not covered yet.
  */
 async function scanAllShards(
   connection: ActorConnection,
@@ -134,7 +134,7 @@ async function scanAllShards(
   }
 }
 
-/** Clarifies the address error of release 0.2.0, which mistakes a scan for a single read. */
+/** Replaces the misleading error with which a server of release 0.2.0 rejects a list query. */
 function explained(cause: unknown): unknown {
   const { message = '' } = Object(cause) as Partial<Error>;
   if (!/^(?:a key is a text|there is no machine undefined)/u.test(message)) return cause;

@@ -1,4 +1,4 @@
-/** What monitoring learns about replicated machines. */
+/** The types that describe replicated machines to monitoring tools. */
 
 export interface OutlineState {
   /** The dotted path, such as `paying.card`. */
@@ -7,7 +7,7 @@ export interface OutlineState {
 }
 
 export interface OutlineTransition {
-  /** The paths of source and target. The root's path is empty. */
+  /** The dotted paths of the source and target states. The root state's path is empty. */
   readonly from: string;
   readonly to: string;
   readonly event: string;
@@ -19,7 +19,7 @@ export interface ChartOutline {
   readonly transitions: readonly OutlineTransition[];
 }
 
-/** Contains no key and no context. */
+/** A machine's chart and instance counts. It exposes no instance keys or context data. */
 export interface MachineOverview {
   readonly name: string;
   readonly chart: ChartOutline;
@@ -27,11 +27,11 @@ export interface MachineOverview {
   /** The number of instances by the dotted path of their state. */
   readonly byState: Readonly<Record<string, number>>;
   readonly byStatus: Readonly<Record<'active' | 'done' | 'error', number>>;
-  /** Whether some instances were not counted. That happens during an upgrade or a large move. */
+  /** Whether some instances were not counted, as during an upgrade or a large shard migration. */
   readonly isPartial: boolean;
 }
 
-/** Implemented by the state machine of `replicate`. */
+/** Provides machine overviews for monitoring. The state machine from `replicate` implements it. */
 export interface HasMachineOverviews {
   machineOverviews(): readonly MachineOverview[];
 }

@@ -8,13 +8,13 @@ import type { InstanceStore } from '../state/instanceStore.js';
 import { shardCount, shardOfAddress } from '../state/shards.js';
 
 export interface InstanceFilter {
-  /** The name of a machine. Default: all machines. */
+  /** Selects the instances of the machine with this name. Default: all machines. */
   readonly machine?: string | undefined;
-  /** A prefix of the key. */
+  /** Selects the instances whose key starts with this prefix. */
   readonly prefix?: string | undefined;
-  /** A state as for `snapshot.matches`, such as `'paying'` or `{ paying: 'card' }`. */
+  /** Selects instances by state, like `snapshot.matches`: `'paying'` or `{ paying: 'card' }`. */
   readonly state?: StateValue | undefined;
-  /** `done`: in a final state. `error`: failed. */
+  /** Selects the instances that are running, have finished (`done`), or have failed (`error`). */
   readonly status?: 'active' | 'done' | 'error' | undefined;
 }
 
@@ -24,7 +24,7 @@ export interface ScanQuery extends InstanceFilter {
   readonly shards?: readonly number[] | undefined;
   /** The address after which the scan starts. */
   readonly after?: string | undefined;
-  /** For `list`: the maximum number of instances. */
+  /** The maximum number of instances that a `list` scan returns. */
   readonly limit?: number | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface ScanResult extends ReleaseTag {
   readonly shards: readonly number[];
   readonly instances: readonly { readonly address: string; readonly snapshot: PackedState }[];
   readonly counts: readonly StateCount[];
-  /** The last address that was examined. Absent if the scan is complete. */
+  /** The cursor for the next scan: the last address examined. Absent if the scan is complete. */
   readonly next?: string;
 }
 
@@ -49,7 +49,7 @@ export interface ScanSource {
   readonly releaseTag: ReleaseTag;
   /** Whether states that were produced by machine version `release` need migrating before use. */
   needsMigration(release: number): boolean;
-  /** Returns the migrated state. Does not throw. */
+  /** Returns an instance's state, migrated to the active machine version. Never throws. */
   stateOf(instance: Instance): PackedState;
 }
 
@@ -117,7 +117,10 @@ class Scan {
     this.#shards = shards;
   }
 
-  /** Returns the status and value in a label, or undefined if the filter excludes them. */
+  /**
+   * Parses a label, which is the start of an instance's JSON state, into its status and state
+   * value. Returns undefined if the filter excludes them.
+   */
   match(label: string): Summary | undefined {
     if (!this.#matchByLabel.has(label)) {
       const summary = JSON.parse(`${label}}`) as Summary;
@@ -142,8 +145,8 @@ class Scan {
   }
 
   /**
-   * Subtracts the instances that this group holds in shards outside the scan, such as those that
-   * are being moved. Returns false, with no effect, if there are too many.
+   * Corrects the counts by subtracting the instances in shards that are not being scanned, such as
+   * migrating shards. Returns false, with no effect, if there are too many such instances.
    */
   subtractOtherShards(): boolean {
     const { table } = this.#source.store;

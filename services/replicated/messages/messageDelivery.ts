@@ -31,7 +31,7 @@ export function isMessageEvent(event: EventObject): event is MessageEvent {
 
 export class MessageDelivery {
   readonly #receivers: MessageReceivers;
-  /** The messages that steps of the current entry have sent. */
+  /** The messages that instances have sent while the current log entry is being applied. */
   #sent: Message[] = [];
   #deliveredCount = 0;
 
@@ -58,8 +58,8 @@ export class MessageDelivery {
   }
 
   /**
-   * Delivers the messages that the current entry has sent, or puts them into the outbox. A message
-   * that is delivered here needs no number, because no other entry can carry a copy of it.
+   * Delivers the messages that the current log entry has produced, or puts them into the outbox. A
+   * message that is delivered at once needs no sequence number, because it cannot be duplicated.
    */
   finishEntry(): void {
     if (this.#sent.length > 0) {
@@ -88,7 +88,7 @@ export class MessageDelivery {
     }
   }
 
-  /** Delivers numbered messages, except those that were delivered before. */
+  /** Delivers messages from an outbox, and skips duplicates by their sequence numbers. */
   accept(messages: readonly NumberedMessage[]): void {
     const { outbox } = this.#receivers.store;
     for (const message of messages) if (outbox.admit(message)) this.#deliver(message);

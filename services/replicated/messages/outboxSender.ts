@@ -1,4 +1,6 @@
-/** Runs on the leader, and gets the messages in the outbox delivered. See `state/outbox.ts`. */
+/**
+ * Sends the messages in the outbox to their receivers. Runs on the leader. See `state/outbox.ts`.
+ */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -13,7 +15,7 @@ export class OutboxSender {
   readonly #leaderContext: Office<SystemCommand>;
   readonly #getStore: () => InstanceStore;
   readonly #route: RouteCommand | undefined;
-  /** The shards of other groups for which a batch is in flight, or waits for its confirmation. */
+  /** The destination shards for which a batch of messages is in flight or not yet confirmed. */
   readonly #busyShards = new Set<number>();
   #unconfirmed: Watermark[] = [];
   #isConfirming = false;
@@ -90,7 +92,9 @@ export class OutboxSender {
     );
   }
 
-  /** Calls `release` and looks for more work: at once after a success, else after a delay. */
+  /**
+   * Calls `release` and then sends more messages. After a failure, waits for a retry delay first.
+   */
   #continueAfter(hasSucceeded: boolean, release: () => void): void {
     if (this.#isStopped) return;
     const resume = () => {

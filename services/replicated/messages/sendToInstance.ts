@@ -22,11 +22,14 @@ export interface MessageEvent {
 /** The event that a sender receives if the receiver rejected its message. */
 export interface UndeliveredEvent {
   readonly type: '@undelivered';
-  /** The receiver. */
+  /** The machine name of the instance that rejected the message. */
   readonly machine: string;
   readonly key: string;
   readonly event: EventObject;
-  /** `final` and `failed` describe the receiver. `threw`: its machine threw on the event. */
+  /**
+   * Why the receiver rejected the message: it is in a `final` state, it has `failed`, or its
+   * machine `threw` on the event.
+   */
   readonly reason: 'final' | 'failed' | 'threw';
 }
 

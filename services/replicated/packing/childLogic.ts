@@ -15,7 +15,7 @@ type LogicByName = ReadonlyMap<string, AnyActorLogic>;
 
 const logicsByMachine = new WeakMap<AnyStateMachine, LogicByName>();
 
-/** Returns the actors of `setup`, and the inline logic of `invoke` and `spawnChild`. */
+/** Returns a machine's child logic by name, from `setup` and inline `invoke` and `spawnChild`. */
 export function childLogicsOf(machine: AnyStateMachine): LogicByName {
   let logics = logicsByMachine.get(machine);
   if (logics === undefined) logicsByMachine.set(machine, (logics = collectLogics(machine)));

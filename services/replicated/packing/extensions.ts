@@ -8,7 +8,7 @@
  */
 import { type Extension, NotPackable, type Packed, type PackPart } from './pack.js';
 
-/** Keeps errors, without their stack and their fields that are not data. */
+/** Adds support for `Error` values. Their stack and their non-serializable fields are dropped. */
 export const withErrors: Extension = {
   pack: (value, path, packPart) =>
     value instanceof Error ? { $error: errorFields(value, path, packPart) } : undefined,
@@ -16,7 +16,10 @@ export const withErrors: Extension = {
     tag === '$error' ? reviveError(Object(unpackPart(content))) : undefined,
 };
 
-/** For values that leave their instance: errors become plain objects, and actors are refused. */
+/**
+ * The extension for values that leave their instance. It turns errors into plain objects, and
+ * throws for actor references.
+ */
 export const asData: Extension = {
   pack(value, path, packPart) {
     if (value instanceof Error) return errorFields(value, path, packPart);
@@ -26,7 +29,7 @@ export const asData: Extension = {
   unpack: () => undefined,
 };
 
-/** Keeps errors, and the references for which `numberOf` returns a number. */
+/** Adds support for `Error` values and actor references. `numberOf` gives an actor's number. */
 export function withActors(
   numberOf: (value: object) => number | undefined,
   referenceTo: (number: number) => object,
@@ -43,7 +46,7 @@ export function withActors(
   };
 }
 
-/** The errors that are being packed. A field that leads back to one of them is left out. */
+/** The errors that are being serialized. Used to omit fields that would form a cycle. */
 const openErrors = new Set<Error>();
 
 function errorFields(error: Error, path: string, packPart: PackPart): Packed {

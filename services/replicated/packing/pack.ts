@@ -85,7 +85,7 @@ export class NotPackable extends Error {
   }
 }
 
-/** Encodes and decodes further classes. Both functions return undefined to decline. */
+/** Adds support for more classes. Each function returns undefined for values it does not handle. */
 export interface Extension {
   pack(value: object, path: string, packPart: PackPart): Packed | undefined;
   unpack(tag: string, content: unknown, unpackPart: (part: unknown) => unknown): object | undefined;
@@ -93,7 +93,7 @@ export interface Extension {
 
 export type PackPart = (part: unknown, path: string) => Packed;
 
-/** The extension of the running `pack` or `unpack`. */
+/** The extension that was passed to the `pack` or `unpack` call in progress. */
 let extension: Extension | undefined;
 
 /**
@@ -218,7 +218,7 @@ function assertDepth(path: string, depth: number, max: number): void {
   throw new NotPackable(`${path.slice(0, 60)}…`, problem);
 }
 
-/** Higher than `depthMax`, because packing adds levels: a Map becomes an array in an object. */
+/** The depth limit for packed values. It exceeds `depthMax` because packing adds nesting levels. */
 const packedDepthMax = 4 * depthMax;
 
 /** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */

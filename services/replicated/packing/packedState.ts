@@ -55,12 +55,12 @@ export function sessionIdOf(actorNumber: number): string {
   return `x:${actorNumber}`;
 }
 
-/** The most state values per machine whose resolved states are cached. */
+/** The maximum number of snapshot templates that are cached for each machine. */
 const templatesMax = 1_000;
 
 const templatesByMachine = new WeakMap<AnyStateMachine, Map<string, AnyMachineSnapshot>>();
 
-/** Returns a snapshot with this state value and no context. Throws if the machine lacks it. */
+/** Returns a snapshot with this state value and no context. Throws for an unknown state. */
 export function templateOf(machine: AnyStateMachine, value: Packed): AnyMachineSnapshot {
   let templates = templatesByMachine.get(machine);
   if (templates === undefined) templatesByMachine.set(machine, (templates = new Map()));
@@ -73,13 +73,13 @@ export function templateOf(machine: AnyStateMachine, value: Packed): AnyMachineS
   return template;
 }
 
-/** How the references in a state are resolved. */
+/** Converts between actor references and the actor numbers that a stored state contains. */
 export interface References {
   readonly extension: Extension;
   readonly referenceTo: (actorNumber: number) => object;
 }
 
-/** Builds the snapshot of one actor. Throws if the machine lacks its state. */
+/** Builds the XState snapshot of one actor. Throws if the machine has no such state. */
 export function resolveMachineState(
   machine: AnyStateMachine,
   state: PackedMachineState,
@@ -105,7 +105,7 @@ function resolveHistory(machine: AnyStateMachine, history: NonNullable<PackedSta
   return Object.fromEntries(Object.entries(history).map(([id, ids]) => [id, nodesOf(ids)]));
 }
 
-/** Returns undefined if `order` belongs to another version of the machine. */
+/** Returns the active state nodes in `order`, or undefined if `order` lists different states. */
 function orderedNodes(template: AnyMachineSnapshot, order: readonly string[]) {
   const nodes = activeNodes(template);
   const ordered = order.map((id) => nodes.find((node) => node.id === id));
@@ -167,10 +167,10 @@ class ChildView {
     return #number in value ? value.#number : undefined;
   }
 
-  // The methods are bound, because hooks such as `useSelector` detach them.
+  // The methods are arrow functions, because hooks such as `useSelector` call them unbound.
   readonly getSnapshot = (): unknown => (this.#snapshot ??= this.#resolve(this.#number));
 
-  /** Never notifies: the instance's next snapshot has new references. */
+  /** Does nothing, because a view never changes. Each new snapshot has new child views. */
   readonly subscribe = (): { unsubscribe(): void } => ({ unsubscribe() {} });
 
   readonly send = (): never => {
@@ -184,7 +184,7 @@ class ChildView {
   }
 }
 
-/** Packs the values of a snapshot from `resolveSnapshot`, including its references. */
+/** The `pack` extension for snapshots from `resolveSnapshot`. It encodes their child references. */
 export const withChildViews: Extension = withActors(
   (value) => ChildView.numberOf(value),
   () => ({}),
@@ -250,7 +250,7 @@ export function unpackError(packed: unknown): Error {
 
 type NodeError = Error & { readonly code: string };
 
-/** Unpacks a stored event for a report to clients. Errors and actors become plain objects. */
+/** Decodes a stored event to show it to clients. Errors and actors become plain objects. */
 export function describeEvent(event: Packed): EventObject {
   const withIds = withActors(
     () => undefined,
