@@ -128,9 +128,9 @@ function emitLater(scope: AnyActorScope, event: EventObject): void {
 }
 
 /**
- * Returns `last`. If it is an error, first gives every observer a no-op error handler. XState
- * rethrows unobserved errors globally, so a deliberately stopped connection or a failed instance
- * would crash every process that watches it.
+ * Returns the actor's final snapshot, `last`. If it is an error snapshot, first gives every
+ * observer a no-op error handler. XState rethrows unobserved errors globally, so a deliberately
+ * stopped connection or a failed instance would otherwise crash every process that watches it.
  */
 function lastSnapshot(last: AnyMachineSnapshot, self: ActorSelf): AnyMachineSnapshot {
   if (last.status !== 'error') return last;

@@ -82,22 +82,22 @@ export interface ActorQuery<Ms extends MachinesByName> {
 }
 
 export interface ReplicateOptions<Ms extends MachinesByName> {
-  /** The input of each machine's instances, if they are started without one. Default: `{ key }`. */
+  /** For each machine, returns the input of instances started without input. Default: `{ key }`. */
   readonly input?: { readonly [K in keyof Ms]?: (key: string) => InputFrom<Ms[K]> };
-  /** How long a final instance is retained, in ms of log time. Default: one hour. */
+  /** How long an instance is retained after it reaches a final state, in ms. Default: one hour. */
   readonly finalKeptMs?: number;
   /**
    * Allows side effects in the machines. The leader runs `fromPromise`, `fromCallback` and
    * `fromObservable` as activities, at least once, and plain function actions at most once.
    */
   readonly effects?: 'leader';
-  /** Runs the first step of each kind twice, to detect nondeterminism. Default: true. */
+  /** Enables the determinism check, which runs the first step of each kind twice. Default: true. */
   readonly traps?: boolean;
   /** The version of these machines. Increment it whenever their behaviour changes. Default: 1. */
   readonly version?: number;
   /**
-   * The previous version of the machines. Keep it while a log may hold entries written for it. It
-   * allows a rolling deployment, which `upgrade` completes.
+   * The previous version of the machines. Keep it while a log may hold entries written for it. With
+   * both versions, servers can be redeployed one by one before `upgrade` is called.
    */
   readonly before?: Replicated<any>;
   /** Converts the states of earlier versions. By default they are used unchanged. */
@@ -129,7 +129,7 @@ export type ListedInstance<Ms extends MachinesByName, Name extends keyof Ms = ke
 
 export interface InstancePage<Ms extends MachinesByName, Name extends keyof Ms = keyof Ms> {
   readonly instances: readonly ListedInstance<Ms, Name>[];
-  /** Continues the listing. Undefined on the last page. */
+  /** The cursor to pass to `list` for the next page. Undefined on the last page. */
   readonly cursor: string | undefined;
 }
 
@@ -139,7 +139,7 @@ export interface Replicated<Ms extends MachinesByName> {
     id?: ServerId,
     surroundings?: Surroundings,
   ): Shardable<ActorCommand<Ms>, InstanceResult, ActorQuery<Ms>, InstanceView | undefined>;
-  /** The `version` option. */
+  /** The version number of these machines, as given in the options. */
   readonly version: number;
   /** The number of shards over which `sharded` spreads the instances: 256. */
   readonly shardCount: number;
@@ -152,7 +152,7 @@ export interface Replicated<Ms extends MachinesByName> {
     connection: ActorConnection,
     options?: ListOptions<K>,
   ): Promise<InstancePage<Ms, K>>;
-  /** Counts the instances that match. Without `prefix`, the cost is constant. */
+  /** Counts the instances that match the filter. Without `prefix`, this takes constant time. */
   count(
     connection: ActorConnection,
     options?: Omit<ListOptions<keyof Ms & string>, 'limit' | 'cursor'>,
@@ -267,7 +267,10 @@ function createRelease<Ms extends MachinesByName>(
   return { version, machines: hosted, migrate, traps };
 }
 
-/** Returns the earlier versions. Throws unless `newest` is higher and has all their machines. */
+/**
+ * Returns the earlier versions of the machines. Throws unless `newest` has a higher version number
+ * and still defines every machine.
+ */
 function earlierReleases(
   newest: MachineRelease,
   before: Replicated<any> | undefined,
@@ -298,12 +301,12 @@ function testOptions(options: object) {
   return { doWork: Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined };
 }
 
-/** Creates a throwaway instance, to find errors that would make every instance fail to begin. */
+/** Creates a throwaway instance, to find errors that would prevent every instance from starting. */
 function dryRun(hosted: HostedMachine, rootId: string): Finding[] {
   try {
     hosted.begin('a key', { at: now(), seed: 0 });
   } catch (error) {
-    // Any other error may be caused by the made-up key, or by input that `start` will supply.
+    // Ignore other errors: they may come from the dummy key, or from input that is missing here.
     if (!(error instanceof NotPackable || error instanceof NotDeterministic)) return [];
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');

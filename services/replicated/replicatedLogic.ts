@@ -86,7 +86,9 @@ export interface ExecuteResult<M extends AnyStateMachine> {
   /** The log index of the event. */
   readonly index: number;
   readonly snapshot: SnapshotFrom<M>;
-  /** Whether a transition took the event. Undefined while the cluster is below feature level 4. */
+  /**
+   * Whether the event triggered a transition. Undefined if the cluster is below feature level 4.
+   */
   readonly handled: boolean | undefined;
 }
 
@@ -97,7 +99,7 @@ export interface StartResult<M extends AnyStateMachine> {
   readonly created: boolean;
 }
 
-/** A machine that does not declare its emitted events may emit any. */
+/** The events that a machine emits: its declared ones, or any event if it declares none. */
 type EmittedBy<M extends AnyStateMachine> =
   EventObject extends EmittedFrom<M> ? AnyEventObject : EmittedFrom<M>;
 
@@ -109,7 +111,7 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
     any,
     EmittedBy<M> | RejectedEvent | CompactedEvent
   > {
-  /** Begins the instance with this input, unless it exists. */
+  /** Creates the instance with this input, unless it already exists. */
   // oxlint-disable-next-line typescript/no-misused-promises -- XState calls the other signature
   start(options?: { readonly input?: InputFrom<M> } & ExecuteOptions): Promise<StartResult<M>>;
   /** Called by XState when an actor starts. */
@@ -143,7 +145,7 @@ export interface ReplicatedLogic<M extends AnyStateMachine>
   find(options?: ReadOptions): Promise<SnapshotFrom<M> | undefined>;
   /** Converts a state from a raw command, query or watch to a snapshot, migrating it if needed. */
   resolve(state: PackedState, tag?: ReleaseTag): SnapshotFrom<M>;
-  /** Whether the instance has begun and has not been removed. */
+  /** Whether the instance has been created and has not been removed. */
   exists(options?: ReadOptions): Promise<boolean>;
 }
 
@@ -178,9 +180,9 @@ class InstanceProxy {
   readonly #clock: Clock;
   readonly #batcher: EventBatcher;
   readonly #sendQueues = new WeakMap<ActorSelf, SendQueue>();
-  /** How far the log's time was ahead of this process's clock at the latest result, in ms. */
+  /** How far the cluster's time was ahead of the local clock in the latest response, in ms. */
   #clockOffsetMs = 0;
-  /** The version that the last `retry` or `forget` produced. Older updates are ignored. */
+  /** The instance's version after the last `retry` or `forget`. Older updates are ignored. */
   #versionMin = 0;
 
   constructor(options: ReplicatedLogicOptions) {
@@ -252,7 +254,7 @@ class InstanceProxy {
       };
     }
     const result = await this.#executeWhenSupported({ events: [packed] }, options);
-    // There is no outcome if the id was first used for `start`.
+    // `outcomes` is empty if this idempotency key was first used for a `start` call.
     const [outcome = { handled: false }] = result.outcomes;
     if ('error' in outcome) throw rejectionOf(outcome);
     return { index: result.index, snapshot: this.#snapshotAfter(result), ...outcome };
@@ -278,7 +280,7 @@ class InstanceProxy {
     };
   }
 
-  /** Rejects the queued events of an actor that ends, and waits for those in flight. */
+  /** Called when an actor ends. Rejects its queued events, and waits for those in flight. */
   #drain(self: ActorSelf, last: AnyMachineSnapshot, done: () => void): boolean {
     const queue = this.#sendQueues.get(self);
     if (queue === undefined || queue.isIdle) return false;
@@ -288,7 +290,7 @@ class InstanceProxy {
     return true;
   }
 
-  /** Builds the snapshot of an instance removed before this actor saw its final state. */
+  /** Builds the last snapshot for an instance that was removed before its final state was seen. */
   #removedSnapshot(before: AnyMachineSnapshot): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const error = new Error(
@@ -300,8 +302,7 @@ class InstanceProxy {
   #sendQueueOf(self: ActorSelf): SendQueue {
     let queue = this.#sendQueues.get(self);
     if (queue !== undefined) return queue;
-    // The queue ignores the resulting states. They arrive through the subscription, in order with
-    // all other changes.
+    // The queue discards the states in responses, because the subscription delivers them in order.
     queue = new SendQueue({
       address: addressOf(this.#options.hosted.name, this.#options.key),
       execute: (batch) => this.#executeQueued(batch),
@@ -343,7 +344,10 @@ class InstanceProxy {
     return execute().catch((error) => this.#retryUntilSupported(error, execute, options));
   }
 
-  /** Retries a command for a while if it lacks only feature level 4. Rethrows other errors. */
+  /**
+   * If `error` says that the cluster has not reached feature level 4 yet, retries the command until
+   * a timeout. Rethrows other errors.
+   */
   async #retryUntilSupported<R>(error: unknown, execute: () => Promise<R>, options?: CallOptions) {
     const deadlineMs = this.#clock.monotonicMs() + (options?.timeoutMs ?? featureLevelWaitMs);
     let cause = error;
@@ -355,7 +359,7 @@ class InstanceProxy {
         cause = nextError;
       }
     }
-    // A refused step reports why it was refused, but a refused `send` command does not.
+    // Add an explanation if the `send` command itself was unsupported. Other errors have one.
     const { message } = Object(cause) as Error;
     if (!isUnsupported(cause) || !/^send: |^there is no such duty/u.test(message)) throw cause;
     const reason = `input and ids need feature level 4: ${level4Missing}`;
@@ -500,12 +504,15 @@ function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
 }
 
-/** Converts a persisted snapshot, also parsed from JSON or written by 0.1.0, to a packed state. */
+/**
+ * Converts a persisted snapshot to the stored form. Also accepts snapshots that were parsed from
+ * JSON or written by release 0.1.0.
+ */
 function fromPersistedSnapshot(state: object): PackedState {
   const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
   if (historyValue === undefined) return state as PackedState;
   const history = historyStateIds({ historyValue });
-  // Only a snapshot that never went through JSON has `toJSON`. Its values still need packing.
+  // A snapshot that still has `toJSON` was never serialized, so its values must be encoded now.
   const values = Object.hasOwn(state, 'toJSON') ? packedValues(rest) : rest;
   return { ...rest, ...values, history } as PackedState;
 }

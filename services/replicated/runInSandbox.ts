@@ -1,4 +1,4 @@
-/** Runs user code of a replicated machine with the time and the randomness of a log entry. */
+/** Runs a replicated machine's code with a clock and random numbers derived from the log entry. */
 import {
   areTrapsEnabled,
   NotDeterministic,
@@ -8,16 +8,19 @@ import {
 import { earlierReleaseReason } from './state/instanceCommand.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
 
-/** Why a feature of rules 4 is refused under earlier rules. Clients retry if they see this text. */
+/**
+ * The error text for a feature that needs newer step semantics than the log uses. Clients retry if
+ * they see this text.
+ */
 export const olderServerReason = `${earlierReleaseReason}, or has not connected yet`;
 
 export interface SandboxOptions {
   readonly context: StepContext;
-  /** Gives steps with the same context different random values. */
+  /** Mixed into the seed, so that steps with the same time and seed get different random values. */
   readonly salt: string;
-  /** The `traps` option of `replicate`. */
+  /** Whether nondeterministic calls such as `Date.now()` throw. Ignored if `isSystem` is set. */
   readonly traps: boolean | undefined;
-  /** Whether rules 4 apply. */
+  /** Whether the instance runs as an actor system, as in version 4 of the step semantics. */
   readonly isSystem: boolean;
 }
 

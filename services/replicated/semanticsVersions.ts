@@ -18,10 +18,10 @@ import type { Office } from '../../actors/applying/leaderContext.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 
-/** The first rules under which an instance is a system of actors. */
+/** The first version of the step semantics in which an instance is a system of actors. */
 export const actorSystemRules = 4;
 
-/** Each version of the semantics has the number of the feature level that introduced it. */
+/** The versions of the step semantics. Each is numbered after the feature level that added it. */
 const allRules = [1, 2, actorSystemRules];
 
 export const newestRules = actorSystemRules;
@@ -48,12 +48,15 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
 }
 
 /**
- * How often the leader checks whether all servers support the newest rules, in ms. The interval
- * starts short and doubles, because the servers of a new cluster connect within moments.
+ * How often the leader checks whether all servers support the newest step semantics, in ms. The
+ * interval starts short and doubles, because the servers of a new cluster connect within moments.
  */
 const featureLevelPollMs = { first: 10, max: 250 };
 
-/** Returns the command, if any, that adopts the newest semantics of the feature level. */
+/**
+ * Returns the command that switches the log to the newest step semantics that the feature level
+ * allows, or undefined if none is needed.
+ */
 export function rulesUpgradeCommand(
   { rules }: InstanceStore,
   featureLevel: number,
@@ -64,9 +67,9 @@ export function rulesUpgradeCommand(
 }
 
 /**
- * While this server leads, polls the cluster's feature level and proposes the newest rules once
- * that level allows them. Polling is needed because a server may connect after the election, or
- * restart with newer code. Returns a function that stops the polling.
+ * While this server leads, polls the cluster's feature level and proposes the newest step semantics
+ * once that level allows them. Polling is needed because a server may connect after the election,
+ * or restart with newer code. Returns a function that stops the polling.
  */
 export function adoptNewestRules(
   leaderContext: Office<SystemCommand>,

@@ -33,7 +33,7 @@ const batchLengthMax = 256 * 1024;
 export class SendQueue {
   readonly #options: SendQueueOptions;
   #waiting: QueuedEvent[] = [];
-  /** The input. Every batch carries it until one succeeds, so the instance cannot miss it. */
+  /** The input for creating the instance. Every batch carries it until one batch succeeds. */
   #start: { readonly input: Packed } | undefined;
   #isSending = false;
   #onIdle: (() => void) | undefined;
@@ -47,20 +47,23 @@ export class SendQueue {
     return !this.#isSending;
   }
 
-  /** Begins the instance with this input, unless it exists. */
+  /** Creates the instance with this input, unless it already exists. */
   start(input: Packed): void {
     this.#start = { input };
     if (!this.#isSending) void this.#drain();
   }
 
-  /** Queues an event. Throws if it is not data, or if the queue is closed. */
+  /** Queues an event. Throws if it is not serializable, or if the queue is closed. */
   send(event: EventObject): void {
     if (this.#closeReason !== undefined) throw this.#closeReason;
     this.#waiting.push({ event, json: JSON.stringify(pack(event, 'event')) });
     if (!this.#isSending) void this.#drain();
   }
 
-  /** Rejects unsent events, and calls `onIdle` when the rest settle. The queue must not be idle. */
+  /**
+   * Rejects the unsent events, and calls `onIdle` once those in flight have completed. Call it only
+   * while the queue is busy.
+   */
   close(reason: Error, onIdle: () => void): void {
     this.#closeReason = reason;
     this.#onIdle = onIdle;
@@ -100,7 +103,7 @@ export class SendQueue {
         if ('error' in outcome) onRejected(batch[position]!.event, rejectionOf(outcome));
       }
       if (snapshot?.status !== 'done') return;
-      // Do not send these events: if the instance has been removed, they would begin a new one.
+      // Do not send these events: if the instance has been removed, they would create a new one.
       const error = rejectionOf({ error: finalMessage(address) });
       for (const { event } of this.#waiting.splice(0)) onRejected(event, error);
     } catch (error) {

@@ -1,7 +1,7 @@
 /**
- * Steps an instance under rules 1 and 2, where it is a single actor whose only children are
- * activities. Logs of those rules must apply as they did, so this file must keep its behaviour.
- * `actorSystem.ts` has the step of rules 4.
+ * Runs a step under versions 1 and 2 of the step semantics, where an instance is a single actor
+ * whose only children are activities. Old logs must replay with the same result, so the behaviour
+ * of this file must not change. `actorSystem.ts` implements version 4.
  */
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import {

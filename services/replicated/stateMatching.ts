@@ -2,10 +2,10 @@
 import type { AnyStateNode } from 'xstate';
 
 /**
- * Maps the active states of the new chart to those of the old one. States are matched by id, or
- * else by name. A state that the old chart does not have at all is taken as renamed, and matches
- * the old state in the same position. Any other state counts as newly entered. Both lists must be
- * in document order.
+ * Maps the active states of the new chart to those of the old chart. States are matched by id, or
+ * else by name. A state that the old chart lacks entirely is assumed to be renamed, and matches the
+ * old state in the same position. Any other state counts as newly entered. Both lists must be in
+ * the order in which the chart defines the states.
  */
 export function matchStates(
   oldNodes: readonly AnyStateNode[],
@@ -28,7 +28,7 @@ export function matchStates(
   const isNew = (node: AnyStateNode) => !hasPath(oldNodes[0]!, node.path);
   matchBy((old, node) => old.parent === undefined && node.parent === undefined);
   matchBy((old, node) => old.id === node.id || (old.key === node.key && isSibling(old, node)));
-  // The state was moved into or out of another one, or its parent was renamed.
+  // Match by name a state that now has a different parent, or whose parent was renamed.
   matchBy((old, node) => old.key === node.key && isNew(node) && !isAmbiguous(node, newNodes));
   matchBy((old, node) => old.key === node.key && isSibling(old, node));
   matchBy(

@@ -1,4 +1,4 @@
-/** What one step of an instance takes and returns. */
+/** The input and output types of a step, which applies one event to one instance. */
 import type { EventObject } from 'xstate';
 import { withActors } from './packing/extensions.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
@@ -13,7 +13,7 @@ export interface Delivery {
   readonly to?: number | undefined;
 }
 
-/** What a step starts from. */
+/** The state of an instance before a step. */
 export interface StepBase {
   /** The instance's key, which is the id of its root actor. */
   readonly key: string;
@@ -26,12 +26,12 @@ export interface StepResult {
   readonly state: PackedState;
   /** False if the step left the instance as it was and emitted nothing. */
   readonly isChanged: boolean;
-  /** Whether a transition of the receiving actor took the event. */
+  /** Whether the event triggered a transition in the receiving actor. */
   readonly handled: boolean;
   readonly emitted: readonly EventObject[];
-  /** The timer commands, in execution order. */
+  /** The requests to set or cancel timers that the step made, in order. */
   readonly timers: readonly TimerCommand[];
-  /** The activities from before the step that still run. */
+  /** The activities that were running before the step and are still running. */
   readonly kept: readonly Activity[];
   readonly started: readonly StartedActivity[];
   readonly effects: readonly LeaderAction[];
@@ -59,22 +59,23 @@ export type StartedActivity = Pick<Activity, 'id' | 'source' | 'input' | 'actor'
  */
 export type LeaderAction = (send: (delivery: Delivery) => void) => unknown;
 
-/** An event that an actor sent to a running activity, for `receive` of `fromCallback`. */
+/** An event that an actor sent to a running activity. `fromCallback` logic gets it in `receive`. */
 export interface ActivityEvent {
-  /** The activity's `actor`. */
+  /** The actor number of the receiving activity. */
   readonly actor: number;
   readonly event: EventObject;
 }
 
-/** The types of the events by which a running activity reports to its actor. */
+/** The types of the internal events that carry a running activity's output to its actor. */
 export const activityEventTypes = {
   event: 'xstate.replicated.sendBack',
   snapshot: 'xstate.replicated.next',
 } as const;
 
 /**
- * Returns the delivery for a report of an activity. `value` is the packed output (`done`), error
- * (`error`), event for the parent (`event`), or next value of an observable (`snapshot`).
+ * Builds the event that tells an instance about an activity. Depending on `kind`, `value` is the
+ * activity's output (`done`), its error (`error`), an event for the parent (`event`), or the next
+ * value of an observable (`snapshot`).
  */
 export function activityDelivery(
   { id, actor }: Pick<Activity, 'id' | 'actor'>,
@@ -92,7 +93,7 @@ export function activityDelivery(
   }
 }
 
-/** An actor of an instance as an activity sees it. It can only be sent events. */
+/** A send-only reference to one of an instance's actors, for use by an activity. */
 class ActorAddress {
   readonly sessionId: string;
   readonly send: (event: EventObject) => void;
@@ -105,7 +106,9 @@ class ActorAddress {
   }
 }
 
-/** Unpacks the input of an activity. The references in it pass their events to `send`. */
+/**
+ * Decodes the input of an activity. Actor references in the input deliver events through `send`.
+ */
 export function unpackActivityInput(
   input: Packed | undefined,
   send: (delivery: Delivery) => void,

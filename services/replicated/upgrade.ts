@@ -1,13 +1,13 @@
 /**
- * Upgrades the log to a new version of the machines, provided that the new version can take over
- * every instance. This is the client's side; `upgrader.ts` is the servers'.
+ * The client side of an upgrade. It switches the log to a new version of the machines, provided
+ * that every instance is compatible with that version. `upgrader.ts` is the server side.
  */
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type ActorConnection, groupsOf } from './changes/followChanges.js';
 
-/** Counts the instances that are incompatible with an upgrade, a few pages per query. */
+/** A query that scans one batch of the instance table for instances that block an upgrade. */
 export interface UpgradeQuery {
   readonly upgrade: number;
   /** The page of the instance table to start at: 0, or `next` from the previous response. */
@@ -24,17 +24,18 @@ export interface UpgradeCheckResult extends Obstacles {
 }
 
 /**
- * The instances that a version cannot take over, by label. A label names a machine and a state, for
- * example `order in "packing"`. Unless that state is missing, a newline and the reason follow.
+ * The instances that are incompatible with a new version, grouped by label. A label names a machine
+ * and a state, such as `order in "packing"`. If the new version has that state, the label also has
+ * a second line with the reason.
  */
 export interface Obstacles {
-  /** The number of instances. */
+  /** The number of incompatible instances for each label. */
   readonly unfit: Readonly<Record<string, number>>;
-  /** The keys of the first few instances. Servers of earlier releases do not send them. */
+  /** The keys of the first few instances for each label. Older servers do not send them. */
   readonly keys?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** How many instances a refusal names for each label, and how many labels it lists. */
+/** An upgrade error lists at most `labelsMax` problems, with `keysMax` example keys for each. */
 const keysMax = 5;
 const labelsMax = 20;
 
@@ -75,7 +76,7 @@ export async function upgrade(
   }
 }
 
-/** Rethrows an error of the upgrade's command; a refusal becomes RAFT_VERSION. */
+/** Rethrows an error from the upgrade command, as RAFT_VERSION if instances are incompatible. */
 function explain(cause: unknown): never {
   const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(String(cause))?.[0];
   if (refusal === undefined) throw cause;

@@ -1,11 +1,11 @@
 /**
- * The servers' side of an upgrade of the machines.
+ * The server side of an upgrade of the machines.
  *
- * Under rules 4 every instance is adapted to the new version (`instanceUpgrade.ts`), because an
- * idle instance may gain a timer or an invocation. The work is spread over log entries, so that no
- * server blocks: each tick adapts the first few instances that are left, in the order of the table,
- * and a step adapts its own instance first. `store.upgradedFrom` is set until none is left. Under
- * earlier rules, a state is only migrated, at its next step.
+ * Under version 4 of the step semantics, every instance is adapted to the new machines
+ * (`instanceUpgrade.ts`), because an idle instance may gain a timer or an invocation. The work is
+ * spread over log entries, so that no server blocks. Each tick entry adapts the next few instances
+ * in the table, and a step adapts its own instance first. `store.upgradedFrom` is set until all are
+ * adapted. Under earlier semantics, only the state is migrated, at the instance's next step.
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Draft, DraftOptions } from './instanceDraft.js';
@@ -18,12 +18,13 @@ import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import { ObstacleList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
 
-/** About how many instances one query checks or one entry adapts. Both take whole pages. */
+/** The number of instances that one query checks or one entry adapts, rounded up to whole pages. */
 const instancesPerBatch = 256;
 
 /**
- * How many changed instances are checked fully when the upgrade is applied. For the rest, only the
- * state is checked, so that servers do not block. Any of those that cannot be adapted fails.
+ * The maximum number of recently changed instances that get a full check when the upgrade is
+ * applied. To avoid blocking, the others get only a check of their state, and are marked as failed
+ * later if they cannot be adapted.
  */
 const recheckedMax = 1_000;
 
@@ -31,17 +32,18 @@ export interface UpgraderHost {
   readonly releases: Releases;
   getStore(): InstanceStore;
   draftOptions(): DraftOptions;
-  /** Stores an adapted instance. */
+  /** Stores an instance that has been adapted to the new version. */
   store(draft: Draft): void;
-  /** Marks an instance as failed although the check before the upgrade passed it. */
+  /** Marks an instance as failed because it could not be adapted, despite the earlier check. */
   fail(instance: Instance, error: Error): void;
 }
 
 export class Upgrader {
   readonly #host: UpgraderHost;
   /**
-   * The first page that may hold an instance to adapt, or undefined if only shards that are being
-   * moved hold any. It is not replicated: a server that starts from page 0 finds the same ones.
+   * The first table page that may hold an instance that is not adapted yet. Undefined if all such
+   * instances are in migrating shards. This is a local hint: starting from page 0 gives the same
+   * result.
    */
   #page: number | undefined = 0;
   #hasSkipped = false;
@@ -50,18 +52,20 @@ export class Upgrader {
     this.#host = host;
   }
 
-  /** Whether `sweep` has work to do. */
+  /** Whether some instances still have to be adapted to the new version by `sweep`. */
   get isAdapting(): boolean {
     return this.#host.getStore().upgradedFrom > 0 && this.#page !== undefined;
   }
 
-  /** Must be called when instances or shards arrive or leave, other than by steps. */
+  /**
+   * Restarts the search for instances to adapt. Call it after a shard move or a snapshot restore.
+   */
   rescan(): void {
     this.#page = 0;
     this.#hasSkipped = false;
   }
 
-  /** Finds the instances that a version cannot take over, in one batch of the table. */
+  /** Scans one batch of the table for instances that are incompatible with the new version. */
   check({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
     const { releases } = this.#host;
     const { version, release, table } = this.#host.getStore();
@@ -79,11 +83,14 @@ export class Upgrader {
     return { unfit, keys, version, ...(next === undefined ? {} : { next }) };
   }
 
-  /** Switches versions, or throws if an instance changed after `since` is incompatible. */
+  /**
+   * Switches the log to `version`. Throws if an instance that has changed since the store version
+   * `since` is incompatible.
+   */
   begin(version: number, since: number | undefined): void {
     const store = this.#host.getStore();
     const { rules, table } = store;
-    // Skip this under rules 1: the first release has no such check, and all servers must agree.
+    // Skip the check under step semantics 1: the first release lacks it, and servers must agree.
     if (since !== undefined && rules > 1) {
       const target = this.#host.releases.get(version);
       const changed = [...table.instances()].filter((instance) => instance.version > since);
@@ -116,7 +123,7 @@ export class Upgrader {
     if (!this.#hasSkipped) store.upgradedFrom = 0;
   }
 
-  /** Adapts one instance, if an upgrade in progress has not reached it. Returns whether it did. */
+  /** Adapts one instance if the ongoing upgrade has not reached it yet. Returns true if so. */
   adapt(address: string | undefined): boolean {
     const store = this.#host.getStore();
     if (store.upgradedFrom === 0 || address === undefined) return false;
@@ -159,7 +166,7 @@ export class Upgrader {
     throw new Error(`its timers or invocations must change, but ${olderServerReason}`);
   };
 
-  /** Checks only the state, as rules 2 do. */
+  /** Checks only that the state can be migrated, as version 2 of the step semantics does. */
   readonly #tryMigrating = (instance: Instance, release: MachineRelease): void => {
     const { stepContext, rules } = this.#host.draftOptions();
     const hosted = release.machines.get(parseAddress(instance.address).machine)!;
@@ -190,7 +197,7 @@ function reasonOf(thrown: unknown): string | undefined {
   return (thrown instanceof Error ? thrown.message : String(thrown)).slice(0, 300);
 }
 
-/** Describes the timers and activities of an instance, for a comparison. */
+/** Describes an instance's timers and activities, to detect whether an upgrade changes them. */
 function scheduleOf(instance: Pick<Instance, 'timers' | 'activities' | 'failure'>): string {
   const { timers, activities } = instance.failure ?? instance;
   const pending = timers.flatMap(({ event, dueMs }) =>

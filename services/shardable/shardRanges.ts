@@ -105,7 +105,7 @@ export function reassignRange(
   return coalesceRanges([...subtractRange(ranges, moved), moved]);
 }
 
-/** Returns each group's share of shards. Any remainder goes to the groups that own the most. */
+/** Returns how many shards each group should own. Any remainder goes to the largest groups. */
 function shardQuotas(
   counts: ReadonlyMap<string, number>,
   groups: readonly string[],

@@ -1,13 +1,16 @@
-/** An optional part of the contract of a sharded state machine. */
+/** Optional hooks that let a sharded state machine split long operations into time slices. */
 import type { Steps } from '../../actors/applying/slicing.js';
 
-/** The hooks through which a sharded machine's long work runs in slices; see `Slicing`. */
+/** Hooks that split a sharded machine's long operations into time slices; see `Slicing`. */
 export interface ShardSlicing<C, R> {
-  /** Whether a command, which may be a transaction command, is large enough to take long. */
+  /** Whether a command is so large that applying it should be split into time slices. */
   isLarge(command: C): boolean;
-  /** Like `Slicing.prepare`, for an entry that advances the time and then applies `commands`. */
+  /**
+   * Returns the steps that precompute the log entry at `index`, which applies `commands` at the
+   * time `at`. See `Slicing.prepare`.
+   */
   prepare(commands: readonly C[], index: number, at: number): Steps<void> | undefined;
-  /** Like `Slicing.prepare`, for an entry that advances the time and then takes `chunks`. */
+  /** Like `prepare`, but for a log entry that imports chunks of shard data. */
   prepareTake(chunks: readonly Uint8Array[], index: number, at: number): Steps<void>;
   isLongRead(request: C): boolean;
   /** Captures the current state, and returns the steps that evaluate a long read on it. */

@@ -21,7 +21,7 @@ export interface ShardPiece {
 
 /** The operations that a state machine provides so that its shards can move between groups. */
 export interface ShardHolder {
-  /** Installs a chunk that another group exported with `give`, at the log entry `index`. */
+  /** Imports a chunk that another group exported with `give`. `index` is the current log index. */
   take(chunk: Uint8Array, index: number): void;
   /** Deletes all data of the shards. */
   drop(shards: Shards): void;
@@ -40,9 +40,9 @@ export interface Shardable<C, R, Q = never, A = never>
   shardsOf(request: C | Q): readonly number[] | 'all';
   /**
    * Exports a chunk of about `bytesMax` bytes of the shards' data. The chunk starts at `from`, the
-   * cursor returned with the previous chunk. The destination group installs the chunk with `take`.
-   * `clockOffsetMs` is how far the destination's log time is ahead, if `sharded` can probe it. Add
-   * it to the deadlines in the data, so that they keep their remaining time.
+   * cursor returned with the previous chunk. The destination group imports the chunk with `take`.
+   * `clockOffsetMs`, if known, is how far the destination's clock is ahead. Add it to the deadlines
+   * in the data, so that they keep their remaining time.
    */
   give(
     shards: Shards,
@@ -57,9 +57,9 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   bytesOf?(shards: Shards): number;
   /**
-   * Returns the last shard of the longest prefix of `shards` that holds about `bytesMax` bytes.
-   * This lets all moves take about equally long, even if shard sizes vary. If this method is
-   * absent, moves are sized by their number of shards.
+   * Returns the highest shard such that the range up to it holds about `bytesMax` bytes. This lets
+   * all moves take about equally long, even if shard sizes vary. If this method is absent, moves
+   * are sized by their number of shards.
    */
   fit?(shards: Shards, bytesMax: number): number;
   /**
@@ -88,9 +88,9 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   whenServing?(serves: (shard: number) => boolean, servesAll?: () => boolean): void;
   /**
-   * Gives the machine a way to reach other groups. Called before each `lead`. `route` executes a
-   * command at least once in the group that owns its shards. `done` gets false if the outcome is
-   * unknown or this group owns them. A machine with this method must not have `refusal`.
+   * Gives the machine a `route` function, which executes a command at least once in the group that
+   * owns the command's shards. `done` gets false if the outcome is unknown or this group is the
+   * owner. Called before each `lead`. A machine with this method must not define `refusal`.
    */
   whenRouting?(route: (command: C, done: (isApplied: boolean) => void) => void): void;
   /**
@@ -98,7 +98,7 @@ export interface Shardable<C, R, Q = never, A = never>
    * ShardElsewhere} is thrown.
    */
   refusal?(objection: ShardObjection): R & A;
-  /** @internal Only the key-value store provides it. */
+  /** @internal Hooks for time-slicing long operations. Only the key-value store provides them. */
   readonly shardSlicing?: ShardSlicing<C, R>;
 }
 

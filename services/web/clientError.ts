@@ -1,8 +1,10 @@
-/** Errors whose messages are written for clients. No other message leaves the server. */
+/**
+ * Defines the errors that are safe to show to clients. No other error message leaves the server.
+ */
 import { RaftError, type RaftErrorCode } from '../../actors/raftError.js';
 import type { WireError } from './protocol.js';
 
-/** The handler refused a request before it had any effect. */
+/** The error for a request that the handler rejected before it had any effect. */
 export class Refusal extends RaftError {
   constructor(code: RaftErrorCode, message: string) {
     super(code, 'notDone', message);

@@ -105,7 +105,7 @@ export function decodeValue(packed: unknown, name: string): unknown {
   }
 }
 
-/** Decodes an event from a client. Throws for the event types of XState and of this library. */
+/** Decodes an event from a client. Throws if its type is reserved by XState or this library. */
 export function decodeEvent(packed: unknown): EventObject {
   const event = asFields(decodeValue(packed, 'event'), 'an event');
   const type = asText(event['type'], 'the type of an event', limits.keyLengthMax);

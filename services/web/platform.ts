@@ -1,4 +1,4 @@
-/** The adapter through which the web client and the handler reach the platform. */
+/** Wraps the platform APIs that the web client and the handler use, such as `fetch`. */
 
 /** The part of `fetch` that the client uses. */
 export type Fetch = (
@@ -50,13 +50,16 @@ export function pageUrl(): string | undefined {
   return platform.document?.baseURI;
 }
 
-/** How many tabs may hold a long poll to one host. Hidden tabs leave slots for visible ones. */
+/**
+ * How many tabs may long-poll one host. Hidden tabs get fewer slots, to leave some for visible
+ * tabs.
+ */
 const pollSlots = { hidden: 2, visible: 4 };
 
 /**
- * Runs `poll`, and tells it whether it may hold its connection open. All tabs of a browser share
- * six HTTP/1.1 connections to a host, so six long polls would block every other request. Tabs
- * share slots through Web Locks. Where a page has none (plain HTTP), only visible tabs may wait.
+ * Runs `poll`, and tells it whether it may keep its connection open. All tabs of a browser share
+ * six HTTP/1.1 connections to a host, so six long polls would block every other request. Tabs share
+ * a few slots through Web Locks. Without Web Locks (on plain HTTP), only visible tabs long-poll.
  */
 export async function withPollSlot<T>(
   host: string,
@@ -72,7 +75,7 @@ export async function withPollSlot<T>(
     const pollIfLocked = async (lock: object | null) => {
       if (lock !== null) await (polling = poll(true));
     };
-    // A sandboxed frame may not use locks. An error of the poll itself is thrown below.
+    // Ignore lock errors, which occur in sandboxed frames. Errors from `poll` are thrown below.
     await locks.request(name, { ifAvailable: true }, pollIfLocked).catch(() => {});
     if (polling !== undefined) return polling;
   }

@@ -1,12 +1,14 @@
 /**
- * The messages between the web client and the handler. Each request is one POST with a JSON body.
- * Pages stay open across deployments, so a field never changes its meaning.
+ * Defines the messages between the web client and the handler. Each request is one POST with a JSON
+ * body. Old pages stay open across deployments, so a field's meaning must never change.
  */
 import type { StateValue } from 'xstate';
 import { RaftError, type RaftErrorCode } from '../../actors/raftError.js';
 import type { Packed } from '../replicated/packing/pack.js';
 
-/** The header in which the client names the host that it addressed. Proxies rewrite `Host`. */
+/**
+ * The header that carries the host name the client used. It is needed as proxies rewrite `Host`.
+ */
 export const hostHeader = 'raftchart-host';
 
 /** The maximum number of events in one request. */
@@ -36,7 +38,7 @@ export interface SendRequest extends Address {
   readonly events: readonly Packed[];
 }
 
-/** The position of a client in the changes of an instance. `after` is absent at first. */
+/** A client's position in an instance's change feed. `after` is absent in the first poll. */
 export interface Cursor extends Address {
   readonly after?: number | undefined;
 }
@@ -71,7 +73,7 @@ export interface ErrorResponse {
   readonly error: WireError;
 }
 
-/** What every successful response has. */
+/** The fields that all successful responses share. */
 export interface TimedResponse {
   /** The cluster's time when the response was sent, in ms. */
   readonly at: number;
@@ -97,17 +99,17 @@ export interface VisibleChange {
 }
 
 export interface CursorChanges {
-  /** The next cursor. */
+  /** The version to send as `after` in the next poll. */
   readonly after: number;
   readonly changes: readonly VisibleChange[];
-  /** Set if the only change is the present state, and earlier changes were skipped. */
+  /** Set if earlier changes were skipped, so that `changes` holds only the current state. */
   readonly compacted?: true;
 }
 
 export type CursorResult = CursorChanges | ErrorResponse;
 
 export interface PollResponse {
-  /** The results in the order of the cursors. Null, or a shorter list, means "poll again". */
+  /** One result per cursor, in order. If a result is null or missing, the client polls again. */
   readonly results: readonly (CursorResult | null)[];
 }
 

@@ -17,23 +17,25 @@ export interface WebClientOptions extends FetchOption {
   readonly headers?:
     | Readonly<Record<string, string>>
     | (() => Readonly<Record<string, string>> | PromiseLike<Readonly<Record<string, string>>>);
-  /** When the browser sends cookies. Default: `include`, also to servers of other origins. */
+  /**
+   * The `credentials` mode of `fetch`. The default, `include`, sends cookies to other origins too.
+   */
   readonly credentials?: 'omit' | 'same-origin' | 'include';
   readonly clock?: Clock;
-  /** The source of ids and of the jitter of retries. Default: the platform's. */
+  /** The random source for request ids and retry jitter. Default: the platform's generator. */
   readonly random?: Random;
 }
 
 type MachinesOf<R> = R extends Replicated<infer Ms> ? Ms : MachinesByName;
 
 /**
- * `R` is the type of the server's `replicate(...)`. `Contexts` may give, by machine, the type of
- * the context that the handler's `view` returns.
+ * A browser client for replicated actors. `R` is the type of the server's `replicate(...)`.
+ * `Contexts` optionally maps each machine to the context type that the server's `view` returns.
  */
 export interface WebClient<R = unknown, Contexts = object> {
   /**
-   * Returns actor logic for an instance. The browser needs no statechart, except for
-   * `snapshot.can`: then pass it as `chart`, without the implementations of its activities.
+   * Returns actor logic for an instance. The browser needs the statechart only for `snapshot.can`.
+   * To use that, pass the statechart as `chart`, without the implementations of its activities.
    */
   actor<K extends keyof MachinesOf<R> & string>(
     machine: K,
@@ -51,8 +53,8 @@ export interface WebClient<R = unknown, Contexts = object> {
 }
 
 /**
- * Creates a client for the handler at a URL, or at several URLs, which it tries in turn. A page
- * needs one client: it follows all instances with one request at a time.
+ * Creates a client for the handler at a URL, or at several URLs, which it tries in turn. One client
+ * per page is enough, because it watches all instances with a single long poll.
  *
  * @example
  * const client = createWebClient<typeof machines>('/actors');
@@ -112,7 +114,7 @@ function parseUrls(given: string | URL | readonly (string | URL)[]): readonly UR
       const parsed = isUrl ? new URL(url, pageUrl()) : undefined;
       if (parsed?.protocol.startsWith('http') === true) return parsed;
     } catch {
-      // The error below names the URL.
+      // Fall through to the error below, which names the invalid URL.
     }
     throw new TypeError(`${String(url)} is not an HTTP URL; outside a page it must be absolute`);
   });

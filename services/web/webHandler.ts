@@ -46,7 +46,7 @@ export interface WebHandlerOptions<Ms extends MachinesByName, User> extends Acce
   readonly clock?: Clock;
 }
 
-/** One endpoint in three forms. It ignores the path, so mount it at any URL. */
+/** The HTTP endpoint, with adapters for Node, Fastify and fetch. It can be mounted at any path. */
 export interface WebHandler {
   /** A request listener for `node:http`, `node:https` and Express. */
   readonly node: (request: NodeRequest, response: NodeResponse) => void;

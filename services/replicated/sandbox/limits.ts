@@ -6,7 +6,7 @@ export const limits = {
   stateLengthMax: 1_024 * 1_024,
   timersPerInstanceMax: 256,
   activitiesPerInstanceMax: 256,
-  /** How many calls of one machine's activity the leader runs at a time, by default. */
+  /** The default for how many calls of one machine's activity the leader runs concurrently. */
   activitiesAtOnceMax: 256,
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
   bigintDigitsMax: 10_000,
@@ -15,9 +15,14 @@ export const limits = {
   /** Maximum number of instances. A JavaScript Map holds at most 16 million entries. */
   instancesMax: 8_000_000,
   timersMax: 8_000_000,
-  /** Timers per tick entry. The leader proposes tick entries until no timer is due. */
+  /**
+   * Maximum number of timers fired by one tick, a log entry that only advances the time. The leader
+   * proposes ticks until no timer is due.
+   */
   firedPerTickMax: 128,
-  /** Timers per command entry. The limit is low because commands are applied in batches. */
+  /**
+   * Maximum number of timers fired before a command. It is low because commands come in batches.
+   */
   firedPerCommandMax: 4,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
@@ -28,6 +33,6 @@ export const limits = {
   changesLengthMax: 16 * 1024 * 1024,
   /** The longest change kept for remote watchers, in characters, including emitted events. */
   changeLengthMax: 4 * 1024 * 1024,
-  /** The approximate length of a watch response, in characters. Further changes go in the next. */
+  /** The approximate maximum length of a watch response, in characters. */
   responseLengthMax: 1024 * 1024,
 } as const;

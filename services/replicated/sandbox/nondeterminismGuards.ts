@@ -1,9 +1,10 @@
 /**
- * Stand-ins for the platform's clock, randomness and time zone, which differ between servers. They
- * are installed for one step of a replicated machine, and the originals are restored afterwards.
+ * Replaces the platform's clock, randomness and time zone, which differ between servers. The
+ * replacements are installed for one step of a replicated machine, and then the originals return.
  *
- * - `withLogTime`: the stand-ins give log time, seeded random values and UTC.
- * - `withTraps`: they throw, and name a replacement. Rules 1 and 2 use them in development.
+ * - `withLogTime`: the replacements give log time, seeded random values and UTC.
+ * - `withTraps`: the replacements (traps) throw an error that names a deterministic alternative.
+ *   Versions 1 and 2 of the step semantics use them in development.
  */
 import { SeededBits, type SeedSource } from './seededBits.js';
 
@@ -16,15 +17,15 @@ const localDateMethods = [
 ];
 
 /**
- * Traps for the Date methods that depend on the server's time zone or locale. There are many and
- * most steps use no date, so they are installed only once a date is created.
+ * Makes the Date methods that depend on the server's time zone or locale throw. There are many such
+ * methods and most steps use no date, so they are replaced only once a date is created.
  */
 class DateTraps {
   readonly #methods: Record<string, unknown>;
   readonly #traps: readonly (() => never)[];
   #hasDates = false;
   #isStepping = false;
-  /** The original methods, while the traps are installed. */
+  /** The original Date methods, saved while their throwing replacements are installed. */
   #originals: readonly unknown[] | undefined;
 
   constructor({ prototype }: DateConstructor, createTrap: (name: string) => () => never) {
@@ -32,13 +33,13 @@ class DateTraps {
     this.#traps = localDateMethods.map(createTrap);
   }
 
-  /** Records that the current or the next step uses a Date object, and so needs the traps. */
+  /** Records that this or the next step uses a Date, so the Date methods must be replaced. */
   noteDate(): void {
     this.#hasDates = true;
     if (this.#isStepping) this.#install();
   }
 
-  /** Begins a step, with the traps if a date is in use. Returns a function that ends it. */
+  /** Begins a step, and replaces the Date methods if needed. Returns a function that ends it. */
   beginStep(): () => void {
     const [wasStepping, wereInstalled] = [this.#isStepping, this.#originals !== undefined];
     this.#isStepping = true;
@@ -64,7 +65,7 @@ class DateTraps {
   }
 }
 
-/** A global object whose properties the traps may replace. A platform may lack some of them. */
+/** A global object whose properties may be replaced during a step. Some platforms lack some. */
 type GlobalObject = Record<string, unknown>;
 
 const platform = globalThis as unknown as GlobalObject;
@@ -99,7 +100,7 @@ interface Replacement {
   readonly standIn: unknown;
 }
 
-/** The original Date constructor, even while the trap is installed. */
+/** The original Date constructor, even while the global one is replaced. */
 export const RealDate = platform['Date'] as DateConstructor;
 
 const dateTraps = new DateTraps(RealDate, (name) =>
@@ -162,7 +163,7 @@ const traps: readonly Replacement[] = [
   }),
 ];
 
-/** Whether traps are enabled: as configured, or by default in development and in the simulator. */
+/** Whether nondeterministic calls throw. By default they do in development and in the simulator. */
 export function areTrapsEnabled(
   option: boolean | undefined,
   isSimulated = false,
@@ -182,7 +183,7 @@ export function withTraps<T>(step: () => T): T {
   }
 }
 
-/** Installs stand-ins, and returns a function that restores the originals. */
+/** Installs the replacements, and returns a function that restores the originals. */
 function replace(replacements: readonly Replacement[]): () => void {
   const originals = replacements.map(({ holder, name, standIn }) => {
     const target = holderOf(holder, name);
@@ -204,7 +205,7 @@ function throwNondeterministic(call: string, replacement: string): never {
   throw new NotDeterministic(reason, replacement);
 }
 
-/** Returns the stand-ins in `byName` whose properties exist on `holder` and are writable. */
+/** Returns the replacements in `byName` whose properties exist on `holder` and are writable. */
 function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
   if (typeof holder !== 'object' || holder === null) return [];
   const object = holder as GlobalObject;
@@ -215,7 +216,7 @@ function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
 
 // ---- log time
 
-/** The time and the randomness of a running step. */
+/** The clock value and random number generator of the step that is running. */
 interface LogTime {
   readonly at: number;
   readonly bits: SeededBits;
@@ -226,7 +227,7 @@ interface LogTime {
 let current: LogTime | undefined;
 
 /**
- * Runs `step` with a clock that stands at `source.at`, and with random values that derive from
+ * Runs `step` with the clock frozen at `source.at`, and with random values that derive from
  * `source`. With `isUtc`, the time zone is UTC and the default locale of dates is en-US.
  */
 export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T): T {
@@ -282,7 +283,10 @@ const performanceObject = optionalGlobal('performance');
 const cryptoObject = optionalGlobal('crypto');
 const processObject = optionalGlobal('process');
 
-/** Returns the object or prototype that defines a method, since shadowing it would be slow. */
+/**
+ * Returns the object or prototype that defines a method. Patching it there is faster than shadowing
+ * it.
+ */
 function holderOf(object: GlobalObject, name: string): GlobalObject {
   return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);
 }
@@ -292,8 +296,8 @@ function switchToUtc(): void {
   if (current?.isUtc === true) current.undoUtc ??= replace(utcDateMethods);
 }
 
-// A stand-in may be kept beyond its step, for example by a module that loads during the step. It
-// then falls back to the platform.
+// Code may keep a reference to a replacement function after the step, for example a module that
+// loads during the step. Outside a step, the replacement therefore falls back to the original.
 const realRandom = Math.random;
 const nowMs = (): number => current?.at ?? RealDate.now();
 const randomWord = (): number => current?.bits.next() ?? Math.floor(realRandom() * 2 ** 32);
@@ -353,7 +357,7 @@ const uptime = (): number => nowMs() / 1_000;
 type DateMethod = (this: Date, first?: unknown, second?: unknown) => unknown;
 const realDateMethods = RealDate.prototype as unknown as Readonly<Record<string, DateMethod>>;
 
-/** Returns what the local method `name` of dates does on a server whose time zone is UTC. */
+/** Returns a version of the local-time Date method `name` that behaves as if the zone were UTC. */
 function inUtc(name: string): DateMethod {
   if (name === 'getTimezoneOffset') {
     return function () {

@@ -1,4 +1,4 @@
-/** The random bits behind `Math.random` and `crypto` during a step. They are predictable. */
+/** The seeded generator that replaces `Math.random` and `crypto` in a step. It is predictable. */
 
 export interface SeedSource {
   /** Log time, in ms since the Unix epoch. */
@@ -9,12 +9,12 @@ export interface SeedSource {
 }
 
 /**
- * The sfc32 generator. Its state takes in the time and the salt as well as the 32-bit seed, because
- * with the seed alone two steps would draw the same UUID after about 65,000 steps.
+ * The sfc32 random number generator. It is seeded with the time and the salt as well as the 32-bit
+ * seed. With the seed alone, two steps would generate the same UUID after about 65,000 steps.
  */
 export class SeededBits {
   readonly #source: SeedSource;
-  /** Set at the first draw, because most steps draw nothing. */
+  /** The generator's state. It is created lazily, because most steps use no random numbers. */
   #state: Uint32Array | undefined;
 
   constructor(source: SeedSource) {

@@ -28,7 +28,7 @@ interface ChunkHeader {
   readonly upgradedFrom: number;
 }
 
-/** The section of the export, and the number of its lines that earlier chunks hold. */
+/** A position in an export: a section, and how many of its lines were sent in earlier chunks. */
 type Cursor = readonly [section: number, offset: number];
 
 /** Returns the lines of a section as functions, so that skipped lines are not serialized. */
@@ -37,7 +37,10 @@ type Section = () => Iterable<() => string>;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** `lastIndex` is the index of the last applied entry. The shards must not change meanwhile. */
+/**
+ * Exports the next chunk of the shards' data. `lastIndex` is the index of the last applied log
+ * entry. The shards must not change until the last chunk has been exported.
+ */
 export function exportShards(
   store: InstanceStore,
   lastIndex: number,
@@ -81,7 +84,7 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
       for (const instance of store.table.instancesOfShard(shard))
         yield () => instanceLine(instance);
     });
-    // Sort by number, because the order of the channels changes while other shards send.
+    // Sort the messages by number, because their order in the outbox may change between chunks.
     sections.push(() => {
       const messages = store.outbox.messages((from) => from === shard);
       return records(
@@ -102,7 +105,7 @@ function sectionsOf(store: InstanceStore, { first, last }: Shards): Section[] {
   return sections;
 }
 
-/** Returns the last shard of the longest prefix of the range that fits into `bytesMax`. */
+/** Returns the highest shard `n` such that the shards from `first` to `n` fit into `bytesMax`. */
 export function lastShardThatFits(store: InstanceStore, { first, last }: Shards, bytesMax: number) {
   let bytes = 0;
   for (let shard = first; shard <= last; shard++) {
@@ -114,7 +117,7 @@ export function lastShardThatFits(store: InstanceStore, { first, last }: Shards,
   return last;
 }
 
-/** Installs a chunk in the entry at `index`. */
+/** Imports a chunk of shard data, as part of applying the log entry at `index`. */
 export function importShards(
   store: InstanceStore,
   chunk: Uint8Array,
@@ -137,13 +140,13 @@ export function importShards(
 }
 
 function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number): void {
-  // Exceed every version that a watcher may have from either group.
+  // Raise the version above that of both groups, so that watchers see the import as a change.
   store.raiseCounters({ ...source, version: Math.max(store.version, source.version) + 1 });
   store.outbox.lastNumber = Math.max(store.outbox.lastNumber, source.lastMessage);
   store.tokenOffset = Math.max(store.tokenOffset, source.token - index);
   store.rules = Math.max(store.rules, source.rules);
-  // The groups differ in their version of the machines only while `upgrade` visits them in turn.
-  // The newer version wins, and the instances of the older one are adapted as in any upgrade.
+  // The two groups use different machine versions only while an upgrade is rolling through the
+  // groups. The newer version wins, and older instances are adapted as in any upgrade.
   const release = Math.max(store.release, source.release);
   const ownRelease = store.instanceCount > 0 ? store.release : 0;
   const older = [store.upgradedFrom, source.upgradedFrom, ownRelease, source.release].filter(
@@ -153,7 +156,9 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
   store.upgradedFrom = older.length === 0 ? 0 : older.reduce((a, b) => Math.min(a, b));
 }
 
-/** Gives timers and activities numbers after `previousNumber`, and releases all claims. */
+/**
+ * Renumbers an instance's timers and activities from `previousNumber + 1`, and drops its claims.
+ */
 function renumbered(instance: Omit<Instance, 'digest'>, previousNumber: number) {
   let lastNumber = previousNumber;
   const renumber = (pending: Pick<Instance, 'timers' | 'activities'>) => ({

@@ -1,4 +1,4 @@
-/** Tells sharding which shards a command or query of replicated machines accesses. */
+/** Determines which shards a command or query of replicated machines accesses. */
 import type { SystemCommand } from '../activities/systemCommand.js';
 import { addressOf } from '../state/instance.js';
 import { shardOfAddress } from '../state/shards.js';
@@ -9,8 +9,8 @@ export function shardOf(machine: string, key: string): number {
 }
 
 /**
- * Returns no shard for a request that concerns the group as a whole, such as a claim or a scan.
- * Those skip the shards that the group does not serve.
+ * Returns the shards that a request accesses. The list is empty for a request to the whole group,
+ * such as a scan. Such requests skip the shards that the group does not serve.
  */
 export function shardsOfRequest(request: unknown): readonly number[] {
   const command = Object(request) as SystemCommand;

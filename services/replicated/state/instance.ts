@@ -1,7 +1,10 @@
-/** An instance: one machine's state under one key. It is immutable, so snapshots share it. */
+/**
+ * Defines an instance: the state of one machine for one key. Instances are immutable, so a snapshot
+ * can refer to them without copying.
+ */
 import type { Packed } from '../packing/pack.js';
 
-/** A delayed event, or the scheduled removal of a final instance. */
+/** A timer that sends a delayed event, or removes a finished instance. */
 export interface Timer {
   /** The id that `cancel()` refers to; undefined if the timer cannot be cancelled. */
   readonly id: string | undefined;
@@ -15,7 +18,9 @@ export interface Timer {
   readonly actor?: number | undefined;
   /** The number of the actor that receives the event. Absent for the root. */
   readonly to?: number | undefined;
-  /** When the timer of an `after` with a named delay was armed, in ms of log time. */
+  /**
+   * The log time at which the timer was set, in ms. Stored only for an `after` with a named delay.
+   */
   readonly armedMs?: number;
 }
 
@@ -24,13 +29,21 @@ export interface Activity {
   readonly id: string;
   readonly source: string;
   readonly input?: Packed;
-  /** The actor's number. Unlike `id`, it is unique in the instance. Absent under rules 1 and 2. */
+  /**
+   * The number of the activity's actor. Unlike `id`, it is unique in the instance. Absent under
+   * versions 1 and 2 of the step semantics.
+   */
   readonly actor?: number;
   /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
-  /** The claiming leader's term and fencing token, and how many activity reports were applied. */
+  /**
+   * Set once a leader has claimed the activity: that leader's term, its fencing token, and how many
+   * of the activity's events have been applied.
+   */
   readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
-  /** The idempotency key, and the number of claims so far. Both are set by the first claim. */
+  /**
+   * The idempotency key (`uid`) and the attempt number. Both are set when a leader first claims it.
+   */
   readonly uid?: string;
   readonly attempt?: number;
   /** The number of failed attempts that were retried. */
@@ -57,13 +70,13 @@ export interface Instance {
   readonly address: string;
   /** The number of this instance's last change, from a counter shared by all instances. */
   readonly version: number;
-  /** The `PackedState` as JSON. */
+  /** The instance's state (a `PackedState`), serialized as JSON. */
   readonly text: string;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
   /** The data that `retry` needs. Set only while the instance is failed. */
   readonly failure?: InstanceFailure | undefined;
-  /** Why the instance failed. Not part of the digest, since messages differ between engines. */
+  /** The error that made the instance fail. The digest omits it, as messages vary by JS engine. */
   readonly reason?: Packed | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
@@ -71,7 +84,9 @@ export interface Instance {
   readonly digest: StateDigest;
 }
 
-/** A 64-bit hash in two halves. The digest of a set of instances is the sum of theirs. */
+/**
+ * A 64-bit hash, as two 32-bit halves. The digest of several instances is the sum of their digests.
+ */
 export interface StateDigest {
   readonly low: number;
   readonly high: number;

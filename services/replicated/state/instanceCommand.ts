@@ -16,8 +16,9 @@ export interface InstanceCommand {
 }
 
 /**
- * Sends several events, begins an instance with input, or carries an idempotency key. It needs
- * feature level 4; below that it fails without effect (see {@link isUnsupported}).
+ * A command for one instance that can carry several events, the input for creating the instance,
+ * and an idempotency key. Below feature level 4 it fails without effect (see {@link
+ * isUnsupported}).
  */
 export interface SendCommand {
   readonly duty: 'send';
@@ -25,7 +26,9 @@ export interface SendCommand {
   readonly key: string;
   /** The packed events. They are applied in order, and each is accepted or rejected on its own. */
   readonly events: readonly Packed[];
-  /** Begins the instance before the events, unless it exists. */
+  /**
+   * If set, the instance is created with this input before the events, unless it already exists.
+   */
   readonly start?: { readonly input?: Packed };
   /** An idempotency key. A later command with the same id for this instance is not applied. */
   readonly id?: string;
@@ -41,7 +44,10 @@ export interface BatchCommand {
 export interface BatchResult {
   readonly index: number;
   readonly at: number;
-  /** One result per command, in order. To bound the size, later commands may be left unapplied. */
+  /**
+   * One result per command, in order. If the results get too large, the remaining commands are not
+   * applied.
+   */
   readonly results: readonly (InstanceResult | { readonly error: string })[];
 }
 
@@ -50,30 +56,30 @@ export const commandLimits = {
   eventsMax: 256,
   /** Maximum length of a command's id, in characters. */
   idLengthMax: 256,
-  /** A batch ends once the states in its results are this long, in characters. */
+  /** Servers stop applying a batch once its results hold this many characters of state. */
   batchResultLengthMax: 1024 * 1024,
 } as const;
 
-/** Whether a transition took the event, or why the event was rejected. */
+/** Whether the event triggered a transition, or why the event was rejected. */
 export type EventOutcome = { readonly handled: boolean } | { readonly error: string };
 
 /** The result of a {@link SendCommand}. */
 export interface SendResult extends ReleaseTag {
-  /** The log index of the command; for a duplicate, of its first copy. */
+  /** The log index of the command. For a duplicate, this is the index of the original command. */
   readonly index: number;
   /** The log time, in ms. */
   readonly at: number;
   readonly version: number;
-  /** The present state. Absent if the instance does not exist. */
+  /** The instance's current state. Absent if the instance does not exist. */
   readonly snapshot?: PackedState;
   readonly outcomes: readonly EventOutcome[];
-  /** Set if the command began the instance. */
+  /** Set if the command created the instance. */
   readonly created?: true;
   /** Set if a command with this id was applied before. */
   readonly duplicate?: true;
 }
 
-/** The reason for rejecting a command that some server of the cluster could not apply. */
+/** The error text for a command that is rejected because some server is too old to apply it. */
 export const earlierReleaseReason = 'a server of the cluster runs an earlier release of raftchart';
 
 /** Tells a user why the cluster lacks feature level 4. */
@@ -85,7 +91,7 @@ export const level4Missing =
 export function isUnsupported(error: unknown): boolean {
   const { message } = Object(error) as Partial<Error>;
   if (typeof message !== 'string') return false;
-  // The second text comes from a leader of release 0.2.0.
+  // A leader that runs release 0.2.0 reports the problem with the second message.
   return message.includes(earlierReleaseReason) || message.includes('there is no such duty: ');
 }
 
@@ -105,7 +111,7 @@ export interface InstanceResult extends InstanceView {
   readonly index: number;
   /** The log time of the event, in ms. Absent below feature level 4. */
   readonly at?: number;
-  /** Whether a transition took the event. Absent below feature level 4. */
+  /** Whether the event triggered a transition. Absent below feature level 4. */
   readonly handled?: boolean;
 }
 
@@ -118,7 +124,7 @@ export interface InstanceQuery {
    * with this flag can be watched.
    */
   readonly watch?: true;
-  /** With `watch`: the version of the previous response; absent in the first request. */
+  /** The watch cursor: the `version` from the previous response. Absent in the first request. */
   readonly after?: number;
 }
 
@@ -128,7 +134,7 @@ export interface InstanceChange {
   readonly snapshot?: PackedState;
   /** The events that the step emitted; absent if there were none. */
   readonly emitted?: readonly Packed[];
-  /** The event and the message, if the machine threw on a timer's or activity's event. */
+  /** Set if the machine threw on an event from a timer or an activity: the event and the error. */
   readonly rejected?: { readonly event: Packed; readonly message: string };
 }
 

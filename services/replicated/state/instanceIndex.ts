@@ -6,7 +6,7 @@ import type { Instance } from './instance.js';
 
 const leafLengthMax = 512;
 
-/** A sorted set of strings, stored as a list of sorted leaves. */
+/** A sorted set of strings, stored as a list of sorted arrays (leaves), like a two-level B-tree. */
 export class SortedAddresses {
   readonly #leaves: string[][] = [];
 
@@ -60,18 +60,18 @@ function positionIn(leaf: readonly string[], address: string): number {
   return low;
 }
 
-/** The instances of one machine that have the same status, state value and machine version. */
+/** Counts the instances of one machine that share a status, state value and machine version. */
 export interface StateBucket {
   readonly machine: string;
   readonly release: number;
-  /** See {@link labelOf}. */
+  /** The status and state value that these instances share, as text from {@link labelOf}. */
   readonly label: string;
   count: number;
 }
 
 export class InstanceIndex {
   readonly addresses = new SortedAddresses();
-  /** By machine, and then by label. Several versions of the machines may share a label. */
+  /** The instance counts by machine and then by state label. Each machine version has its own. */
   readonly #buckets = new Map<string, Map<string, StateBucket[]>>();
   #created = 0;
   #keptAtCleanup = 0;

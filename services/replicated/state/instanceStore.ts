@@ -20,7 +20,7 @@ import { type Receipt, Receipts } from './receipts.js';
 import { pageCount, pageIndexOf, pagesPerShard, shardCount, shardOfAddress } from './shards.js';
 
 interface Page {
-  /** The only generation that may mutate this page. Later ones must copy it first. */
+  /** The copy-on-write generation that owns this page. Later generations copy it before writing. */
   readonly generation: number;
   readonly instances: Map<string, Instance>;
 }
@@ -206,11 +206,11 @@ function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean
   return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.number < b.number);
 }
 
-/** The store's state apart from its shards. */
+/** The counters and version numbers that all instances in a store share. */
 export interface StoreCounters {
-  /** The number of the last change. */
+  /** The sequence number of the latest change to any instance. */
   readonly version: number;
-  /** The last timer or activity number. */
+  /** The highest timer or activity number assigned so far. */
   readonly lastNumber: number;
   /** The version of the machines; 0 before the first command. */
   readonly release: number;
@@ -218,7 +218,7 @@ export interface StoreCounters {
   readonly rules: number;
   readonly upgradedFrom?: number | undefined;
   readonly tokenOffset?: number | undefined;
-  /** The number of the last message in the outbox. */
+  /** The sequence number of the latest message that was added to the outbox. */
   readonly lastMessage?: number | undefined;
 }
 
@@ -247,7 +247,10 @@ export class InstanceStore {
   readonly #unservedShards = new Set<number>();
   /** The previous machine version while instances are being adapted to an upgrade, else 0. */
   upgradedFrom: number;
-  /** Added to a claim's log index to get its token, so that tokens keep rising after a move. */
+  /**
+   * The offset from a claim's log index to its fencing token. It keeps tokens increasing when a
+   * shard migrates to a group with a shorter log.
+   */
   tokenOffset: number;
   /** The version of the machines that the log uses; 0 before the log's first command. */
   release: number;
@@ -311,7 +314,7 @@ export class InstanceStore {
     return this.#timerQueue.length;
   }
 
-  /** The number of the last change to any instance. */
+  /** The sequence number of the latest change to any instance. */
   get version(): number {
     return this.#version;
   }
@@ -371,7 +374,7 @@ export class InstanceStore {
     this.failed.delete(instance.address);
   }
 
-  /** Returns an immutable view. Only the outbox is copied. */
+  /** Returns an immutable view of the store for a snapshot. Only the outbox has to be copied. */
   freeze(): FrozenInstanceStore {
     return {
       table: this.#table.freeze(),

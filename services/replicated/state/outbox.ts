@@ -21,7 +21,7 @@ export interface Message {
   readonly to: string;
   /** The packed event, as JSON. */
   readonly event: string;
-  /** Set if the message tells its receiver about an undelivered message. */
+  /** Set if the message is a bounce: a notice to a sender that its message was rejected. */
   readonly isBounce?: true;
 }
 
@@ -35,7 +35,7 @@ export type Watermark = readonly [from: number, to: number, number: number];
 export const messageLimits = {
   /** Maximum length of a message's event as JSON, in characters. */
   eventLengthMax: 256 * 1024,
-  /** A step that sends a message is rejected while the outbox is this large, in characters. */
+  /** Maximum total length of the outbox, in characters. Beyond it, steps that send are rejected. */
   outboxLengthMax: 64 * 1024 * 1024,
   /** Maximum number of messages that one log entry delivers. */
   deliveredPerEntryMax: 512,
@@ -57,7 +57,7 @@ export class Outbox {
   readonly #channels = new Map<number, Map<number, NumberedMessage[]>>();
   readonly #watermarks = new Map<number, number>();
   #length = 0;
-  /** The highest number that this group has assigned, or has inherited with a shard. */
+  /** The highest message number so far, including the numbers of shards that migrated here. */
   lastNumber = 0;
 
   /** The total length of the waiting messages, in characters. */
@@ -65,7 +65,7 @@ export class Outbox {
     return this.#length;
   }
 
-  /** The shards for which messages wait. */
+  /** Returns the destination shards of the waiting messages. */
   destinations(): number[] {
     return [...this.#channels.keys()];
   }
@@ -74,7 +74,9 @@ export class Outbox {
     return this.#channels.get(to)?.has(from) === true;
   }
 
-  /** Stores a message. Its number derives from log time, so numbers rise even after data loss. */
+  /**
+   * Stores a message. Its sequence number is based on log time, so it rises even after data loss.
+   */
   add(message: Message, logTimeMs: number): void {
     this.lastNumber = Math.max(this.lastNumber + 1, logTimeMs * 1_000);
     this.restore({ ...message, number: this.lastNumber });
@@ -106,7 +108,7 @@ export class Outbox {
     return batch;
   }
 
-  /** Removes a channel's messages up to a number. */
+  /** Removes the messages from shard `from` to shard `to` that are numbered up to `number`. */
   confirm([from, to, number]: Watermark): void {
     const bySender = this.#channels.get(to);
     const channel = bySender?.get(from);
@@ -114,14 +116,14 @@ export class Outbox {
     let count = 0;
     while (count < channel.length && channel[count]!.number <= number) count++;
     for (const message of channel.splice(0, count)) this.#length -= lengthOf(message);
-    // Move the channel and its destination to the back, so that a busy one cannot starve others.
+    // Round-robin: move this sender and destination to the end of their maps, for fairness.
     bySender.delete(from);
     if (channel.length > 0) bySender.set(from, channel);
     this.#channels.delete(to);
     if (bySender.size > 0) this.#channels.set(to, bySender);
   }
 
-  /** Records that the receiver applies a message. Returns false if it has applied it before. */
+  /** Records a message as received. Returns false if it is a duplicate. */
   admit({ from, to, number }: NumberedMessage): boolean {
     const channel = shardOfAddress(to) * shardCount + shardOfAddress(from);
     if (number <= (this.#watermarks.get(channel) ?? 0)) return false;
@@ -140,7 +142,7 @@ export class Outbox {
     );
   }
 
-  /** Returns a copy of the watermarks of the given receiving shards. */
+  /** Returns a copy of the watermarks (highest received message numbers) of the given shards. */
   watermarks(isIncluded: (shard: number) => boolean = () => true): Watermark[] {
     const watermarks: Watermark[] = [];
     for (const [channel, number] of this.#watermarks) {
@@ -159,7 +161,7 @@ export class Outbox {
   }
 }
 
-/** Returns the number of the last message of each channel in `messages`. */
+/** Returns the last message number in `messages` for each pair of sending and receiving shard. */
 export function watermarksOf(messages: readonly NumberedMessage[]): Watermark[] {
   const byChannel = new Map<number, Watermark>();
   for (const message of messages) {

@@ -15,12 +15,14 @@ export interface Receipt {
 }
 
 export const receiptLimits = {
-  /** Every receipt is kept for this long, in ms of log time. */
+  /** The minimum retention of a receipt, in ms of log time. */
   keptMsMin: 10 * 60 * 1_000,
-  /** Receipts are kept for this long while their total size is below `usualBytesMax`. */
+  /** The retention of a receipt in ms, as long as all receipts fit into `usualBytesMax`. */
   keptMsMax: 24 * 60 * 60 * 1_000,
   usualBytesMax: 32 * 1024 * 1024,
-  /** Commands with new ids are rejected while the receipts are this large. */
+  /**
+   * Maximum total size of the receipts, in bytes. Beyond it, commands with new ids are rejected.
+   */
   bytesMax: 256 * 1024 * 1024,
   errorLengthMax: 300,
 } as const;
@@ -28,7 +30,9 @@ export const receiptLimits = {
 const receiptOverheadBytes = 200;
 
 export class Receipts {
-  /** In order of arrival. The array is only appended to or replaced, so views can share it. */
+  /**
+   * The receipts, oldest first. The array is only appended to or replaced, so views can share it.
+   */
   #queue: Receipt[] = [];
   #head = 0;
   #bytes = 0;
@@ -89,7 +93,7 @@ export class Receipts {
   }
 }
 
-/** Shortens the error messages of outcomes for a receipt. */
+/** Truncates the error messages in event outcomes, so that the stored receipt stays small. */
 export function shortened(outcomes: readonly EventOutcome[]): readonly EventOutcome[] {
   return outcomes.map((outcome) =>
     'error' in outcome ? { error: outcome.error.slice(0, receiptLimits.errorLengthMax) } : outcome,
@@ -100,7 +104,7 @@ function keyOf(address: string, id: string): string {
   return `${id.length} ${id}${address}`;
 }
 
-/** Estimates a receipt's memory. It ignores the text of errors, which differs between engines. */
+/** Estimates a receipt's size in bytes. Error messages are ignored, as they vary by JS engine. */
 function bytesOf({ address, id, outcomes }: Receipt): number {
   let bytes = receiptOverheadBytes + 2 * (address.length + id.length);
   for (const outcome of outcomes) bytes += 'error' in outcome ? receiptLimits.errorLengthMax : 16;

@@ -1,6 +1,6 @@
 /**
- * Maps addresses to pages of the instance table, and pages to shards. Both mappings are stored in
- * snapshots and messages between groups, so they must never change.
+ * Maps addresses to pages of the instance table, and pages to shards. Snapshots and messages
+ * between groups depend on both mappings, so the mappings must never change.
  */
 
 /** The number of pages in the instance table. With a million instances, each holds about 250. */

@@ -4,10 +4,10 @@ import { RaftError } from '../../../actors/raftError.js';
 export interface Finding {
   /** The name under which the machine is replicated. */
   readonly machine: string;
-  /** The id of the state, and the location within it. */
+  /** Where the problem is: the id of the state, and the location within that state. */
   readonly state: string;
   readonly reason: string;
-  /** What to do instead. */
+  /** Advice on how to fix the problem. */
   readonly remedy: string;
 }
 

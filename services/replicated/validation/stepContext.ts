@@ -9,7 +9,7 @@ export interface StepContext {
   readonly at: number;
   /** The seed for `random()` during this step. */
   readonly seed: number;
-  /** True in the simulator, where the traps for nondeterministic calls are on by default. */
+  /** True in the simulator, where the checks for nondeterminism are enabled by default. */
   readonly isSimulated?: boolean;
 }
 
@@ -54,7 +54,10 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
   }
 }
 
-/** Derives a seed from an address and a log index, or a negated timer or activity number. */
+/**
+ * Derives a step's random seed from the instance's address. `stepNumber` is the log index of the
+ * event, or the negated number of the timer or activity that caused the step.
+ */
 export function seedOf(stepNumber: number, address: string): number {
   let seed =
     Math.imul(stepNumber | 0, 0x9e3779b1) ^ Math.imul((stepNumber / twoTo32) | 0, 0x85ebca6b);

@@ -1,7 +1,7 @@
 /**
- * Static validation of a machine before a cluster starts. It finds constructs that would differ
- * between servers or run once on each of them. Actions that appear only at run time
- * (`enqueueActions`), and logic that `spawn` starts, are checked by the step.
+ * Validates a machine statically, before a cluster starts. It finds constructs whose results would
+ * differ between servers, or whose side effects would run on every server. Actions from
+ * `enqueueActions` and logic that `spawn` starts are only known at run time, and are checked then.
  */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import {
@@ -20,7 +20,7 @@ import { isMachine } from '../packing/childLogic.js';
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
-/** What to do about an action or an actor that has side effects. */
+/** The advice in error messages about an action or an actor that has side effects. */
 export const effectsRemedy = "give replicate() the option effects: 'leader'";
 
 const { sendTo, spawnChild, stopChild } = builtInActionTypes;
@@ -35,7 +35,7 @@ export function validateMachine(
   return new MachineValidator({ name, effects, visited: new Set() }, machine).findings;
 }
 
-/** Whether a machine uses a feature that releases without rules 4 refuse. */
+/** Whether a machine uses a feature that requires version 4 of the step semantics. */
 export function needsActorSystem(machine: AnyStateMachine): boolean {
   const options = { name: '', effects: undefined, visited: new Set<AnyStateMachine>() };
   return new MachineValidator(options, machine).needsActorSystem;
@@ -52,7 +52,9 @@ interface ValidatorOptions {
   /** The name under which the root machine is replicated. */
   readonly name: string;
   readonly effects: 'leader' | undefined;
-  /** The machines that have been validated. A machine may be its own descendant. */
+  /**
+   * The machines that were already validated. This stops the recursion if a machine invokes itself.
+   */
   readonly visited: Set<AnyStateMachine>;
 }
 

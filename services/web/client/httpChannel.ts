@@ -25,7 +25,7 @@ export interface ChannelOptions {
   readonly random: Random;
 }
 
-/** How long a response may take beyond a poll's wait, in ms. Exceeds the server's own timeout. */
+/** The response timeout in ms, on top of a long poll's wait. It exceeds the server's timeout. */
 const responseTimeoutMs = 8_000;
 const backoffMsMin = 100;
 const backoffMsMax = 3_000;
@@ -33,7 +33,7 @@ const backoffMsMax = 3_000;
 export class HttpChannel {
   readonly clock: Clock;
   readonly #options: ChannelOptions;
-  /** The number of server changes so far. It selects the URL. */
+  /** The number of failovers so far. It determines which server's URL is in use. */
   #epoch = 0;
   #onServerChange = () => {};
   readonly #calls = new Set<AbortController>();
@@ -62,7 +62,7 @@ export class HttpChannel {
     this.#onServerChange = listener;
   }
 
-  /** Moves on to the next server, unless another request has done that since `epoch`. */
+  /** Fails over to the next server, unless another request has already done so since `epoch`. */
   leaveServer(epoch: number): void {
     if (epoch !== this.#epoch) return;
     this.#epoch++;
@@ -76,8 +76,8 @@ export class HttpChannel {
   }
 
   /**
-   * Sends a request until it succeeds, fails permanently or times out. `isInDoubt` tells whether an
-   * earlier attempt may have been applied. `before` delays the first attempt.
+   * Sends a request until it succeeds, fails permanently or times out. The first attempt waits for
+   * `before`. In the result, `isInDoubt` is true if an earlier attempt may have been applied too.
    */
   async call<R extends ClientRequest>(
     request: R,
@@ -88,7 +88,7 @@ export class HttpChannel {
     const controller = new AbortController();
     const unlink = forwardAbort(signal, controller);
     const cancelTimer = this.clock.schedule(timeoutMs, () => controller.abort(timedOut));
-    // Use the wall clock: timers stop while a device sleeps, but the cluster still expires ids.
+    // Use the wall clock: timers stop while a device sleeps, but idempotency keys still expire.
     const deadlineMs = this.clock.wallMs() + timeoutMs;
     this.#calls.add(controller);
     let isInDoubt = false;
@@ -141,7 +141,7 @@ export class HttpChannel {
     try {
       const responding = this.#post(url, request, controller.signal);
       const response = await untilAborted(responding, controller.signal);
-      // A large body on a slow link gets more time than the server got to respond.
+      // Allow more time for the body than for the headers, since it may be large and the link slow.
       cancelTimer();
       cancelTimer = this.clock.schedule(4 * responseTimeoutMs, onTimeout);
       [status, text] = [response.status, await untilAborted(response.text(), controller.signal)];
@@ -185,7 +185,7 @@ export class HttpChannel {
 
 const timedOut = Symbol('the call timed out');
 
-/** Marks a refusal's outcome as unknown, because an earlier attempt may have been applied. */
+/** Changes an error's outcome to unknown, because an earlier attempt may have been applied. */
 export function inDoubt(error: RaftError): RaftError {
   return error.outcome === 'notDone' ? new RaftError(error.code, 'unknown', error.message) : error;
 }
@@ -217,7 +217,7 @@ function parseResponse(
   const field = { read: 'at', send: 'outcomes', poll: 'results' }[op];
   if (status === 200 && typeof body?.at === 'number' && field in body) return body as TimedResponse;
   if (String(body?.error?.code).startsWith('RAFT_')) throw toRaftError(body!.error!);
-  // The response comes from a proxy, from a middleware or from another route.
+  // The body is not in the handler's format, so a proxy, middleware or other route responded.
   const message = `${url.href} responded with status ${status}, and not as a raftchart handler`;
   if (status === 401 || status === 403) throw new RaftError('RAFT_FORBIDDEN', 'notDone', message);
   if (status === 413) throw new RaftError('RAFT_TOO_LARGE', 'notDone', message);

@@ -39,15 +39,15 @@ interface Queue {
   size: number;
 }
 
-/** The JSON length up to which events share a request. */
+/** The maximum total JSON length of the events that are batched into one request. */
 const batchLengthMax = 16 * 1024;
 
 /** The maximum number of queued requests for one instance. */
 const queuedMax = 10_000;
 
 /**
- * How long `actor.send` retries, and the longest timeout of any call, in ms. Retries must end while
- * the cluster remembers the id, which it does for at least ten minutes.
+ * How long `actor.send` retries, and the longest timeout of any call, in ms. Retries must end
+ * before the cluster forgets the idempotency key, which it keeps for at least ten minutes.
  */
 export const timeoutMsMax = 9 * 60_000;
 
@@ -104,7 +104,7 @@ export class SendQueue {
     };
     const awaitTurn = async () => {
       await previous;
-      // Wait for the subscription, so that a new actor does not miss what its own event emits.
+      // Wait until the subscription is active, so that a new actor sees what this event emits.
       await this.#subscriptions.ready(address);
       closeBatch();
     };

@@ -1,6 +1,6 @@
 /**
- * Follows instances with one long poll for all of them. A cursor advances only when its changes
- * are delivered, so a lost response or a change of server neither skips nor repeats a change.
+ * Subscribes to the changes of many instances with a single long poll. A cursor advances only when
+ * its changes are delivered, so a lost response or a failover neither skips nor repeats a change.
  */
 import type { RaftError } from '../../../actors/raftError.js';
 import type { Cancel } from '../../../actors/time/clock.js';
@@ -24,7 +24,7 @@ export type WebClientStatus = 'idle' | 'connecting' | 'connected' | 'reconnectin
 
 export interface Listener {
   onChange(change: VisibleChange, isCompacted: boolean): void;
-  /** Ends the subscription. */
+  /** Called when the subscription ends with an error. */
   onError(error: RaftError): void;
 }
 
@@ -37,7 +37,7 @@ interface Subscription {
   after?: number;
   latest?: VisibleChange;
   failures: number;
-  /** Set while the instance is left out of polls because it failed. Cancels that backoff. */
+  /** Cancels the backoff timer. Set while the instance is left out of polls after an error. */
   cancelBackoff?: Cancel | undefined;
 }
 
@@ -77,12 +77,12 @@ export class Subscriptions {
     return this.#all.get(idOf(address))?.latest;
   }
 
-  /** Resolves once no change of the instance can be missed by the actors that follow it. */
+  /** Resolves once the instance's subscription is active, so that no later change is missed. */
   async ready(address: Address): Promise<void> {
     await this.#all.get(idOf(address))?.ready;
   }
 
-  /** Adds a listener. If the instance is followed already, its state is delivered at once. */
+  /** Adds a listener. If the instance already has a subscription, delivers its state at once. */
   add(address: Address, listener: Listener): Cancel {
     if (this.#closedError !== undefined) {
       const error = this.#closedError;
@@ -93,14 +93,15 @@ export class Subscriptions {
     if (subscription.latest !== undefined) listener.onChange(subscription.latest, false);
     return () => {
       subscription.listeners.delete(listener);
-      // React stops and restarts an actor within one tick. The cursor must survive that.
+      // Unsubscribe later, because React may restart the actor in this tick and needs the same
+      // cursor.
       this.#channel.clock.defer(() => {
         if (subscription.listeners.size === 0 && this.#remove(subscription)) this.#refresh();
       });
     };
   }
 
-  /** Ends a pause between polls, because a server has just responded to another request. */
+  /** Cuts short the pause between polls. Called when another request shows that a server is up. */
   hurry(): void {
     if (this.#isPausing) this.#refresh();
   }
@@ -143,7 +144,7 @@ export class Subscriptions {
     this.#onStatus(status);
   }
 
-  /** Replaces the poll in flight, once for all actors that start or stop in this tick. */
+  /** Restarts the long poll with the current subscriptions. Calls within one tick are coalesced. */
   #refresh(): void {
     if (this.#isRefreshScheduled) return;
     this.#isRefreshScheduled = true;
@@ -191,7 +192,7 @@ export class Subscriptions {
     );
   }
 
-  /** Handles a poll that failed as a whole. */
+  /** Handles the failure of a whole poll request, as opposed to an error for one instance. */
   #recover(polled: readonly Subscription[], error: RaftError, epoch: number): void {
     if (isPermanent(error)) {
       // If the poll is too large, only the newest subscription fails, and the others continue.

@@ -63,7 +63,7 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
     >,
     'start'
   > {
-  /** Begins the instance with this input, unless it exists. */
+  /** Creates the instance with this input, unless it already exists. */
   start(
     options?: { readonly input?: InputFrom<M> } & WebExecuteOptions,
   ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly created: boolean }>;
@@ -77,7 +77,7 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
     event: EventFromLogic<M>,
     options?: WebExecuteOptions,
   ): Promise<{ readonly snapshot: WebSnapshot<M, Context>; readonly handled: boolean }>;
-  /** Reads the instance linearizably. `snapshot.exists` tells whether there is one. */
+  /** Reads the instance linearizably. `snapshot.exists` tells whether the instance exists. */
   read(options?: WebCallOptions): Promise<WebSnapshot<M, Context>>;
 }
 
@@ -87,7 +87,7 @@ export interface ClientParts {
   readonly queue: SendQueue;
 }
 
-/** The events of one actor that have no outcome yet. */
+/** The events that one actor has sent and that are not yet applied or rejected. */
 interface PendingEvents {
   count: number;
   onDrained?: (() => void) | undefined;
@@ -107,7 +107,7 @@ export class WebProxy {
     this.#chart = chart;
   }
 
-  /** `clientId` distinguishes the logics of different clients. */
+  /** Returns the XState actor logic. `clientId` lets React tell different clients' logic apart. */
   logic(clientId: string): object {
     const actors = new ProxyActors({
       follow: (self, onUpdate) => this.#follow((self as AnyActor).options.input, onUpdate),
@@ -148,7 +148,9 @@ export class WebProxy {
     return withoutError(this.#snapshotOr(latest?.state, latest && false, input));
   }
 
-  /** Accepts a snapshot from `read`, also as JSON, or a persisted snapshot. */
+  /**
+   * Restores a snapshot that came from `read` (possibly through JSON) or `getPersistedSnapshot`.
+   */
   #restore(persisted: object): AnyWebSnapshot {
     if ('matches' in persisted) return withoutError(persisted as AnyWebSnapshot);
     const { instance, state } = persisted as { instance?: string; state?: VisibleState };
@@ -190,7 +192,9 @@ export class WebProxy {
     return true;
   }
 
-  /** Subscribes to the instance. With `input`, also begins the instance unless it exists. */
+  /**
+   * Subscribes to the instance. If `input` is given, also creates the instance if it is missing.
+   */
   #follow(input: unknown, onUpdate: (update: ProxyUpdate) => void): Cancel {
     let isCancelled = false;
     let hasExisted = false;
@@ -238,7 +242,7 @@ function withTimeout({ signal, timeoutMs = callTimeoutMs }: CallOptions) {
   throw new RangeError(`timeoutMs: ${timeoutMs} is not from 1 to ${timeoutMsMax}`);
 }
 
-/** Packs a copy of a value, because the caller may change the original while it is queued. */
+/** Encodes a copy of a value, because the caller may change the original while it is queued. */
 function packCopy(value: unknown, name: string): Packed {
   return JSON.parse(JSON.stringify(pack(value, name))) as Packed;
 }

@@ -13,7 +13,7 @@ import { RaftError } from '../../../actors/raftError.js';
 import { pack, unpack } from '../../replicated/packing/pack.js';
 import type { VisibleState } from '../protocol.js';
 
-/** The context of a machine, of which the handler's `view` may have left out any field. */
+/** A machine's context as a client sees it. The server's `view` function may omit any field. */
 export type PartialContext<M extends AnyStateMachine> = Partial<SnapshotFrom<M>['context']>;
 
 /** What a client sees of an instance. */
@@ -23,9 +23,9 @@ export type WebSnapshot<M extends AnyStateMachine, Context = PartialContext<M>> 
 > & {
   /** Whether the instance exists. Undefined until the first response of a server. */
   readonly exists: boolean | undefined;
-  /** The context that the handler's `view` returned. */
+  /** The part of the context that the server's `view` function exposes to this client. */
   readonly context: Context;
-  /** Whether the chart would take a transition. Throws unless the actor has the option `chart`. */
+  /** Whether the event would trigger a transition. Throws unless the `chart` option was given. */
   can(event: EventFromLogic<M>): boolean;
 } & (
     | { readonly status: 'active' | 'stopped'; output: undefined; error: undefined }
@@ -73,7 +73,9 @@ export function stateOf(snapshot: AnyWebSnapshot): VisibleState | undefined {
   };
 }
 
-/** Returns the snapshot to show while there is no state: the initial one, or an empty one. */
+/**
+ * Returns the snapshot to show until a state arrives: the chart's initial state, or an empty one.
+ */
 export function placeholderSnapshot(
   exists: false | undefined,
   chart: AnyStateMachine | undefined,
@@ -85,7 +87,7 @@ export function placeholderSnapshot(
     const { value, context } = getInitialSnapshot(chart, input) as AnyMachineSnapshot;
     return { ...chart.resolveState({ value, context }), status: 'active', exists } as never;
   } catch {
-    // The chart needs input, which only the client that starts the instance has.
+    // Computing the initial state failed, as it needs input that this client does not have.
     return { ...chart.resolveState(empty as never), status: 'active', exists } as never;
   }
 }

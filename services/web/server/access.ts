@@ -23,9 +23,11 @@ export interface WebRequest {
   readonly raw: any;
 }
 
-/** Who accesses which instance. */
+/** Identifies a user and the instance that the user wants to access. */
 export interface Subject<Name, User> {
-  /** The result of `identify`, or undefined without that function. */
+  /**
+   * The user that the app's `identify` function returned. Undefined if the app has no `identify`.
+   */
   readonly user: User;
   readonly machine: Name;
   readonly key: string;
@@ -35,8 +37,8 @@ export interface Subject<Name, User> {
 export type AccessRequest<Ms extends MachinesByName, User> = {
   [K in keyof Ms & string]: Subject<K, User> & {
     /**
-     * Returns the whole state of the instance, or undefined if it does not exist. Before a client
-     * receives a state, `read` is authorized with that state.
+     * Reads the instance's full state; undefined if it does not exist. When a `read` is authorized,
+     * this returns the state that the client is about to receive.
      */
     readonly find: () => Promise<SnapshotFrom<Ms[K]> | undefined>;
   } & (
@@ -58,18 +60,18 @@ export type EmittedRequest<Ms extends MachinesByName, User> = {
   [K in keyof Ms & string]: Subject<K, User> & { readonly event: EmittedFrom<Ms[K]> };
 }[keyof Ms & string];
 
-/** The data of a snapshot that a client sees. It must be data, like a context. */
+/** The parts of a snapshot that a client may see. They must be serializable, like a context. */
 export interface View {
   readonly context?: unknown;
   readonly output?: unknown;
 }
 
-/** The functions through which an app grants access. Whatever they do not grant is withheld. */
+/** The functions through which an app grants access. Everything is denied by default. */
 export interface AccessRules<Ms extends MachinesByName, User> {
   /**
    * Returns the user of a request, for example from a cookie. If it returns undefined or null, the
-   * request is refused. A user that is a string or has an `id` gets its own event ids and its own
-   * limit of open requests.
+   * request is rejected. If the user is a string or has an `id`, idempotency keys and the limit on
+   * open requests apply per user.
    */
   readonly identify?: (
     request: WebRequest,
@@ -79,7 +81,10 @@ export interface AccessRules<Ms extends MachinesByName, User> {
    * their declared types. Default: everything is refused.
    */
   readonly authorize?: (request: AccessRequest<Ms, User>) => boolean | PromiseLike<boolean>;
-  /** Selects what a reader sees besides state value, tags and status. Default: nothing. */
+  /**
+   * Selects the context and output that a reader sees. By default, readers see only the state
+   * value, tags and status.
+   */
   readonly view?: (request: ViewRequest<Ms, User>) => View | undefined;
   /** Returns an emitted event as a reader sees it, or undefined to hide it. Default: all hidden. */
   readonly emitted?: (request: EmittedRequest<Ms, User>) => EventObject | undefined;
@@ -99,7 +104,7 @@ export type Action =
 
 type Find = () => Promise<AnyMachineSnapshot | undefined>;
 
-/** The access of one user to one instance. */
+/** Applies the app's access rules for one user and one instance. */
 export class InstanceAccess {
   readonly #rules: AccessRules<any, unknown>;
   readonly #subject: Subject<string, unknown>;
@@ -116,15 +121,15 @@ export class InstanceAccess {
     this.#find = find;
   }
 
-  /** Throws RAFT_FORBIDDEN unless the app allows the action on the present instance. */
+  /** Throws RAFT_FORBIDDEN unless the app allows the action in the instance's current state. */
   async assertAllowed(action: Action): Promise<void> {
     if (!(await this.#allows(action, this.#find))) throw this.refusal(action);
   }
 
   /**
-   * Whether the user may see all these states. If the app's decision depends on the state, it is
-   * made for each one: a client chooses its cursor, so it can ask for states from a time when it
-   * had no access, or for those of a removed instance with the same key.
+   * Whether the user may see all these states. If the app's decision depends on the state, each
+   * state is authorized separately. A client chooses its own cursor, so it could otherwise read
+   * states from a time when it had no access, or from a removed instance with the same key.
    */
   async mayRead(snapshots: readonly (AnyMachineSnapshot | undefined)[]): Promise<boolean> {
     for (const snapshot of snapshots) {
@@ -187,7 +192,7 @@ export class InstanceAccess {
   }
 }
 
-/** Reduces the child actors in a view to their ids, and its errors to their names and messages. */
+/** Serializes child actors as just their id, and errors as just their name and message. */
 const forClients: Extension = {
   pack(value): Packed | undefined {
     if (value instanceof Error) return { name: value.name, message: value.message };
@@ -196,7 +201,7 @@ const forClients: Extension = {
   unpack: () => undefined,
 };
 
-/** Throws for the likely mistakes: returning a bare context, or a promise. */
+/** Throws if the app's `view` function returned a bare context or a promise by mistake. */
 function assertView(view: unknown, snapshot: AnyMachineSnapshot): void {
   if (view === undefined || view === snapshot) return;
   const isObject = typeof view === 'object' && view !== null && !('then' in view);

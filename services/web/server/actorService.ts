@@ -33,10 +33,10 @@ export interface Caller {
   readonly userId: string | undefined;
 }
 
-/** One instance, as one caller may use it. */
+/** A handle on one instance, with the access rules for one caller. */
 export interface OpenInstance {
   readonly access: InstanceAccess;
-  /** Reads the instance linearizably, once. */
+  /** Reads the instance linearizably. Later calls return the cached result. */
   readonly find: () => Promise<AnyMachineSnapshot | undefined>;
   /** Converts a stored state to a snapshot. */
   resolve(state: PackedState | undefined, tag: ReleaseTag): AnyMachineSnapshot | undefined;
@@ -53,7 +53,7 @@ export class ActorService {
   readonly #machines: Replicated<any>;
   readonly #rules: AccessRules<any, unknown>;
   readonly #clock: Clock;
-  /** How far the log's time was ahead of `#clock` at the latest result, in ms. */
+  /** How far the cluster's time was ahead of the local clock in the latest result, in ms. */
   #clockOffsetMs = 0;
 
   constructor(
@@ -164,7 +164,9 @@ async function authorizeStart(
   return input === undefined ? {} : { input: pack(input, 'input') };
 }
 
-/** Returns the allowed events, and for each event of the request its refusal, if it has one. */
+/**
+ * Authorizes each event of a request. Returns the allowed events, and the errors for the others.
+ */
 async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
   const events: Packed[] = [];
   const refusals: (Outcome | undefined)[] = [];
@@ -183,8 +185,8 @@ async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
 }
 
 /**
- * Returns one outcome for each event of a request. For a resent request, `applied` is from the
- * first attempt, at which the app may have allowed other events.
+ * Merges the errors of denied events with the outcomes of applied events, in request order. For a
+ * retried request, `applied` comes from the first attempt, which may have allowed different events.
  */
 function mergeOutcomes(
   refusals: readonly (Outcome | undefined)[],
@@ -199,7 +201,7 @@ function mergeOutcomes(
   return refusals.map(() => ({ error: { code: 'RAFT_FORBIDDEN', outcome: 'unknown', message } }));
 }
 
-/** Rethrows an error with an unknown outcome, because the events have already been applied. */
+/** Rethrows an error with its outcome set to `unknown`, because the events were already applied. */
 function markUnknown(error: unknown): never {
   throw error instanceof RaftError ? new RaftError(error.code, 'unknown', error.message) : error;
 }

@@ -8,7 +8,7 @@ export class BodyBuffer {
     this.#bytesMax = bytesMax;
   }
 
-  /** Returns false, and keeps nothing more, once the body exceeds the limit. */
+  /** Appends a chunk. Returns false, and discards the chunk, once the body exceeds the limit. */
   add(chunk: Uint8Array): boolean {
     if (this.#byteCount + chunk.length > this.#bytesMax) {
       this.#byteCount = Number.POSITIVE_INFINITY;

@@ -96,7 +96,7 @@ export class ChangePoll {
     }
   }
 
-  /** Resolves with the watches that complete first, by cursor, or with none after the wait. */
+  /** Watches all instances. Resolves with the first results by cursor index, or none on timeout. */
   #watchAll(): Promise<ReadonlyMap<number, WatchOutcome>> {
     const { service, clock, signal } = this.#options;
     signal.throwIfAborted();

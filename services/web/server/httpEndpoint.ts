@@ -15,9 +15,9 @@ export interface WebLimits {
   readonly requestsMax: number;
   /** Maximum number of open requests of one user that has an id (default 100). */
   readonly requestsPerUserMax: number;
-  /** Maximum number of instances that one client follows (default 1,000). */
+  /** Maximum number of instances that one client may subscribe to (default 1,000). */
   readonly actorsMax: number;
-  /** The response size from which further instances wait for the next poll (default 1 MiB). */
+  /** Soft limit on a poll response, in bytes. The rest follows in the next poll (default 1 MiB). */
   readonly responseBytesMax: number;
   /** Maximum total size of the responses that clients have not read yet (default 64 MiB). */
   readonly bufferedBytesMax: number;
@@ -37,7 +37,7 @@ export const defaultLimits: WebLimits = {
 
 export type ResponseHeaders = Record<string, string>;
 
-/** One request and its response. Each framework has an adapter that implements this port. */
+/** One HTTP request and its response. Each web framework has an adapter for this interface. */
 export interface HttpExchange {
   readonly method: string;
   readonly request: WebRequest;
@@ -100,7 +100,7 @@ export class HttpEndpoint {
     for (const controller of this.#openRequests) controller.abort();
   }
 
-  /** Returns the reply to a request whose body must not be read, or else undefined. */
+  /** Validates the method and headers. Returns a reply if the request ends here, else undefined. */
   #checkHeaders({ method, request }: HttpExchange): Reply | undefined {
     if (!this.#isListed(request) && isCrossOrigin(request)) {
       return refuse('RAFT_FORBIDDEN', 'this origin is not in the option origins of the handler');
@@ -117,7 +117,7 @@ export class HttpEndpoint {
       const headers = { allow: 'POST, OPTIONS' };
       return { ...refuse('RAFT_BAD_REQUEST', 'the method must be POST'), status: 405, headers };
     }
-    // A page of another origin cannot send this type without a preflight request.
+    // Require JSON, because a cross-origin page cannot send it without a CORS preflight request.
     if (!/^application\/json\s*(?:;|$)/iu.test(request.header('content-type') ?? '')) {
       return { ...refuse('RAFT_BAD_REQUEST', 'the type must be application/json'), status: 415 };
     }
@@ -198,7 +198,8 @@ export class HttpEndpoint {
     let { status } = reply;
     let body = encoder.encode(reply.json);
     const { bufferedBytesMax } = this.#options.limits;
-    // Ignore the limit if nothing is buffered. Otherwise a larger state could never be read.
+    // Ignore the limit if nothing is buffered, so that a response above the limit can still be
+    // sent.
     const isOverLimit =
       this.#bufferedBytes > 0 && this.#bufferedBytes + body.length > bufferedBytesMax;
     if (status === 200 && isOverLimit) {

@@ -24,7 +24,7 @@ export interface NodeResponse {
   on(event: 'close', listener: () => void): unknown;
 }
 
-/** `raw` is the request that the app's `identify` receives. */
+/** Adapts a Node request and response. `raw` is passed on to the app's `identify` function. */
 export function nodeExchange(
   request: NodeRequest,
   response: NodeResponse,
@@ -40,7 +40,8 @@ export function nodeExchange(
     readBody: (bytesMax) =>
       request.readableEnded ? parsedBody(request, bytesMax) : readBody(request, bytesMax, closed),
     respond(status, headers, body) {
-      // Without this header, Node would read the rest of a refused body, however long it is.
+      // Close the connection if the body is unread. Node would otherwise read all of it, however
+      // long.
       const mustClose = !request.readableEnded && request.method === 'POST';
       const canClose = request.headers[':method'] === undefined; // HTTP/2 forbids the header
       response.writeHead(status, { ...headers, ...(mustClose && canClose && closeHeader) });

@@ -10,7 +10,7 @@ import { type Address, idOf } from '../protocol.js';
 
 type Position = Address & { readonly after: number };
 
-/** The changes after a position, or the error of the watch. */
+/** The result of a watch: an instance's changes after a version, or an error. */
 export type WatchOutcome = { readonly changes: InstanceChanges } | { readonly error: unknown };
 
 interface Waiter {
@@ -26,14 +26,14 @@ interface Watch {
 
 export class SharedWatches {
   readonly #connection: ActorConnection;
-  /** For each instance, the pending watch with the earliest position. */
+  /** For each instance, the pending watch that starts at the lowest version. */
   readonly #watches = new Map<string, Watch>();
 
   constructor(connection: ActorConnection) {
     this.#connection = connection;
   }
 
-  /** Calls `done` once, when the instance has changed after the position. */
+  /** Calls `done` once, when the instance has a change that is newer than `position`. */
   wait(position: Position, done: (outcome: WatchOutcome) => void): Cancel {
     const waiter: Waiter = { position, done };
     this.#join(waiter);
@@ -65,7 +65,7 @@ export class SharedWatches {
     return watch;
   }
 
-  /** Passes on the part of a response that is new to the waiter. If none is, it keeps waiting. */
+  /** Gives a waiting poll the changes that it has not seen. If there are none, it keeps waiting. */
   #notify(waiter: Waiter, watch: Watch, response: InstanceChanges): void {
     const { after } = waiter.position;
     if ('changes' in response) {
@@ -73,8 +73,8 @@ export class SharedWatches {
       if (changes.length > 0) return waiter.done({ changes: { ...response, changes } });
       waiter.position = { ...waiter.position, after: Math.max(after, response.version) };
     } else if (after === watch.after) return waiter.done({ changes: response });
-    // The server may have dropped the changes after the watch's position but still have those after
-    // the waiter's position, which is later.
+    // Watch again from the waiter's own, later position. The server may still have those changes,
+    // even if it has dropped the earlier ones.
     this.#join(waiter);
   }
 }
