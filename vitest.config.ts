@@ -58,7 +58,7 @@ const onlyInAll = [
 ];
 const isPropertyTest = (file: string) => file.startsWith('properties/');
 
-/** The timeout of each test only stops hangs, so it is generous even for a very busy machine. */
+/** The timeout of each test, in ms. It is generous, because its only purpose is to end hangs. */
 const timeoutMs = 600_000;
 
 /** An explicit `--maxWorkers` applies to all projects, including those with their own default. */
@@ -68,9 +68,9 @@ const hasWorkersFlag = process.argv.some((word) => /^--max-?workers\b/iu.test(wo
 const buildSetup = { globalSetup: 'tools/buildForTests.js' };
 
 /**
- * Returns the options that all projects share. `npm run test:all` (`--mode all`) and `npm test`
- * (`--mode compiled`) test the build. Without a mode, tests run on the sources, so watch mode
- * works.
+ * Returns the options that all test projects share. `npm run test:all` (`--mode all`) and `npm
+ * test` (`--mode compiled`) test the compiled build. Without a mode, tests run on the sources, so
+ * that watch mode works.
  */
 function commonOptions(mode: string) {
   const triesAll = mode === 'all';
@@ -100,7 +100,9 @@ function commonOptions(mode: string) {
             pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
           )
         : [...patterns],
-    /** `test:all` adds the `onlyInAll` files (`added`), and other modes exclude them (`left`). */
+    /**
+     * The extra files to include in `test:all` (`added`), or to exclude in other modes (`left`).
+     */
     added: triesAll ? onlyInAll : [],
     left: triesAll ? [] : onlyInAll,
   };
@@ -134,7 +136,9 @@ function inProcessProjects({ plugins, everyProject, files, added, left }: Common
   ];
 }
 
-/** The project whose tests start processes. Those processes always run the build. */
+/**
+ * Returns the project for tests that start child processes, which always run the compiled build.
+ */
 function processProjects({ plugins, everyProject, files, added, left }: CommonOptions) {
   return [
     {

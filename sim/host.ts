@@ -78,7 +78,7 @@ function bootstrapFolder<C, R>(
   });
 }
 
-/** Returns the files of a freshly bootstrapped folder for the given incarnation of a host. */
+/** Returns the files of a freshly bootstrapped data folder. `incarnation` varies the store id. */
 function bootstrappedFiles<C, R>(
   environment: HostEnvironment<C, R>,
   { id, number }: Pick<HostResources, 'id' | 'number'>,
@@ -107,7 +107,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   actor: ServerActor | undefined;
   durableIndex = 0;
   electionJitterMs = 0;
-  /** The context after the server's last step. It is kept while the server is down. */
+  /** The statechart context after the server's last step. It is kept while the server is down. */
   lastContext: ServerContext | undefined;
   isRetired = false;
   readonly #environment: HostEnvironment<C, R>;
@@ -175,7 +175,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.isRetired = true;
   }
 
-  /** Kills the server for good. A shared process restarts without it. */
+  /** Kills the server permanently. If it shares a process with others, that restarts without it. */
   retire(): void {
     this.markRetired();
     this.kill();
@@ -190,7 +190,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     const restart = this.#holdDownUntilHealed();
     this.#endProcess();
     this.disk.kill();
-    // The operator works on a copy, so that the faults of this disk cannot interrupt the procedure.
+    // Run the recovery on a copy of the disk, so that active disk faults cannot interrupt it.
     const disk = new SectorDisk((_kind, _file, run) => run(), `recovered disk of ${this.id}`);
     disk.restoreImage(this.disk.image());
     surveyFolder(disk, (error, survey) => {
@@ -217,7 +217,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
-  /** Simulates a power loss, dropping random unsynced sectors. The result restarts the server. */
+  /** Simulates a power loss, which drops random unsynced sectors. Returns a restart function. */
   crash(mattered: OnFaultEffect): Heal {
     if (!this.#endProcess(true)) return nothingToHeal;
     mattered();
@@ -293,7 +293,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
         this.kill(mattered)();
         resume();
       });
-      // Schedule the restart, so that it follows the kill even if the fault heals at once.
+      // Defer the restart, so that it comes after the deferred kill even if the fault heals at
+      // once.
       return () => this.#environment.clock.schedule(0, start);
     });
   }
@@ -360,7 +361,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.actor = actor;
     this.#subscribe(actor, isAlive, () => {});
     const start = actor.start.bind(actor);
-    // The process may die while starting another server. If so, it must not touch this disk.
+    // A shared process may die while it starts an earlier server. Then do not start this one.
     actor.start = (done) => {
       if (!isAlive()) return;
       start((error) => {
@@ -388,8 +389,9 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   /**
-   * Returns whether the start was correctly refused. If a refusal with `expectedCode` is required,
-   * any other result is a violation, except for an I/O error or detected corruption.
+   * Checks a server's start, and returns true if it was correctly refused. If `expectedCode` is
+   * set, any other result is reported as a violation, except for an I/O error or detected
+   * corruption.
    */
   #checkRefusal(error: CodedError | undefined, expectedCode: RaftErrorCode | undefined): boolean {
     if (
@@ -454,7 +456,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     throw new Error('out of memory');
   }
 
-  /** Handles a server failure. Any cause other than a failed or corrupt disk is a violation. */
+  /** Handles a server failure. It violates an invariant unless a disk fault caused it. */
   #handleFailure(error: CodedError): void {
     if (this.folder.reportsCorruption(error.code)) {
       this.#reportRefusal(error);

@@ -19,7 +19,7 @@ export interface HostEnvironment<C, R> {
   readonly network: Network;
   readonly observer: Observer;
   readonly clusterId: string;
-  /** The process of each server, by number, if other groups have servers in it too. */
+  /** The shared process of each server, by server number. Undefined if each server has its own. */
   readonly processes: readonly SharedProcess[] | undefined;
   readonly addresses: Readonly<Record<ServerId, string>>;
   readonly stateMachine: MakeStateMachine<C, R, any, any>;

@@ -27,7 +27,7 @@ export type ObservedClientEvent =
   /** A client switched to another server. */
   | { readonly type: 'moved'; readonly client: number };
 
-/** Checks an invariant in one run. Each hook returns undefined, or describes a violation. */
+/** The checker of one invariant for one run. Each hook returns a violation message or undefined. */
 export interface Watch {
   /** A server took a step. */
   step?(server: ServerId, step: ServerStep): string | undefined;
@@ -45,7 +45,7 @@ export interface Watch {
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
   /** A client's command completed or was abandoned, or the client switched servers. */
   client?(event: ObservedClientEvent): string | undefined;
-  /** A server has committed to disk a snapshot that it took or received. */
+  /** A server has durably stored a snapshot, which it either took or received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
    * Checks liveness. `tookMs` is how long the cluster took to commit a new entry after the last
@@ -54,7 +54,7 @@ export interface Watch {
   leftAlone?(tookMs: number | undefined): string | undefined;
   /**
    * Checks that membership changes finish. `areOver` is true if the leader left joint consensus
-   * within the schedule's `quietMs` after the liveness check (`leftAlone`).
+   * within the time limit (`quietMs`) after the last fault and the first new commit.
    */
   changesOver?(areOver: boolean): string | undefined;
   /** Checks the `operations` that are still pending after every client timeout has passed. */

@@ -1,4 +1,7 @@
-/** Tracks the possible quorums, to tell which faults are survivable and when to expect progress. */
+/**
+ * Tracks the cluster's possible quorums. They determine which faults the cluster can survive, and
+ * when it must make progress.
+ */
 import { activeConfigurations } from '../actors/membership/peers.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
 import type { ServerContext } from '../machines/context.js';

@@ -1,4 +1,4 @@
-/** Observes a run from outside: passes every step to the invariants, the digest and the tracer. */
+/** Passes every step of a simulation to the invariant checkers, the run's hash and the tracer. */
 import type { Applied, ServerStep } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
 import type { ServerId } from '../machines/entry.js';
@@ -141,7 +141,9 @@ export class Observer {
     for (const { watch } of this.#checkers) watch.tornTailCut?.(id, bytes);
   }
 
-  /** After its log segments have changed, checks the state that a server would `recover`. */
+  /**
+   * Checks the state that a server would recover after a crash. Called when its segments change.
+   */
   folderCopied(server: EventSource, recover: () => Recovered): void {
     if (!this.#checksFolders) return;
     try {

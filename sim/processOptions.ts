@@ -1,4 +1,4 @@
-/** Builds the options that run the production server on the simulated parts of its host. */
+/** Builds the options that run the production server on a simulated disk, clock and network. */
 
 import {
   type BytesStateMachine,
@@ -21,13 +21,13 @@ import type { ProgramServerOptions } from './sharedProcess.js';
 import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
 
-/** The default segment size is small, so that a run of a few seconds fills several. */
+/** The default size of a log segment. It is small, so that even a short run fills several. */
 const defaultSegmentBytes = 256 * 1024;
 
 /** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */
 export const requestTimeoutMs = 1_000;
 
-/** Shorter than in production, because simulated runs last only seconds. */
+/** How long a server holds a watch open. It is short because simulated runs last only seconds. */
 export const watchOptions = { holdMs: 400 };
 
 export interface HostResources {
@@ -44,7 +44,7 @@ export interface HostResources {
   beforeApply(entry: AppliedEntry): void;
 }
 
-/** A server process. `number` distinguishes it from the host's earlier and later ones. */
+/** One process of a host. `number` increases with each restart. */
 export interface HostProcess {
   readonly number: number;
   readonly isAlive: () => boolean;
@@ -56,7 +56,7 @@ interface ProcessClockAndCodec {
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** Returns all options of a server that has a process of its own, except the transport. */
+/** Returns the options, except the transport, for a server that does not share its process. */
 export function processOptions<C, R>(
   environment: HostEnvironment<C, R>,
   host: HostResources,
@@ -123,7 +123,10 @@ export function pausableTransport(transport: Transport, scheduler: ProcessSchedu
   return { ...transport, send };
 }
 
-/** Records the election jitter, and makes timer draws 0 while an `impatient` fault is active. */
+/**
+ * Wraps a random source to record the election jitter, and to minimize timeouts while an
+ * `impatient` fault is active.
+ */
 function hostRandom(random: Random, host: HostResources): Random {
   return {
     integer: (below, purpose) => {

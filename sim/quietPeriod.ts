@@ -16,7 +16,7 @@ import { leaderOf } from './simulatedServer.js';
 /** Interval between the proposals that probe for progress, in ms. */
 const probeIntervalMs = 20;
 
-/** The progress probe proposes nothing to a server with this many uncommitted entries. */
+/** The liveness check stops proposing to a server that has this many uncommitted entries. */
 const uncommittedMax = 8;
 
 /** How long pending client operations get to settle, in virtual ms. No client timeout is longer. */
@@ -64,7 +64,7 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
   observer.leftAlone(hasProgress() ? run.nowMs - startMs : undefined);
   if (run.isBroken) return;
   probeUntil(run, quietMs, () => !hasJointConfiguration(hosts));
-  // A membership change requested earlier may have started by now and added unreachable members.
+  // Check the quorum again: a pending membership change may have added unreachable members.
   if (!hasQuorum()) return;
   observer.changesOver(!hasJointConfiguration(hosts));
   letClientsSettle(run);

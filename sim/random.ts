@@ -6,7 +6,7 @@
  */
 import type { Random } from '../actors/random.js';
 
-/** An arbitrary number for each kind of draw, so that the kinds are independent. */
+/** The ids of the kinds of random draw. Each is hashed into its draws to make them independent. */
 export const purposes = {
   latency: 1,
   loss: 2,

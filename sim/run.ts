@@ -7,7 +7,9 @@ import type { Violation } from './law.js';
 
 export type { Operation } from './clients/operation.js';
 
-/** A process correctly refused to start, because its folder was wrong, locked or damaged. */
+/**
+ * Records that a process correctly refused to start, as its folder was wrong, locked or damaged.
+ */
 export interface Refusal {
   readonly server: ServerId;
   readonly code: RaftErrorCode;
@@ -40,7 +42,9 @@ export interface Run {
   readonly history: readonly Operation[];
   /** For each fault kind, how often it was injected and how often it affected a server. */
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /** The faults for which a server correctly refused to start. These are not violations. */
+  /**
+   * The cases in which a server detected a fault and refused to start. These are not violations.
+   */
   readonly detected: readonly Refusal[];
   readonly sometimes: Readonly<Record<string, number>>;
 }

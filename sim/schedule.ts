@@ -1,6 +1,7 @@
 /**
- * The input of a run: cluster size, faults and client requests. Anything that a schedule does not
- * mention works normally, so a shrunk schedule contains only what causes the failure.
+ * Defines a schedule, the input of a simulation: cluster size, faults and client requests. Anything
+ * that a schedule does not mention works normally, so a minimized schedule contains only what
+ * causes the failure.
  */
 import type { TurnLimits } from '../actors/tickLimits.js';
 import type { ClientSettings } from '../machines/client/clientContext.js';
@@ -36,7 +37,7 @@ export interface Deviation {
   readonly extraMs?: number;
 }
 
-/** Limits on a server's work per event-loop tick ("turn"), and the delay between ticks. */
+/** Limits on a server's work per event-loop tick (called a turn), and the delay between ticks. */
 export interface Turns extends Partial<TurnLimits> {
   /** Delay of work deferred to the next tick, in virtual ms. Default 0. */
   readonly turnMs?: number;

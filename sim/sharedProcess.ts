@@ -1,7 +1,7 @@
 /**
- * A simulated process that runs one server of each of several groups. The servers have their own
- * disks, but share the clocks and the fate of the process: a fault that pauses or kills one of them
- * pauses or kills them all. The process restarts once no fault keeps any of its servers down.
+ * A simulated process that runs one server for each of several Raft groups. The servers have their
+ * own disks but share the process's clocks. A fault that pauses or kills one server pauses or kills
+ * them all. The process restarts once no fault keeps any of its servers down.
  */
 import type { Random } from '../actors/random.js';
 import type { ServerActor } from '../actors/serverActor.js';
@@ -15,7 +15,7 @@ import { LocalTime, processClock } from './time/localTime.js';
 import { ProcessScheduler } from './time/processScheduler.js';
 import type { VirtualClock } from './time/virtualClock.js';
 
-/** The options of a server that a program chooses. The simulator adds the others. */
+/** The server options that the program under test chooses. The simulator supplies the rest. */
 export type ProgramServerOptions = Omit<
   ServerActorOptions,
   'transport' | 'store' | 'clock' | 'random'
@@ -26,26 +26,26 @@ export interface CreatedServer {
   readonly transport: Transport;
 }
 
-/** The host of one server of a shared process. */
+/** The interface through which a shared process controls one of its servers. */
 export interface ProcessMember {
   readonly clusterId: string;
   /** The addresses of the group's initial servers, by id. */
   readonly addresses: Readonly<Record<ServerId, string>>;
   /** Whether the folder is bootstrapped, and no fault keeps the server down. */
   readonly mayStart: boolean;
-  /** Whether the server is gone for good. The process then runs without it. */
+  /** Whether the server was stopped permanently. The process then runs without it. */
   readonly isRetired: boolean;
   /** Records that the program has stopped the server for good. */
   markRetired(): void;
-  /** Creates the server, which the program starts. */
+  /** Creates the server without starting it. The program under test starts it. */
   createServer(options: ProgramServerOptions): CreatedServer;
   /** Ends the server, because another server of its process was killed. */
   endWithProcess(isPowerLoss: boolean): void;
 }
 
-/** What a program sees of its process, from one start to the next crash. */
+/** The simulated process as the program under test sees it, from one start to the next crash. */
 export interface RunningProcess {
-  /** The id of the process's server in each group. */
+  /** The server id that all of this process's servers have, each in its own group. */
   readonly id: ServerId;
   /** The number of the process within its run. */
   readonly number: number;
@@ -65,7 +65,7 @@ export interface SharedProcessOptions {
   readonly seed: number;
   /** Delay of work deferred to the next event-loop tick, in virtual ms. */
   readonly turnMs: number | undefined;
-  /** Starts the program. Called at every start of the process. */
+  /** Starts the program under test. Called each time the process starts. */
   readonly launch: (process: RunningProcess) => void;
 }
 
@@ -90,7 +90,7 @@ export class SharedProcess {
     this.#members.push(member);
   }
 
-  /** Starts the process in an event of its own, unless it is running or a fault keeps it down. */
+  /** Schedules the start of the process, unless it is running or a fault keeps it down. */
   startIfReady(): void {
     this.#options.clock.schedule(0, () => {
       const members = this.#members.filter(({ isRetired }) => !isRetired);

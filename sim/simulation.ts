@@ -84,7 +84,10 @@ export class Simulation<C = unknown, R = unknown> {
   /** Mixed into the seed, so that a fork diverges from its original run; 0 for none. */
   #seedSalt = 0;
 
-  /** Builds the cluster and its schedule. With a shared `clock` it cannot be forked alone. */
+  /**
+   * Builds the cluster and schedules its faults and requests. A simulation that shares its clock
+   * with others cannot be forked on its own.
+   */
   constructor(
     options: SimulationOptions<C, R>,
     clock = new VirtualClock(),

@@ -32,7 +32,7 @@ export interface SimulationOptions<C, R> {
   readonly guards?: boolean | undefined;
 }
 
-/** What a simulation shares with the other groups of its run. */
+/** The resources that a simulated Raft group shares with the other groups in the same run. */
 export interface SharedEnvironment {
   readonly tracer: Tracer;
   /** Set if the group's servers run in processes that may host other groups too. */
@@ -48,7 +48,7 @@ export interface SharedEnvironment {
     | undefined;
 }
 
-/** An outside change to a run, with the step count and time at which forks replay it. */
+/** An action that a caller performed on a simulation, and when, so that forks can replay it. */
 export interface Intervention<S> {
   readonly steps: number;
   readonly nowMs: number;

@@ -8,10 +8,12 @@ import type { FaultEvent, GuardAnswer, TraceEvent } from './trace.js';
 
 type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
 
-/** The numbering of a run's events and faults, which the tracers of its groups share. */
+/** The counters that number events and faults. The tracers of all groups in a run share them. */
 interface Numbering {
   eventCount: number;
-  /** The number of each fault in the run, by its group's lanes and its number in that group. */
+  /**
+   * Maps a fault's group and its number within that group to a number that is unique in the run.
+   */
   readonly faults: Map<string, number>;
 }
 
@@ -29,7 +31,7 @@ export class Tracer {
     this.#listener = listener;
   }
 
-  /** Returns a tracer for one group of this run. `lanes` renames the group's servers. */
+  /** Returns a tracer for one group. `lanes` maps its server ids to their names in the trace. */
   forGroup(lanes: Readonly<Record<ServerId, string>>): Tracer {
     const tracer = new Tracer(this.#clock, this.#listener);
     tracer.#numbering = this.#numbering;
@@ -61,8 +63,8 @@ export class Tracer {
   }
 
   lost(from: ServerId, to: ServerId, event: string): void {
-    // A lost message causes no further events, so it is numbered but not recorded as the current
-    // cause (the clock's `origin`).
+    // Give the loss an event number, but do not make it the current cause (the clock's `origin`),
+    // because a lost message causes no further events.
     this.#numbering.eventCount++;
     this.#emit(this.#clock.origin, {
       type: 'lost',

@@ -54,7 +54,9 @@ export function toChild(child: string, event: AnyEventObject): never {
   return { type: toChildType, child, event } satisfies ChildEvent as never;
 }
 
-/** An event for the actor with this number. Actors are numbered in order of creation, from 0. */
+/**
+ * An event, and the number of the actor that receives it. Actors are numbered in creation order.
+ */
 interface Delivery {
   readonly target: number;
   readonly event: EventObject;
@@ -100,7 +102,7 @@ export class ActorTreeModel implements Model {
     return this.#replay([...deliveries, { target, event }], clockAtNextTimer(clock));
   }
 
-  /** Builds the state after `deliveries`. `clock` is the model clock before the final delivery. */
+  /** Rebuilds the actors by replaying `deliveries`. `clock` is the time before the last of them. */
   #replay(deliveries: readonly Delivery[], clock: ModelClock): TreeState {
     const tree = new ActorTree(this.#machine, this.#input, this.#names);
     for (const delivery of deliveries) tree.deliver(delivery, clock);
@@ -110,7 +112,10 @@ export class ActorTreeModel implements Model {
   }
 }
 
-/** Names the transitions of a machine and its children: `payment > open: pay line 1`. */
+/**
+ * Names the transitions of a machine and its children. For example, `payment > open: pay line 1` is
+ * the first transition for the event `pay` in state `open` of the child `payment`.
+ */
 class TransitionNames {
   readonly #machines = new Set<AnyStateMachine>();
   readonly #names = new Map<AnyTransitionDefinition, string>();
@@ -140,7 +145,7 @@ const inertLogic: AnyActorLogic = fromTransition(() => undefined, undefined);
 const { raise, sendTo, cancel, spawnChild, stopChild } = builtInActionTypes;
 const actionsToRun: ReadonlySet<string> = new Set([raise, sendTo, cancel, spawnChild, stopChild]);
 
-/** One run of the actors. It records the transitions and the timers of its latest step. */
+/** A live tree of XState actors. It records the transitions and timers of its latest step. */
 class ActorTree implements SystemHost {
   lines: string[] = [];
   clock = initialClock;
@@ -182,7 +187,7 @@ class ActorTree implements SystemHost {
       return to(childNamed(child), inner);
     }
     const builtIn = parseBuiltInEvent(event.type);
-    // A child machine reports its own result, so the test cannot supply it.
+    // The model runs child machines, so the test must not inject their done or error events.
     if (builtIn?.isOfActor === true && childNamed(builtIn.about) !== undefined) return undefined;
     const receiver = machines.find((actor) =>
       canReceive(event, actor.getSnapshot() as AnyMachineSnapshot),

@@ -19,7 +19,9 @@ export class CoverageCounter {
   #pathCount = 0;
   #eventCount = 0;
 
-  /** Counts one test path. Each element lists a step's transitions; `path[0]` is the start. */
+  /**
+   * Records one test path, given as its states. Each state lists the transitions that led to it.
+   */
   addPath(path: readonly { readonly lines: readonly string[] }[]): void {
     this.#pathCount++;
     this.#eventCount += path.length - 1;
@@ -29,7 +31,7 @@ export class CoverageCounter {
     }
   }
 
-  /** `names` lists every transition of the model. */
+  /** Returns the coverage so far. `names` lists every transition of the model. */
   result(names: readonly string[], states: number, isWhole: boolean): Coverage {
     const counts = names.map((name) => [name, this.#transitionCounts.get(name) ?? 0] as const);
     return {

@@ -1,4 +1,4 @@
-/** Chooses the model of a machine for a test's options. */
+/** Builds the model for a model-based test, with or without the machine's child machines. */
 import type { AnyStateMachine } from 'xstate';
 import { ActorTreeModel } from './actorTreeModel.js';
 import { MachineModel, type Model, type ModelStart } from './model.js';

@@ -37,14 +37,16 @@ import { TimeKeeper } from './virtualTimeDriver.js';
 export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
-  /** Spare servers that can join later, 0 to 7 (default 0). Their ids follow the others'. */
+  /**
+   * Number of spare servers that can join later, 0 to 7 (default 0). They get the next free ids.
+   */
   readonly newcomers?: number;
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
   /**
-   * The RxJS operator that the RPCs between each pair of servers pass through. Its time operators
-   * run in virtual time. If it fails, the call that advances time rejects with its error.
+   * An RxJS operator that is applied to the RPCs between each pair of servers. Operators such as
+   * `delay` run in virtual time. If it throws, the call that advances time rejects with the error.
    */
   readonly link?: Link | undefined;
 }
@@ -135,7 +137,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
     this.clock = exactClock(this.#simulation.surroundings.clock);
     this.scheduler = clockScheduler(this.clock);
-    // Each simulated server has a monotonic clock of its own, so their times are not comparable.
+    // Stamp RPCs with the cluster's time, because the servers' own clocks are not comparable.
     this.rpcs$ = this.#rpcs.rpcs$.pipe(map((rpc) => ({ ...rpc, atMs: this.clock.monotonicMs() })));
     const ids = this.#simulation.servers.map(({ id }) => id);
     const { network } = this.#simulation.surroundings;
@@ -388,7 +390,7 @@ function describeServer({ actor, isPaused }: SimulatedServer): string {
 
 /** Timeout for a server's response, in virtual ms. */
 const responseTimeoutMs = 250;
-/** A watch is held open only briefly, in virtual ms, because its server may have crashed. */
+/** How long a server holds a watch open, in virtual ms. It is short, to notice crashes soon. */
 const watchOptions = { holdMs: 100 };
 
 const noServerRunning = { type: 'notDone', reason: 'no server is running' } as const;
@@ -408,7 +410,7 @@ class ClusterPort implements RequestPort {
   constructor(servers: readonly SimulatedServer[], clock: Clock, idleSkipping: IdleSkipping) {
     this.#servers = servers;
     this.#idleSkipping = idleSkipping;
-    // An idle cluster keeps its watches open, instead of renewing them ten times a second.
+    // Suspend watch timeouts while the cluster is idle, to avoid ten renewals per virtual second.
     this.#clock = { ...clock, schedule: (ms, run) => idleSkipping.scheduleWhileAwake(ms, run) };
   }
 

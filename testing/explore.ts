@@ -26,7 +26,7 @@ export interface ModelPath {
 
 export interface ExploredPaths {
   readonly states: number;
-  /** Paths that together send every event in every state. None is a prefix of another. */
+  /** The test paths. Together they send every event in every state. None is a prefix of another. */
   readonly paths: readonly ModelPath[];
   /** Whether some states were left unexplored because `limit` was reached. */
   readonly isTruncated: boolean;
@@ -35,7 +35,7 @@ export interface ExploredPaths {
 export interface ExploreModelOptions {
   readonly model: Model;
   readonly events: (snapshot: AnyMachineSnapshot) => readonly EventObject[];
-  /** States with the same key and the same timers count as one. */
+  /** Maps a state to a key. States with the same key and the same timers count as one state. */
   readonly keyOf: (state: ModelState) => string;
   readonly limit: number;
 }
@@ -105,9 +105,9 @@ function possibleMoves(
 const repeatsMax = 10_000;
 
 /**
- * Tries to make a starved timer fire. A timer is starved if a move keeps re-arming earlier timers,
- * and so always leads back to a known state. This function repeats the move, each time as late as
- * possible, until another timer is the next one due. Returns undefined if the repetitions reach no
+ * Tries to make a starved timer fire. A timer is starved if an event keeps restarting an earlier
+ * timer, so that the search always returns to a known state. This function repeats the event, each
+ * time as late as possible, until another timer is due next. Returns undefined if that reaches no
  * new state.
  */
 function repeatUntilNewState(

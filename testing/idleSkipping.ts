@@ -6,17 +6,20 @@
 import type { Cancel, Clock } from '../actors/time/clock.js';
 import type { SimulatedServer } from '../sim/simulatedServer.js';
 
-/** A cluster is idle after this long without a change. It exceeds several election timeouts. */
+/** A cluster counts as idle after this many ms without a change: several election timeouts. */
 const idleAfterMs = 2_000;
 /** Time is skipped only if more than this many ms of the wait remain. */
 const remainingMinMs = 10_000;
-/** A jump skips at most this fraction of the idle time, so time conditions are seen promptly. */
+/**
+ * The largest clock jump, as a fraction of the idle time so far. It is small, so that a test which
+ * waits for a certain time does not overshoot much.
+ */
 const jumpShare = 0.01;
 
 export class IdleSkipping {
   readonly #servers: readonly SimulatedServer[];
   readonly #clock: Clock;
-  /** The functions that end the suspension; undefined while timers run normally. */
+  /** The functions that resume the suspended timers; undefined while timers run normally. */
   #resumers: (() => void)[] | undefined;
   #progress = '';
   #changedMs = 0;
@@ -49,7 +52,7 @@ export class IdleSkipping {
     for (const resume of resumers) resume();
   }
 
-  /** Like `Clock.schedule`, but a callback that falls due during a suspension runs after it. */
+  /** Like `Clock.schedule`, but while timers are suspended, `run` waits until they resume. */
   scheduleWhileAwake(ms: number, run: () => void): Cancel {
     let isCancelled = false;
     let cancel = this.#clock.schedule(ms, () => {

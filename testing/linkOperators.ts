@@ -19,7 +19,7 @@ import type { ServerId } from '../machines/entry.js';
 import { draw, happens, purposes, textHash } from '../sim/random.js';
 
 export interface RandomLinkOptions {
-  /** The same seed picks the same RPCs of a link in every run (default 0). */
+  /** The random seed that decides which RPCs are affected (default 0). */
   readonly seed?: number | undefined;
 }
 

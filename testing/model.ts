@@ -26,7 +26,10 @@ export interface ModelTimer {
   readonly id: string | undefined;
   readonly dueMs: number;
   readonly delayMs: number;
-  /** If children run: the numbers of the actor that armed the timer and of its event's receiver. */
+  /**
+   * The numbers of the actors that set the timer (`owner`) and that receive its event (`target`).
+   * Set only if the model runs child machines.
+   */
   readonly owner?: number;
   readonly target?: number;
 }
@@ -152,7 +155,7 @@ export class MachineModel implements Model {
     };
   }
 
-  /** Returns the timers of a starting state from the `from` option, all armed at time 0. */
+  /** Returns the timers of the start state given by the `from` option, as if set at time 0. */
   #timersOf(snapshot: AnyMachineSnapshot): readonly ModelTimer[] {
     const { delays } = implementationsOf(this.#machine);
     const { context } = snapshot;

@@ -11,7 +11,9 @@ import type { AsyncHook } from 'node:async_hooks';
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /** Whether the resource may finish within a few event-loop ticks, and is worth waiting for. */
+  /**
+   * Whether some open resource is not a timeout, and so may finish within a few event-loop ticks.
+   */
   readonly isDueSoon: boolean;
   stop(): void;
 }
@@ -39,7 +41,7 @@ interface OpenResource {
   readonly type: string;
   /** Node's object for the resource. A timer has the internals `_destroyed` and `_repeat`. */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
-  /** Its stack records where the resource was opened. Formatting is slow, so it is deferred. */
+  /** An error whose stack shows where the resource was opened. The stack is formatted on demand. */
   readonly origin: Error;
   location?: string;
 }

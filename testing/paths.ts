@@ -99,7 +99,7 @@ function stateKeys<M extends AnyStateMachine>(
     ].join(' ');
 }
 
-/** Returns a slow version of each path on which a timer is armed. */
+/** Returns a variant with waits between events for each path that involves a timer. */
 export function slowPaths<M extends AnyStateMachine>(
   model: Model,
   quickPaths: readonly ModelPath[],

@@ -83,7 +83,7 @@ export async function propertyTest<M extends AnyStateMachine>(
   return counter.result(model.lines, states.size, true);
 }
 
-/** Generates events that come at once or after a wait, and steps in which the next timer fires. */
+/** Generates random steps: an immediate event, an event after a wait, or firing the next timer. */
 function timedMoves(event: fc.Arbitrary<EventObject>): fc.Arbitrary<TimedMove> {
   return fc.record({
     event: fc.option(event, { nil: undefined, freq: 3 }),

@@ -16,8 +16,8 @@ export interface TimingOptions {
   /** Whether time passes between events, to test deadlines (default true). */
   readonly timing?: boolean;
   /**
-   * How much too early a deadline may be, in ms. By default it is 0 for a synchronous system. An
-   * asynchronous system needs time for each event, so it gets a tenth of the delay, at least 250.
+   * How early a timer may fire without failing the test, in ms. The default is 0 for a synchronous
+   * system. For an asynchronous system it is a tenth of the delay, and at least 250.
    */
   readonly toleranceMs?: number;
 }
@@ -25,15 +25,15 @@ export interface TimingOptions {
 /** One step of a timed path. Without an event, the step fires the next timer. */
 export interface TimedMove {
   readonly event?: EventObject | undefined;
-  /** The share of the time until the next timer that passes before the event, from 0 to 1. */
+  /** How long to wait before the event, as a fraction (0 to 1) of the time until the next timer. */
   readonly wait: number;
   /** If this returns false for the state after the step, the remaining moves are dropped. */
   readonly isExpected?: (state: ModelState) => boolean;
 }
 
 /**
- * The event that only lets time pass. Its type is that of a timer, so a system that advances its
- * clock for timer events needs no code for it.
+ * The event that only lets time pass. It looks like a timer's event, so a system that advances its
+ * clock for timer events needs no extra code for it.
  */
 const waitEvent: EventObject = { type: afterEventType('wait', 0) };
 
@@ -60,7 +60,7 @@ export function hasTimers(states: readonly ModelState[]): boolean {
   return states.some(({ clock }) => clock.timers.length > 0);
 }
 
-/** Returns the moves that repeat a path slowly. Its final event is sent as late as possible. */
+/** Returns the steps of a path with waits added. The final event is sent as late as possible. */
 export function slowMoves(
   steps: readonly PathStep[],
   keyOf: (state: ModelState) => string,
@@ -80,7 +80,7 @@ class TimedReplay {
   readonly #toleranceMs: number | undefined;
   #state: ModelState;
   #isAsynchronous = false;
-  /** The waiting time that the next event must carry, because the system rejected `waitEvent`. */
+  /** Waiting time to add to the next event's `afterMs`, because the system rejected `waitEvent`. */
   #unsentMs = 0;
   /** The total of all waits so far. */
   #waitedMs = 0;
@@ -131,7 +131,8 @@ class TimedReplay {
   /** Returns how long the system can wait without reaching a deadline. */
   #safeWaitMs(): number {
     const { nowMs, timers } = this.#state.clock;
-    // Without a timer, a short wait keeps a cancelled timer from expiring unnoticed.
+    // With no timer pending, wait only briefly. A wrongly uncancelled timer must not expire yet,
+    // because its expiry could go unnoticed.
     if (timers.length === 0) return Math.max(2, this.#longestDelayMs / 4);
     const toleranceOf = (delayMs: number) =>
       this.#toleranceMs ?? (this.#isAsynchronous ? Math.max(250, delayMs / 10) : 0);
@@ -145,7 +146,8 @@ class TimedReplay {
   /** Lets time pass, and checks that nothing has changed. */
   async #wait(ms: number): Promise<void> {
     if (ms <= 0) return;
-    // A wait of 0 ms detects systems that reject the event or mistake it for one of their timers.
+    // First probe with a 0 ms wait, to detect systems that reject `waitEvent` or fire a timer on
+    // it.
     const isAccepted = await succeeds(() => this.#send(waitEvent, 0));
     this.#hasNoClock = !(await succeeds(() => this.#check()));
     if (this.#hasNoClock) return;
@@ -159,8 +161,9 @@ class TimedReplay {
   }
 
   /**
-   * Whether a timer failed to fire only because the system ignores `afterMs` on all other events.
-   * Such a system ignores a further wait, but catches up if the timer's event carries that time.
+   * Whether a timer failed to fire only because the system ignores `afterMs` except on timer
+   * events. To find out, resends the total waiting time as a plain wait, and then with
+   * `timerEvent`.
    */
   async #ignoredWaits(timerEvent: EventObject): Promise<boolean> {
     const catchesUpOn = (event: EventObject) =>

@@ -1,4 +1,4 @@
-/** Runs a test cluster's links in virtual time, even if their operators get no scheduler. */
+/** Makes the RxJS operators on a test cluster's network links use virtual time by default. */
 import { asyncScheduler, type SchedulerLike } from 'rxjs';
 import { clockScheduler } from '../actors/observing/clockScheduler.js';
 import { type Link, Links } from '../actors/observing/linkOperators.js';
@@ -32,7 +32,7 @@ export class VirtualLinks {
       this.#inVirtualTime(() => this.#links[from]!.send(to, message));
   }
 
-  /** Throws the first error of a link, if there was one. */
+  /** Throws the first error that a link's RxJS operator has raised, if any. */
   check(): void {
     if (this.#errors.length > 0) throw this.#errors[0];
   }

@@ -1,4 +1,7 @@
-/** Connects a simulated client to a server, and fails over on a close, rejection or timeout. */
+/**
+ * Connects a simulated client to a server. The client fails over to another server if the
+ * connection closes, or a request is rejected or times out.
+ */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import type { SimulatedConnection } from '../network/connection.js';
@@ -8,15 +11,15 @@ import type { VirtualClock } from '../time/virtualClock.js';
 
 /** The client fails over if a request has no response after this time, in ms. */
 const responseTimeoutMs = 250;
-/** Longer than for other requests, because the server may hold a watch open. */
+/** The timeout for a watch, in ms. It is longer because the server may hold a watch open. */
 const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
 
 export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
   /**
-   * The number of the server whose network location the client shares. If that server exists, the
-   * client is subject to the same partitions as the server. Default: `client % servers`.
+   * The number of the server next to which the client is placed. If that server exists, partitions
+   * affect the client as they affect the server. Default: `client % servers`.
    */
   readonly colocatedWith?: number | undefined;
   readonly clock: VirtualClock;

@@ -79,7 +79,7 @@ export class Clients<C, R> {
     this.#sessions.stopAll();
   }
 
-  /** The incomplete operations and shutdowns, except those that are waiting for a paused server. */
+  /** The pending operations and client shutdowns, except those that wait for a paused server. */
   get unsettled(): readonly Operation[] {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
@@ -90,7 +90,7 @@ export class Clients<C, R> {
     return [...waiting, ...this.#sessions.stopping];
   }
 
-  /** Picks the newest leader, or for one request in four any server that claims to lead. */
+  /** Picks a request's server: usually the newest leader, but one time in four any leader. */
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;
     const leaders = servers.filter((server) => server.actor?.isLeader);
@@ -135,7 +135,7 @@ export class Clients<C, R> {
     const knownIndices = this.#highestIndices();
     this.#sessions.request(client, { kind, input, abortAfterMs }, (outcome, value, index) => {
       this.#complete(operation, outcome, value, index);
-      // A query that threw has no index, so its freshness cannot be checked.
+      // A query that threw has no log index, so it cannot be checked for being a stale read.
       if (kind === 'command' || index === undefined) return;
       this.#reportRead({ number: client, id: `client ${client}` }, index, knownIndices);
     });

@@ -1,4 +1,7 @@
-/** Runs a simulation's session clients: production `SessionClient`s, one server each. */
+/**
+ * Runs the simulated clients that use sessions. Each is a production `SessionClient`, and is
+ * connected to one server at a time.
+ */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { SessionClient } from '../../actors/client/sessionClient.js';
@@ -26,7 +29,7 @@ export const simulatedClientSettings: ClientSettings = {
 };
 const timeoutMs = 1_500;
 
-/** Receives an outcome. `index` is where a command was applied, or the index that a read saw. */
+/** Receives a request's outcome. `index` is a command's log index, or the index a read saw. */
 export type OutcomeCallback = (
   outcome: 'done' | 'notDone' | 'unknown',
   value?: unknown,
@@ -101,7 +104,7 @@ export class SessionClients {
     });
   }
 
-  /** The client shutdowns that have not completed yet, each represented as an operation. */
+  /** The client shutdowns that are still in progress, represented as pending operations. */
   get stopping(): readonly Operation[] {
     return [...this.#pendingShutdowns];
   }

@@ -42,7 +42,7 @@ export class ActiveDiskFaults {
     return this.#failures.size > 0;
   }
 
-  /** Makes one class of operations fail. Calls `onRepaired` when the last such fault heals. */
+  /** Makes reads, writes or syncs fail. Calls `onRepaired` when the last such fault heals. */
   addFailure(operation: DiskOperation, mattered: OnFaultEffect, onRepaired: () => void): Heal {
     return addActiveFault(this.#failures, { operation, mattered }, onRepaired);
   }

@@ -59,7 +59,10 @@ export function withTruncatedFile(image: DiskImage, randomBits: number): DiskIma
   return new Map([...image, [file, truncated]]);
 }
 
-/** Picks a file whose loss is detectable: not the last used segment or a spare one. */
+/**
+ * Picks a file whose loss the server can detect. That excludes the last log segment in use, and the
+ * preallocated empty segments.
+ */
 function pickDetectableFile(image: DiskImage, randomBits: number): string | undefined {
   const usedSegments = segmentsIn(image).filter(({ bytes }) =>
     bytes.subarray(sectorBytes).some(isNonZero),

@@ -40,7 +40,7 @@ function diskError(path: string, code: keyof typeof errorMessages): Error {
 
 const noBytes = new Uint8Array(0);
 
-/** A write that has not been synced. */
+/** A write that has not been fsynced, and so may be lost in a power failure. */
 interface VolatileWrite {
   readonly number: number;
   readonly offset: number;
@@ -158,9 +158,9 @@ export class SectorDisk implements Disk {
   #files = new Map<string, SectorFile>();
   #pendingChanges = new Set<PendingChange>();
   #writeCount = 0;
-  /** The token of the process that holds the folder lock. */
+  /** A unique object that identifies the process that holds the folder lock. */
   #lockToken: object | undefined;
-  /** Counts crashes and kills. An operation issued before the latest one never completes. */
+  /** The number of crashes and kills so far. Operations from before the latest never complete. */
   #incarnation = 0;
 
   constructor(
@@ -174,9 +174,9 @@ export class SectorDisk implements Disk {
   }
 
   /**
-   * Simulates a power loss. `keepSector` decides which sectors of unsynced writes survive. For a
-   * pending create, replace or remove, sector 0 stands for the whole operation. Open files become
-   * invalid, and pending callbacks are never called.
+   * Simulates a power loss. `keepSector` decides which sectors of unsynced writes survive. A
+   * pending create, replace or remove is atomic, and survives if its sector 0 does. Open files
+   * become invalid, and pending callbacks are never called.
    */
   crash(keepSector: KeepSector): void {
     this.#endIncarnation();
@@ -187,7 +187,7 @@ export class SectorDisk implements Disk {
       file.crash((sector, write) => keepSector(name, sector, write));
   }
 
-  /** Simulates process death: completed writes survive, even unsynced; pending ones do not. */
+  /** Simulates the death of the process. Completed writes survive, but pending writes are lost. */
   kill(): void {
     this.#endIncarnation();
     this.#pendingChanges.clear();
@@ -390,7 +390,7 @@ export class SectorDisk implements Disk {
     });
   }
 
-  /** Schedules an operation that `fault` can make fail. */
+  /** Schedules an operation that fails if the `fault` policy returns an error for it. */
   #scheduleFallible<T>(
     kind: DiskOperation,
     name: string,

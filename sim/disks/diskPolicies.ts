@@ -9,7 +9,10 @@ export type DiskSchedule = (kind: DiskOperation, file: string, run: () => void) 
 /** Returns the error for an operation on `file`, or undefined. A failed write has no effect. */
 export type DiskFault = (kind: DiskOperation, file: string) => Error | undefined;
 
-/** Whether a sector of an unsynced write survives a crash. Write numbers never reset. */
+/**
+ * Decides whether a sector of an unsynced write survives a crash. `write` is the write's sequence
+ * number, which keeps increasing across crashes.
+ */
 export type KeepSector = (file: string, sector: number, write: number) => boolean;
 
 /** The contents of a disk's files, by name. */

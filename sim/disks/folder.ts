@@ -1,4 +1,7 @@
-/** A data folder that faults copy, wipe, swap and restore, and the errors that must result. */
+/**
+ * Models a server's data folder, which faults may copy, wipe, swap or restore. Also predicts the
+ * error with which the server must then refuse to start.
+ */
 import type { RaftErrorCode } from '../../actors/raftError.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Overwrite } from './corruption.js';
@@ -9,7 +12,7 @@ import type { DiskImage } from './diskPolicies.js';
 export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
-  /** If only a snapshot is damaged, its last index. A newer snapshot repairs the damage. */
+  /** The last index of the damaged snapshot, if nothing else is damaged. A newer one repairs it. */
   readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
@@ -42,7 +45,7 @@ export class DataFolder {
     this.#disk = disk;
   }
 
-  /** Records that the folder has been bootstrapped for its owner. */
+  /** Records that the folder has been bootstrapped for the server that it belongs to. */
   markBootstrapped(): void {
     this.#bootstrappedFor = this.#owner;
   }
@@ -85,12 +88,12 @@ export class DataFolder {
     return this.#damage?.snapshotIndex !== undefined && this.#bootstrappedFor === this.#owner;
   }
 
-  /** Whether the state that the owner persisted is lost, stale or corrupt. */
+  /** Whether the state that this folder's server persisted is lost, stale or corrupt. */
   get hasLostState(): boolean {
     return this.#damage !== undefined || this.#bootstrappedFor !== this.#owner;
   }
 
-  /** The error with which the server must refuse to start if the folder is not its own. */
+  /** The error code that starting must fail with, if the folder is empty or another server's. */
   get expectedRefusal(): RaftErrorCode | undefined {
     if (this.#bootstrappedFor === undefined) return 'RAFT_NOT_FOUNDED';
     return this.#bootstrappedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';

@@ -21,7 +21,7 @@ interface LogOwner {
   readonly actor: object | undefined;
 }
 
-/** Reports torn tails and segment changes to the invariants and the fault scheduler. */
+/** Reports torn log tails and segment changes to the invariant checkers and fault scheduler. */
 export function watchLog(
   owner: LogOwner,
   { observer, onTrigger }: Pick<HostEnvironment<never, never>, 'observer' | 'onTrigger'>,
@@ -52,8 +52,8 @@ export function recoverCopy(disk: SectorDisk): Recovered {
 }
 
 /**
- * The fault trigger for a segment change: `turner` for the first write to a new segment, `remover`
- * for a deletion, and undefined for the creation of a spare segment.
+ * The fault trigger that a change of log segments fires. It is `turner` for the first write to a
+ * new segment, `remover` for a deletion, and undefined when an empty segment is preallocated.
  */
 export type SegmentTrigger = 'turner' | 'remover' | undefined;
 
@@ -74,7 +74,7 @@ export function watchSegmentChanges(disk: Disk, onChange: (trigger: SegmentTrigg
     });
 }
 
-/** Calls `onFirstBatch` for a write directly after the segment header. */
+/** Wraps a segment file to call `onFirstBatch` when the first records are written to it. */
 function watchFirstBatch(file: DiskFile, onFirstBatch: () => void): DiskFile {
   return {
     ...file,
@@ -98,7 +98,7 @@ export function watchTornTails(disk: SectorDisk, onTruncated: (bytes: number) =>
     });
 }
 
-/** Watches only the first write to a reopened file, since later ones are not recovery. */
+/** Wraps a reopened file to watch its first write, the only one that can be part of recovery. */
 function watchFirstWrite(
   file: DiskFile,
   original: Uint8Array,

@@ -3,7 +3,10 @@
  * the index of a server or message), so that a path can be stored for every state.
  */
 
-/** Whether each action applies to a server or a message. Its position here is its code. */
+/**
+ * Maps each action to what it applies to: a server or a message. The key order defines the numeric
+ * action codes.
+ */
 const actionTargets = {
   /** A server's election timer fires, and it starts a pre-vote. */
   Timeout: 'of a server',

@@ -44,7 +44,7 @@ import {
   StateSpace,
 } from './stateSpace.js';
 
-/** Thrown if a line of `prefix` matches no enabled action. The message lists those actions. */
+/** Thrown if a step in the `prefix` option is not enabled. The message lists the enabled ones. */
 export class PrefixError extends Error {
   constructor(message: string) {
     super(message);
@@ -113,7 +113,9 @@ function traceOf(stateSpace: StateSpace, initial: ClusterState, path: readonly n
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */
   readonly servers?: number | undefined;
-  /** The server states to start from, out of a simulation's `view()`. Default: a new cluster. */
+  /**
+   * The server states to start from, as returned by `Simulation.view()`. Default: a new cluster.
+   */
   readonly from?: readonly ServerView[] | undefined;
   /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;
@@ -122,14 +124,16 @@ export interface ExploreOptions {
   readonly disk?: DiskSpeed | undefined;
   /** Whether states that differ only by a permutation of the servers count as one. Default true. */
   readonly symmetry?: boolean | undefined;
-  /** The invariants to check. Default: those of Figure 3. */
+  /** The invariants to check. Default: the safety properties in Figure 3 of the Raft paper. */
   readonly laws?: readonly StateInvariant[] | undefined;
   readonly settings?: Partial<Settings> | undefined;
   /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof productionMachine | undefined;
-  /** A clock, in ms. Without one there is no time limit, and no rate is measured. */
+  /**
+   * Returns the current time in ms. Without it, the search has no time limit and reports no rate.
+   */
   readonly nowMs?: (() => number) | undefined;
-  /** Called after each depth is complete. */
+  /** Called with the progress each time the search has finished one depth. */
   readonly onDepth?: ((progress: SearchProgress) => void) | undefined;
 }
 
@@ -137,7 +141,9 @@ export interface ExploreOptions {
 export interface Violation {
   readonly law: string;
   readonly detail: string;
-  /** The actions from the initial state, one per line, without the prefix. */
+  /**
+   * The actions that lead to the violation, one per line, excluding those of the `prefix` option.
+   */
   readonly trace: readonly string[];
 }
 
@@ -158,10 +164,10 @@ export interface Exploration {
   /** The number of distinct server states and messages. */
   readonly serverStates: number;
   readonly messages: number;
-  /** The memory of the visited states, and the peak memory of the unexpanded ones, in bytes. */
+  /** The bytes used by the visited set (`tableBytes`), and at most by the search frontier. */
   readonly tableBytes: number;
   readonly frontierBytes: number;
-  /** How often each key event occurred. A search in which none occurred proves little. */
+  /** Coverage counters: how often each notable event occurred. If none did, little is proven. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 
@@ -231,7 +237,7 @@ function runningServers(steps: ServerStepper, views: readonly ServerView[]): Ser
   });
 }
 
-/** Returns the coverage counters: how many distinct steps or histories show each key event. */
+/** Returns the coverage counters: in how many distinct steps or histories each event occurs. */
 function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
   const counts = {
     'a leader was elected': 0,

@@ -21,7 +21,7 @@ import { createStepper, type Stepper } from '../../machines/stepper.js';
 /** A time, in ms, by which every election timeout that started at time 0 has expired. */
 export const lateMs = 1_000_000_000;
 
-/** The persistent state of Figure 2, which survives a crash. */
+/** A server's persistent state, as in Figure 2 of the Raft paper. It survives a crash. */
 export interface DurableState {
   readonly currentTerm: number;
   readonly votedFor: ServerId | undefined;
@@ -150,7 +150,7 @@ export function bootstrappedState(bootstrapEntry: Entry): DurableState {
   return { currentTerm: bootstrapEntry.term, votedFor: undefined, log, snapshot: noSnapshot };
 }
 
-/** Performs the writes and sends among `effects`. The search fires timers by itself. */
+/** Performs the writes and sends in `effects`. Timers are ignored, as the search fires them. */
 function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
   const writes = [...server.writes];
   const waiting = [...server.waiting];

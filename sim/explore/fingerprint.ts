@@ -85,7 +85,7 @@ export class Fingerprints {
   }
 }
 
-/** Hashes the facts about a server in a way that does not depend on any server's name. */
+/** Returns a server's signature: a hash of its state that does not depend on server ids. */
 export function signatureOf(facts: readonly Fact[]): number {
   let sum = 0;
   for (const { text, subject, object } of facts) {

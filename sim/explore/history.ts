@@ -1,4 +1,7 @@
-/** History variables as in raft.tla (elections, commits, counts), hidden from the servers. */
+/**
+ * Defines the history variables, as in raft.tla. They record past elections, commits and action
+ * counts for the invariants. The servers cannot see them.
+ */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 

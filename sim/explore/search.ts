@@ -6,7 +6,9 @@
 import type { StateInvariant } from './safetyProperties.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
-/** The initial state's parent id, and what `StateTable.add` returns for a visited state. */
+/**
+ * The id that means "no state": the initial state's parent, or the result of adding a duplicate.
+ */
 export const noState = -1;
 
 /**
@@ -82,7 +84,7 @@ function withDoubledLength(array: Int32Array): Int32Array {
   return larger;
 }
 
-/** The states at one depth of the search, in order of discovery, in about 50 bytes each. */
+/** The search frontier: the states at one depth, in order of discovery. Each takes ~50 bytes. */
 class Frontier {
   #words = new Int32Array(1_024);
   #end = 0;

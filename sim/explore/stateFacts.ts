@@ -16,7 +16,7 @@ import type { ServerSnapshot } from '../../machines/server.js';
 import type { ExploredServer } from './exploredServer.js';
 import type { HistoryVariables } from './history.js';
 
-/** A statement about zero, one or two servers. */
+/** One piece of a cluster's state, described as text, and the zero to two servers it concerns. */
 export interface Fact {
   readonly text: string;
   readonly subject?: ServerId | undefined;

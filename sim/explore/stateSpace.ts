@@ -71,7 +71,7 @@ export const defaultBounds: Bounds = {
 /** The bounds that prune individual states instead of ending the search. */
 export type PruningBound = 'newTerms' | 'newEntries' | 'messages';
 
-/** Unlimited bounds, used while a prefix is replayed. */
+/** Bounds without any limit. They apply while the actions of the `prefix` option are replayed. */
 const noBounds = Object.fromEntries(
   Object.keys(defaultBounds).map((name) => [name, Number.POSITIVE_INFINITY]),
 ) as Readonly<Record<keyof Bounds, number>>;
@@ -121,7 +121,7 @@ export class StateSpace {
     this.histories = new InternTable(fingerprints, factsOfHistory);
   }
 
-  /** Builds a cluster state from server steps. Only the messages of those steps are in flight. */
+  /** Builds a cluster state from one step result per server, with their messages in flight. */
   stateOf(results: readonly ServerStepResult[], history: HistoryVariables): ClusterState {
     const servers = results.map(({ server }) => this.steps.servers.idOf(server));
     const messages = new Set(results.flatMap(({ sends }) => this.steps.envelopeIdsOf(sends)));

@@ -50,7 +50,7 @@ export class InternTable<T> {
     return id;
   }
 
-  /** Returns the value's share of a fingerprint: two 32-bit sums per permutation of servers. */
+  /** Returns a value's contribution to a state's hash: two 32-bit sums per server permutation. */
   sumsOf(id: number): Int32Array {
     return this.#sums[id]!;
   }
@@ -122,7 +122,10 @@ export class StepCache {
     return step;
   }
 
-  /** Interns sent messages and returns their ids. Vote requests arrive at `lateMs`, others at 0. */
+  /**
+   * Interns sent messages and returns their ids. Vote requests get the arrival time `lateMs`, when
+   * all election timeouts have expired. Other messages get the time 0.
+   */
   envelopeIdsOf(sends: readonly Send[]): number[] {
     return sends.map(({ to, message }) => {
       const isVoteRequest =

@@ -1,11 +1,11 @@
-/** Faults known from other simulators, and how this simulator injects each or why it does not. */
+/** Lists the faults known from other simulators, and says whether and how this one injects each. */
 import type { FaultKind } from './fault.js';
 
 export interface CatalogueRow {
   readonly description: string;
   /** The simulator's fault kinds that inject this fault. */
   readonly kinds?: readonly FaultKind[];
-  /** Describes the other mechanisms of a simulation run that cause this fault. */
+  /** How simulations produce this fault other than through the fault kinds in `kinds`. */
   readonly inRuns?: string;
   /** Why simulation runs do not cover this fault, and which tests do instead, if any. */
   readonly notInRuns?: string;

@@ -34,7 +34,10 @@ export function triggersOf({ before, after, event, effects }: ServerStep): reado
   return triggers;
 }
 
-/** Returns `quorum` if the step made an entry durable on a quorum, `brink` if on one fewer. */
+/**
+ * Returns the trigger `quorum` if the step made an uncommitted entry durable on a quorum, or
+ * `brink` if the entry is now one server short of a quorum.
+ */
 export function durabilityTriggersOf(
   { actor }: SimulatedServer,
   { event }: ServerStep,

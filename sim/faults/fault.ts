@@ -1,6 +1,6 @@
 /**
- * Faults as data: the kind, the target server, the start time and the duration. `faults.ts` maps
- * each kind to its implementation, and `docs/faults.md` has the table.
+ * Describes faults as plain data: kind, target server, start time and duration. `faults.ts` maps
+ * each kind to its implementation, and `docs/faults.md` lists all kinds.
  */
 import type { MessageType } from '../../machines/messages.js';
 import type { Deed } from './trigger.js';
@@ -58,7 +58,7 @@ export type Fault =
   | { readonly kind: 'ring' }
   /** Alternately isolates and reconnects one server, every `everyMs`. */
   | { readonly kind: 'flap'; readonly server: Target; readonly everyMs: number }
-  /** Holds back all messages to one server, and delivers them in a burst when the window ends. */
+  /** Holds back all messages to one server, and delivers them in a burst when the fault ends. */
   | { readonly kind: 'clog'; readonly server: Target }
   /** Drops `percent` percent of the messages of one type. */
   | { readonly kind: 'lossOf'; readonly type: MessageType; readonly percent: number }
@@ -93,17 +93,17 @@ export type Fault =
   | { readonly kind: 'outOfMemory'; readonly server: Target }
   /** Adds `extraMs` to every fsync of one server. */
   | { readonly kind: 'slowDisk'; readonly server: Target; readonly extraMs: number }
-  /** Blocks the fsyncs of one server until the window ends. */
+  /** Blocks the fsyncs of one server until the fault ends. */
   | { readonly kind: 'stallDisk'; readonly server: Target }
   /** Fails one server's fsyncs. The server must stop, and restarts when the fault ends. */
   | { readonly kind: 'failSync'; readonly server: Target }
   /** Like `failSync`, but for writes. A snapshot that cannot be written is abandoned. */
   | { readonly kind: 'failWrite'; readonly server: Target }
-  /** Kills the process and fails its reads, so that it cannot start until the window ends. */
+  /** Kills the process and fails its disk reads, so that it cannot start until the fault ends. */
   | { readonly kind: 'failRead'; readonly server: Target }
   /** Fails every operation that needs more disk space with ENOSPC. */
   | { readonly kind: 'fullDisk'; readonly server: Target }
-  /** Shifts the wall clock of one server by `ms` until the window ends. */
+  /** Shifts the wall clock of one server by `ms` until the fault ends. */
   | { readonly kind: 'clockJump'; readonly server: Target; readonly ms: number }
   /** Speeds up the clock of one server by `percent`, or slows it down if negative. */
   | { readonly kind: 'drift'; readonly server: Target; readonly percent: number }
@@ -146,7 +146,7 @@ export type Fault =
    */
   | { readonly kind: 'restoreCopy'; readonly server: Target }
   /**
-   * Flips a bit on the disk of one server, and kills the server when the window ends. If recovery
+   * Flips a bit on the disk of one server, and kills the server when the fault ends. If recovery
    * reads that bit, the server refuses to start (`RAFT_STORE_DAMAGED`) and stays down.
    */
   | { readonly kind: 'bitRot'; readonly server: Target }

@@ -6,14 +6,14 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 import type { Heal } from './heal.js';
 
-/** The faults of one kind. */
+/** The member of the `Fault` union whose `kind` is `K`. */
 export type FaultOf<K extends Fault['kind']> = Extract<Fault, { kind: K }>;
 
 export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
   /** Duration, in virtual ms; infinite if the caller heals the fault. */
   readonly dur: number;
-  /** The fault's number in its run, from which its random choices are derived. */
+  /** The fault's sequence number within the simulation. It seeds the fault's random choices. */
   readonly number: number;
   /** The target host; undefined if the fault has none. */
   readonly host: Host<any, any> | undefined;
@@ -21,7 +21,7 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly seed: number;
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
-  /** Requests a change until the fault heals. Calls `onAccepted` when a leader accepts it. */
+  /** Retries a membership change until the fault heals. Calls `onAccepted` once it is accepted. */
   readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
   /** A fault must call this function when it affects a server's behaviour. */
   readonly mattered: () => void;
@@ -38,7 +38,7 @@ export type ExpectedResult =
 
 /** The implementation and description of a fault kind. */
 export interface FaultRules<F extends Fault = Fault> {
-  /** The ids of this fault kind's rows in the fault catalogue. */
+  /** The ids of the entries in `catalogue.ts` that this fault kind implements. */
   readonly ids: readonly string[];
   readonly expected: ExpectedResult;
   /** Describes when the fault counts as having had an effect. */

@@ -1,4 +1,4 @@
-/** Starts each fault of a run at its time or on its trigger, and heals it later. */
+/** Starts each fault of a simulation at its scheduled time or trigger event, and ends it later. */
 import type { ServerStep } from '../../actors/serverActor.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Host } from '../host.js';
@@ -134,7 +134,7 @@ export class FaultScheduler<C, R> {
     };
   }
 
-  /** Waits for a trigger. The network reports `voter`, which fires when a vote is sent. */
+  /** Starts a fault when its trigger fires. The trigger `voter` is detected by the network. */
   #awaitTrigger(trigger: Deed, window: FaultWindow): void {
     const { network, hosts } = this.#options;
     if (trigger !== 'voter') this.#awaitingTrigger.push({ trigger, window });

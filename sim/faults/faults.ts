@@ -133,7 +133,8 @@ export function isSurvivable(
   );
   const hasIntactQuorum = (voterSets: Halves) =>
     isQuorum(voterSets, (id) => intactHosts.some((other) => other.id === id));
-  // If a majority of the initial members bootstrapped again, they would form a separate cluster.
+  // Keep a majority of the initial members intact. Otherwise the ones that bootstrap again could
+  // form a separate cluster.
   if (fault.kind === 'rejoin' && !hasIntactQuorum([members.founders])) return false;
   return (
     destroyedHosts.every(({ folder }) => folder.hasLostState) ||

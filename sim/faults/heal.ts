@@ -1,5 +1,5 @@
 /** A function that ends a fault. */
 export type Heal = () => void;
 
-/** The `Heal` of a fault that has no lasting effect. */
+/** A no-op heal function, for a fault that has no lasting effect. */
 export function nothingToHeal(): void {}

@@ -25,7 +25,7 @@ export function requestMembers(
 ): Heal {
   const wantedIds = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isDone = false;
-  /** The first request includes removed servers, to test that the leader rejects it. */
+  /** The first request may re-add removed servers, to test that the leader rejects that. */
   let skipsRemoved = false;
   const requestChange = () => {
     if (isDone) return;

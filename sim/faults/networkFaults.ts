@@ -52,7 +52,7 @@ export const deafen = partitionRules<FaultOf<'deafen'>>(['N9'], ({ host }) => {
 export const bridge = partitionRules<FaultOf<'bridge'>>(['N10'], ({ host, hosts }) => {
   const { number } = host!;
   const half = Math.floor(hosts.length / 2);
-  /** Positions count from the bridging server, so that any server can be the bridge. */
+  /** Number the servers relative to the one that stays connected to both halves (the bridge). */
   const isInFirstHalf = (server: number) => (server - number + hosts.length) % hosts.length <= half;
   return (from, to) =>
     from !== number && to !== number && isInFirstHalf(from) !== isInFirstHalf(to);

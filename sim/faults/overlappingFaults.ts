@@ -15,7 +15,7 @@ export function addActiveFault<T>(
   };
 }
 
-/** Like `addActiveFault`, for a callback. The same function can be added twice. */
+/** Like `addActiveFault`, but for a set of callbacks. The same callback may be added twice. */
 export function addFaultCallback(
   activeFaults: Set<OnFaultEffect>,
   mattered: OnFaultEffect,
@@ -24,7 +24,9 @@ export function addFaultCallback(
   return addActiveFault(activeFaults, () => mattered(), onAllHealed);
 }
 
-/** Adds a hook that starts a fault once. The returned function removes it and ends the fault. */
+/**
+ * Adds a one-shot hook that calls `startFault`. Returns a function that cancels or ends the fault.
+ */
 export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => void): () => void {
   let heal = () => {};
   const hook = () => {

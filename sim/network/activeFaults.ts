@@ -4,7 +4,7 @@
 export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
-  /** The directed link. With the message's sequence number, it is the key for random draws. */
+  /** The id of the directed link. Together with `number`, it seeds this message's random draws. */
   readonly link: number;
   readonly number: number;
   /** The message type, such as `AppendEntriesRequest`. */
@@ -14,7 +14,9 @@ export interface OutgoingMessage {
   /** Added latency, in ms. */
   extraMs: number;
   readonly copies: Duplicate[];
-  /** Run on delivery. Each reports that a fault had an effect by delaying the message. */
+  /**
+   * Callbacks to run on delivery. Each records that a fault took effect by delaying the message.
+   */
   readonly tellOnArrival: (() => void)[];
 }
 
@@ -44,7 +46,7 @@ export interface NetworkFault {
   readonly holds?: (from: number, to: number, resume: () => void) => boolean;
   /** Applies the fault to a message. Returns true if it dropped or delayed the message. */
   readonly touches?: (message: OutgoingMessage) => boolean;
-  /** Applies the fault on a connection. Returns whether it caused a delay or a break. */
+  /** Applies the fault to a connection's message. Returns true if it caused a delay or a break. */
   readonly strains?: (message: ConnectionMessage) => boolean;
   /** Called when the fault has an effect. */
   readonly mattered: () => void;
@@ -61,7 +63,7 @@ export class ActiveFaults {
     };
   }
 
-  /** Whether no fault is active. */
+  /** Whether the network is free of faults. */
   get isFair(): boolean {
     return this.#faults.length === 0;
   }

@@ -36,7 +36,7 @@ const cutTimeoutMs = 200;
 
 export interface ConnectionEnd {
   readonly isOpen: boolean;
-  /** Calls `run` as soon as this end can process input. */
+  /** Calls `run` as soon as the process at this end of the connection can handle input. */
   hear(run: () => void): void;
 }
 
@@ -44,7 +44,7 @@ export interface SimulatedConnectionOptions {
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
   readonly seed: number;
-  /** Identifies the connection within its run, and is the key for its random draws. */
+  /** Identifies the connection within the simulation, and seeds its random draws. */
   readonly key: readonly [link: number, count: number];
   readonly from: ConnectionEnd;
   readonly to: ConnectionEnd;

@@ -29,7 +29,10 @@ export interface HandshakesOptions {
 
 /** Simulates the transport handshake, which admits or rejects peers and notifies removed ones. */
 export class Handshakes {
-  /** Whether servers learn and persist their peers' store ids. If not, they share a table. */
+  /**
+   * Whether each server learns its peers' store ids in handshakes and persists them. If false, all
+   * servers use one shared table of store ids.
+   */
   areTold = false;
   readonly #options: HandshakesOptions;
   readonly #stores: StoreIds = new Map();
@@ -64,14 +67,17 @@ export class Handshakes {
     });
   }
 
-  /** Whether `from` accepts the store id of `to`, or `to` has not opened its transport. */
+  /** Whether server `from` accepts the store id of server `to`. True if `to` is not open yet. */
   accepts(from: number, to: number): boolean {
     const { ids, endpoints } = this.#options;
     const remote = endpoints[to]?.hands;
     return remote === undefined || endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId);
   }
 
-  /** Whether `to` admits `from` with this store id. A removed server is sent a notice. */
+  /**
+   * Whether server `to` accepts a handshake from server `from`. If `from` was removed from the
+   * cluster, it is notified of that.
+   */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const verifier = endpoints[to]!.hands!;
@@ -176,7 +182,7 @@ export class Network {
   onLoss: ((transit: MessageTransit) => void) | undefined;
   /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
-  /** If set, receives each message instead of the network, and may pass it on to `send`. */
+  /** An optional interceptor that receives every message. It calls `send` to let one through. */
   intercept: ((from: number, to: ServerId, message: Message) => void) | undefined;
   #sendListeners: { matches(message: Message): boolean; listener(from: number): void }[] = [];
   #lostCount = 0;
@@ -251,9 +257,9 @@ export class Network {
   }
 
   /**
-   * Connects a client to server `to`. The client counts as located at server `beside`, and shares
-   * that server's network faults. If no server has that number, the client is free of network
-   * faults. `onEnded` is called when the connection breaks.
+   * Connects a client to server `to`. The client is placed next to server `beside`, and shares that
+   * server's network faults. If no server has that number, the client is free of network faults.
+   * `onEnded` is called when the connection breaks.
    */
   connect(
     client: number,
@@ -272,7 +278,7 @@ export class Network {
     this.#sendListeners.push({ matches, listener });
   }
 
-  /** Sends a message from server number `from`. The sender may have crashed since it wrote it. */
+  /** Sends a message from server number `from`, even if that server has crashed in the meantime. */
   send(from: number, to: ServerId, message: Message): void {
     if (this.#endpoints[from]?.hands !== undefined)
       this.#send(from, this.#ids.indexOf(to), message);
@@ -287,7 +293,7 @@ export class Network {
     return new Endpoint((run) => this.#dispatch(server, run));
   }
 
-  /** Opens a connection from `dialer` to `server`. The dialer is located at server `beside`. */
+  /** Opens a connection from `dialer`, which shares the faults of server `beside`, to `server`. */
   #openConnection(
     from: ConnectionEnd,
     [dialer, colocatedWith, server]: readonly [dialer: number, beside: number, server: number],

@@ -103,7 +103,7 @@ export class SimulatedSocket implements ServerSocket {
     clock.schedule(0, () => whenRunning(() => this.#deliverInbound()));
   }
 
-  /** Closes after the buffered bytes. The client always responds by closing its own end. */
+  /** Closes the socket once the buffered bytes are sent. The client then closes its end too. */
   end(): void {
     this.#isEnding = true;
     this.#afterLatency(() => this.#deliverOutbound());

@@ -12,7 +12,7 @@ import { LabClient } from './lab/labClient.js';
 import { assertThat } from './lab/scenarioAssertions.js';
 import type { Task } from './lab/task.js';
 
-/** One client. Each call is a task that completes when the store responds. */
+/** One key-value client. Each call returns a task that completes when the store responds. */
 export interface Clerk {
   get(key: string): Task<KvValue>;
   put(key: string, value: string): Task<KvValue>;
@@ -37,7 +37,7 @@ export class Clerks {
     this.#history = new CallHistory(lab.clock);
   }
 
-  /** Creates a client on the same side of partitions as server `beside` (default: round-robin). */
+  /** Creates a client that is partitioned along with the given server (default: round-robin). */
   clerk(colocatedWith?: number): Clerk {
     const { servers } = this.#lab;
     const clerkNumber = this.#clerkCount++;

@@ -1,4 +1,4 @@
-/** The key-value store tests of the MIT 6.824 labs: rows K1 to K22 of the scenario table. */
+/** The key-value store tests of the MIT 6.824 labs, which are scenarios K1 to K22. */
 import { type Clerk, Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
@@ -21,7 +21,10 @@ const smallLogSettings = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
   segmentBytes: 2_048,
 } as const;
-/** The limit on a server's Raft state: as in the labs, eight times the nominal 1,000 bytes. */
+/**
+ * The size limit of a server's Raft state. As in the labs, it is eight times the 1,000 bytes at
+ * which a server should take a snapshot.
+ */
 const raftStateBytesMax = 8_000;
 
 interface RoundOptions {
@@ -205,7 +208,7 @@ const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
   clerks.checkHistory(true);
 });
 
-/** A partitioned server receives a snapshot, then forms a majority with an up-to-date server. */
+/** A server that was partitioned catches up by snapshot, and can then be part of a majority. */
 const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
   const clerks = new Clerks(lab);
   const clerk = clerks.clerk(0);

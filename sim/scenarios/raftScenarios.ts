@@ -1,4 +1,4 @@
-/** The Raft tests of the MIT 6.824 labs: rows R1 to R28 of the scenario table. */
+/** The Raft tests of the MIT 6.824 labs, which are scenarios R1 to R28. */
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioAssertions.js';
 import type { Task } from './lab/task.js';
@@ -12,7 +12,7 @@ const raftStateBytesMax = 2_000;
 const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } };
 const fiveUnreliableServers = { servers: 5, unreliable: true };
 
-/** A leader is elected, and the term then stays the same. (The labs only warn if it changes.) */
+/** Tests that a leader is elected, and the term then stays the same. (The labs only warn.) */
 const initialElection = scenario('R1', 'InitialElection', { servers: 3 }, (lab) => {
   lab.checkOneLeader();
   lab.sleep(50);
@@ -23,7 +23,7 @@ const initialElection = scenario('R1', 'InitialElection', { servers: 3 }, (lab) 
   lab.checkOneLeader();
 });
 
-/** A disconnected leader is replaced, and there is no leader without a majority. */
+/** Tests that a disconnected leader is replaced, and that no leader exists without a majority. */
 const reElection = scenario('R2', 'ReElection', { servers: 3 }, (lab) => {
   const first = lab.checkOneLeader();
   lab.disconnect(first);
@@ -39,7 +39,7 @@ const reElection = scenario('R2', 'ReElection', { servers: 3 }, (lab) => {
   checkOnlyLeader(lab);
 });
 
-/** There is a leader whenever a majority is connected. */
+/** Tests that there is a leader whenever a majority is connected. */
 const manyElections = scenario('R3', 'ManyElections', { servers: 7 }, (lab) => {
   lab.checkOneLeader();
   for (let round = 0; round < 9; round++) {
@@ -66,7 +66,7 @@ const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
   }
 });
 
-/** Each command is sent to each follower only once. The measured bytes include the responses. */
+/** Tests that each command is sent to each follower only once, by counting the bytes sent. */
 const rpcBytes = scenario('R5', 'RPCBytes', { servers: 3 }, (lab) => {
   agreeAt(lab, 1, 99);
   const before = lab.sent.bytes;
@@ -75,7 +75,7 @@ const rpcBytes = scenario('R5', 'RPCBytes', { servers: 3 }, (lab) => {
   assertThat(bytes <= 200_000, `ten commands of 5,000 bytes took ${bytes} bytes`);
 });
 
-/** Concurrent commands are all committed if the term does not change. */
+/** Tests that concurrent commands are all committed if the term does not change. */
 const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (lab) => {
   for (let attempt = 0; attempt < 5; attempt++) {
     if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
@@ -179,7 +179,7 @@ const leaderFailure = scenario('R7', 'LeaderFailure', { servers: 3 }, (lab) => {
   lab.checkUncommitted(4);
 });
 
-/** A follower that reconnects catches up. */
+/** Tests that a follower catches up after it reconnects. */
 const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3);
   const follower = lab.serverAfter(lab.checkOneLeader());
@@ -211,7 +211,7 @@ const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
   lab.agreeOn(1_000, 5, true);
 });
 
-/** The entries that a disconnected leader accepted are discarded, and do not block agreement. */
+/** Tests that entries accepted by a disconnected leader are discarded when it rejoins. */
 const rejoinWithStaleEntries = scenario('R11', 'Rejoin', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3, true);
   const first = lab.checkOneLeader();
@@ -228,7 +228,7 @@ const rejoinWithStaleEntries = scenario('R11', 'Rejoin', { servers: 3 }, (lab) =
   assertThat(committed.join(' ') === '101 103 104 105', `committed: ${committed.join(' ')}`);
 });
 
-/** Logs that diverge by many entries over several terms converge quickly. */
+/** Tests that logs which diverge by many entries over several terms converge quickly. */
 const divergentLogs = scenario('R12', 'Backup', { servers: 5 }, (lab) => {
   agreeRepeatedly(lab, 1, 5);
   const first = lab.checkOneLeader();
@@ -286,7 +286,7 @@ const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.agreeOn(16, 3, true);
 });
 
-/** Committed entries survive when two majorities that share only one server run in turn. */
+/** Tests that committed entries survive when two majorities that share one server take turns. */
 const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   let command = 10;
   for (let round = 0; round < 5; round++) {
@@ -305,7 +305,7 @@ const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   lab.agreeOn(1_000, 5, true);
 });
 
-/** Of the only two running servers, the one with the longer log becomes leader. */
+/** Tests that, after restarts, the server with the longer log wins the election. */
 const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3, true);
   const leader = lab.checkOneLeader();
@@ -322,7 +322,7 @@ const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
 
 const figure8Iterations = 1_000;
 
-/** Leaders crash repeatedly. Committed entries survive, and all servers agree in the end. */
+/** Tests that committed entries survive repeated leader crashes (Figure 8 of the Raft paper). */
 const figure8 = scenario('R17', 'Figure8', { servers: 5 }, (lab) => {
   lab.agreeOn(lab.draw(10_000), 1, true);
   for (let i = 0; i < figure8Iterations; i++) {
@@ -336,7 +336,7 @@ const figure8 = scenario('R17', 'Figure8', { servers: 5 }, (lab) => {
   lab.agreeOn(lab.draw(10_000), 5, true);
 });
 
-/** Leaders are often disconnected and responses reordered. The network never becomes reliable. */
+/** Tests agreement while leaders are often disconnected and the network reorders responses. */
 const figure8Unreliable = scenario('R19', 'Figure8Unreliable', fiveUnreliableServers, (lab) => {
   lab.agreeOn(lab.draw(10_000), 1, true);
   for (let i = 0; i < figure8Iterations; i++) {
@@ -359,7 +359,7 @@ function submitEverywhere(lab: Lab): number | undefined {
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
 }
 
-/** Returns a pause of a few ms, or one time in ten of up to half the labs' election timeout. */
+/** Returns a random pause: usually a few ms, but one time in ten up to half an election timeout. */
 function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }
@@ -438,16 +438,16 @@ function* submitLoop(
 
 type VictimFault = 'none' | 'cut' | 'crash';
 
-/** Snapshots keep the log short. */
+/** Tests that snapshots keep the log short. */
 const snapshotBasic = snapshotScenario('R22', 'SnapshotBasic', 'none');
-/** A server that was disconnected receives a snapshot. */
+/** Tests that a server that was disconnected catches up by snapshot. */
 const snapshotInstall = snapshotScenario('R23', 'SnapshotInstall', 'cut');
 const snapshotInstallUnreliable = snapshotScenario('R24', 'SnapshotInstallUnreliable', 'cut', true);
-/** A server that was down receives a snapshot. */
+/** Tests that a server that was down catches up by snapshot. */
 const snapshotInstallCrash = snapshotScenario('R25', 'SnapshotInstallCrash', 'crash');
 const snapshotInstallUnCrash = snapshotScenario('R26', 'SnapshotInstallUnCrash', 'crash', true);
 
-/** Nothing is lost when all servers crash. */
+/** Tests that no snapshot or entry is lost when all servers crash. */
 const snapshotAllCrash = scenario('R27', 'SnapshotAllCrash', snapshotSettings, (lab) => {
   agreeOnRandomCommand(lab, 3);
   for (let i = 0; i < 5; i++) {
@@ -460,7 +460,7 @@ const snapshotAllCrash = scenario('R27', 'SnapshotAllCrash', snapshotSettings, (
   }
 });
 
-/** A snapshot survives when later entries are persisted after a restart. */
+/** Tests that a restarted server keeps its snapshot when it persists further entries. */
 const snapshotInit = scenario('R28', 'SnapshotInit', snapshotSettings, (lab) => {
   for (let i = 0; i < 1 + snapshotEvery + 1; i++) agreeOnRandomCommand(lab, 3);
   for (let restarts = 0; restarts < 2; restarts++) {

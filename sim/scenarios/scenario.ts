@@ -1,4 +1,4 @@
-/** A row of the scenario table: one test of the MIT 6.824 labs, written against their harness. */
+/** Defines a scenario: a scripted test, ported from the MIT 6.824 labs. */
 import type { Lab } from './lab/lab.js';
 import type { LabSettings } from './lab/labSettings.js';
 
@@ -6,7 +6,7 @@ export interface Scenario extends LabSettings {
   run(lab: Lab): void;
 }
 
-/** Creates a scenario from its row, its name in the labs, its settings and its body. */
+/** Creates a scenario from its id (`row`), its name in the labs, its settings and its body. */
 export function scenario(
   row: string,
   name: string,

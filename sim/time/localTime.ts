@@ -62,7 +62,7 @@ export class LocalTime {
     };
   }
 
-  /** Converts local to virtual ms. Rounds up to 1/1,024 ms, so that time always advances. */
+  /** Converts a local duration to virtual ms. Rounds up to 1/1,024 ms, so time always advances. */
   toVirtualMs(ms: number): number {
     for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;

@@ -5,12 +5,12 @@ export interface ScheduledEvent {
   readonly at: number;
   /** Sequence number. Events with the same due time run in FIFO order. */
   readonly number: number;
-  /** The trace event that caused this event: the clock's `origin` when it was scheduled. */
+  /** The number of the trace event that caused this event to be scheduled. */
   readonly origin: number;
   run: (() => void) | undefined;
 }
 
-/** Thrown by a clock whose events keep causing further events while time stands still. */
+/** Thrown if events keep scheduling further events without virtual time advancing. */
 export class LivelockError extends Error {}
 
 export class VirtualClock {
@@ -24,7 +24,7 @@ export class VirtualClock {
   #countedMs = 0;
   #eventsInMs = 0;
 
-  /** `step` throws a {@link LivelockError} after `eventsPerMsMax` events in one virtual ms. */
+  /** Creates a clock that throws {@link LivelockError} beyond `eventsPerMsMax` events per ms. */
   constructor(eventsPerMsMax = Number.POSITIVE_INFINITY) {
     this.#eventsPerMsMax = eventsPerMsMax;
   }

@@ -6,10 +6,10 @@ export interface CycleStep {
   readonly edge: number;
 }
 
-/** The limit on visited edges, checked only between rounds of iterative deepening. */
+/** The search budget, in visited edges. It is checked between rounds of iterative deepening. */
 const edgeVisitsMax = 20_000_000;
 
-/** Maps nodes to strongly connected components (iterative Tarjan); -1 if on no cycle. */
+/** Returns each node's strongly connected component (Tarjan), or -1 if it is on no cycle. */
 export function findComponents(graph: Graph, kinds: number): Int32Array {
   const component = new Int32Array(graph.nodes).fill(-1);
   const search = new TarjanSearch(graph, kinds);
@@ -89,7 +89,9 @@ class TarjanSearch {
   }
 }
 
-/** Whether an edge matches the mask `kinds`. Edges from a key's auxiliary node always do. */
+/**
+ * Whether an edge's kind is in the bit mask `kinds`. Edges from a key's helper node always match.
+ */
 function hasKind({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
   const kind = kindOf[edge]!;
   if (isAuxiliaryEdge(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;
@@ -135,7 +137,9 @@ class PathSearch {
   readonly #graph: Graph;
   readonly #component: Int32Array;
   readonly #kinds: number;
-  /** For each node, the latest search that reached it, and by which edge and predecessor. */
+  /**
+   * For each node, the number of the latest search that reached it. This serves as the visited set.
+   */
   readonly #reachedIn: Int32Array;
   readonly #incomingEdges: Int32Array;
   readonly #predecessors: Int32Array;
@@ -150,7 +154,9 @@ class PathSearch {
     this.#predecessors = new Int32Array(graph.nodes);
   }
 
-  /** Returns the shortest path to `goal`, if any, or `'cut'` if it stopped at `depthMax`. */
+  /**
+   * Returns the shortest path to `goal`, if any, or `'cut'` if the depth limit ended the search.
+   */
   shortestPath(
     start: number,
     goal: number,

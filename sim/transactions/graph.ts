@@ -25,7 +25,7 @@ export const edgeKind: Readonly<Record<DependencyKind, number>> = {
   'not seen': 4,
   time: 8,
 };
-/** Flags an edge that leaves an auxiliary node, which stands for no transaction. */
+/** The flag for an edge that starts at an auxiliary node, which represents no transaction. */
 const auxiliaryEdge = 16;
 
 export interface Graph {
@@ -78,7 +78,10 @@ export function graphOf(
   };
 }
 
-/** Adds one key's dependencies. `end` is the auxiliary node after its last observed version. */
+/**
+ * Adds the dependency edges for one key. `end` is an auxiliary node that represents the time after
+ * the key's last observed version.
+ */
 function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end: number): void {
   const { writers, readers, unseen } = versions;
   for (const [index, writer] of writers.entries()) {
@@ -88,7 +91,7 @@ function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end:
       edges.add(writer, reader, edgeKind.read, keyIndex);
   }
   const last = writers.at(-1);
-  // If a reader also made an append that nobody observed, it must not get a path back to itself.
+  // The writers of unobserved appends. One that also read the key must get no path to itself.
   const unseenWriters = new Set(unseen);
   if (unseen.length > 0 && last !== undefined) {
     edges.add(last, end, edgeKind['written over'], keyIndex);
@@ -105,7 +108,10 @@ function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end:
   }
 }
 
-/** Adds real-time edges, with auxiliary nodes from `firstNewNode`. Returns the node count. */
+/**
+ * Adds the real-time order edges, using auxiliary nodes numbered from `firstNewNode`. Returns the
+ * new node count.
+ */
 function addRealTimeEdges(
   edges: Edges,
   history: readonly Transaction[],

@@ -1,4 +1,7 @@
-/** List-append transactions as clients saw them. A read reveals all earlier appends in order. */
+/**
+ * Defines transactions that append to and read lists, as clients observed them. Each read reveals
+ * the order of all earlier appends to its list.
+ */
 import { isDone, type Operation } from '../linearizability/operation.js';
 
 export type ListStep =

@@ -1,4 +1,4 @@
-/** The contract suite for `Disk` implementations, built-in or custom, for any test runner. */
+/** The contract tests that any `Disk` implementation must pass. They work with any test runner. */
 import type {
   Disk,
   DiskFile,

@@ -1,4 +1,4 @@
-/** The contract suite for `LogStore` implementations, built-in or custom, for any test runner. */
+/** The contract tests that any `LogStore` implementation must pass, in any test runner. */
 import type {
   LogStore,
   Recovered,
@@ -184,7 +184,10 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
     testLogIsDiscarded(baseAt(4, 2), subject),
 };
 
-/** Tests that committing a snapshot discards a log (six entries of term 1) that lacks `base`. */
+/**
+ * Tests that committing a snapshot discards the log if the log lacks the snapshot's last entry,
+ * `base`. The log has six entries of term 1.
+ */
 async function testLogIsDiscarded(base: LogBase, { store, reopen }: LogStoreUnderTest) {
   await openAndBootstrap(store);
   await appendDurably(store, entryWrites(1, 6));
@@ -302,14 +305,17 @@ async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
   return text;
 }
 
-/** Returns one write for each entry from `from` to `to`, numbered from `number`. */
+/** Returns one write per log entry from index `from` to `to`. Write numbers start at `number`. */
 function entryWrites(from: number, to: number, { term = 1, number = from } = {}): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
     entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(400, '.'))]),
   );
 }
 
-/** Checks for a snapshot up to `snapshotIndex` and a gapless log up to `last`. Returns the base. */
+/**
+ * Asserts that recovery found a snapshot up to `snapshotIndex` and a gapless log up to `last`.
+ * Returns the position after which the log starts.
+ */
 function checkSnapshotAndLog(recovered: Recovered, snapshotIndex: number, last: number): LogBase {
   const { base, entries: kept } = recovered;
   check(recovered.snapshot?.index === snapshotIndex, `snapshot ${recovered.snapshot?.index}`);

@@ -4,7 +4,7 @@ import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
 import { check, encodeUtf8, resultOf } from './contractHelpers.js';
 
-/** The identity of the stores under test. */
+/** The cluster, server and store ids with which the stores under test are bootstrapped. */
 export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };
 
 /** The state of a store that was bootstrapped without entries. */

@@ -11,7 +11,7 @@ export interface LogStoreUnderTest {
    * times, also after `close`.
    */
   readonly reopen: () => Promise<LogStore>;
-  /** Returns a second store on the same storage while the first is open. Omit if impossible. */
+  /** Returns a second store on the same storage while the first is open. Omit if unsupported. */
   readonly another?: () => LogStore;
   /** Cleans up after a test, whether it passed or failed. */
   readonly close?: () => Promise<void>;

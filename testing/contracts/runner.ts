@@ -1,6 +1,6 @@
 /** Registers the tests of a contract with a test runner, and runs each with a timeout. */
 
-/** `{ describe, it }` from vitest, `node:test`, jest or your own runner. Results are ignored. */
+/** A test runner's `describe` and `it`, such as those of vitest, `node:test` or jest. */
 export interface Runner {
   /** Declares a group. Must call `body` once, now or later, to register the group's tests. */
   describe(name: string, body: () => void): unknown;

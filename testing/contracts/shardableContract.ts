@@ -1,4 +1,4 @@
-/** The contract suite for `Shardable` state machines, built-in or custom, for any test runner. */
+/** The contract tests that any `Shardable` state machine must pass, in any test runner. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
 import type { Shards } from '../../services/shardable/shardRanges.js';

@@ -1,4 +1,4 @@
-/** The contract suite for `Transport` implementations, built-in or custom, for any test runner. */
+/** The contract tests that any `Transport` implementation must pass, in any test runner. */
 import type {
   ForwardAnswer,
   Forwarded,
@@ -27,7 +27,9 @@ import {
 const leaderTerm = 3;
 const hasResponse = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
-/** Tests that each request gets one response, which is `unknown` only if it may have run. */
+/**
+ * Tests that each request gets one response. It may be `unknown` only if the request may have run.
+ */
 const responseTests: ContractTests<TransportPair> = {
   async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);
@@ -147,7 +149,7 @@ const streamClosingTests: ContractTests<TransportPair> = {
   },
 };
 
-/** Tests that closing the stream or a transport calls `whenGone` once per open request. */
+/** Tests that closing the stream or a transport calls each pending request's `whenGone` once. */
 async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
   const notified: number[] = [];
@@ -220,7 +222,10 @@ function hasRejection(notices: readonly TransportNotice[], pattern: RegExp): boo
   return notices.some((notice) => notice.type === 'refused' && pattern.test(notice.reason));
 }
 
-/** Returns the result of `a` calling `meet` on `b`, which must call back once, asynchronously. */
+/**
+ * Performs the join handshake (`meet`) from server `a` to server `b`, and returns its result.
+ * Checks that the callback is called once, asynchronously.
+ */
 async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
   const responses: (Newcomer | Error)[] = [];
   let isInsideMeet = true;

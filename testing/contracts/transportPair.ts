@@ -14,7 +14,10 @@ export interface TransportPair {
   readonly a: Transport;
   /** The transport of server `b`. */
   readonly b: Transport;
-  /** Default options: the same cluster, distinct store ids, both addresses, no `knownStores`. */
+  /**
+   * Returns a server's default transport options. Both servers get the same cluster id and
+   * addresses, distinct store ids, and no `knownStores`.
+   */
   readonly options: (id: 'a' | 'b') => TransportOptions;
   /** Closes both transports if necessary and cleans up, whether the test passed or failed. */
   readonly close: () => Promise<void>;

@@ -30,8 +30,9 @@ export class CallHistory {
   }
 
   /**
-   * Asserts that the history is linearizable. An `undecided` verdict also fails. `isContended`
-   * turns on the checker's look-ahead pruning, which pays off only if clients share keys.
+   * Asserts that the history is linearizable. Also fails if the checker cannot decide.
+   * `isContended` turns on the checker's look-ahead pruning, which pays off only if clients share
+   * keys.
    */
   check(isContended = false): void {
     const model = isContended ? kv : { ...kv, mayAnswer: () => true };

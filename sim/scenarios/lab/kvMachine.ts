@@ -1,4 +1,4 @@
-/** The key-value store of the labs as a state machine, with put, append and get on strings. */
+/** The key-value state machine of the MIT 6.824 labs, with put, append and get on strings. */
 import { jsonCodec, type StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { KvInput, KvValue } from '../../linearizability/kv.js';
 

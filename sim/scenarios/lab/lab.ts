@@ -1,11 +1,11 @@
-/** The MIT 6.824 labs' test harness, with its method names. Assertions throw `ScenarioFailed`. */
+/** A port of the test harness of the MIT 6.824 labs. Failed assertions throw `ScenarioFailed`. */
 
 import { maxOf } from '../../../machines/arrays.js';
 import { LabCluster } from './labCluster.js';
 import { assertThat, ScenarioFailed } from './scenarioAssertions.js';
 import type { Task } from './task.js';
 
-/** How long the labs' tests wait for an election, in ms. The servers have their own timeout. */
+/** How long a test waits for an election, in ms. This is not the servers' election timeout. */
 export const labElectionTimeoutMs = 1_000;
 
 export class Lab extends LabCluster {

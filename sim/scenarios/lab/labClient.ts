@@ -16,7 +16,7 @@ export class LabClient {
   readonly #lab: LabCluster;
   readonly #client: number;
   readonly #session: SessionClient;
-  /** The ids under which each pending command was sent, by the identity of its bytes. */
+  /** The ids under which each pending command was sent, keyed by the command's byte array. */
   readonly #commandIds = new Map<Uint8Array, CommandId[]>();
 
   /**

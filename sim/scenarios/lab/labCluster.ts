@@ -39,7 +39,7 @@ export class AppliedCommands implements Watch {
     watch: () => this,
   };
   readonly sometimes = {};
-  /** Whether the state machine returns its count of applied commands, which is then checked. */
+  /** Whether the state machine's result is its command count. If so, the count is verified. */
   readonly #returnsCommandCount: boolean;
   /** Called after a server has applied its `count`th command. */
   readonly #onCommand: (server: ServerId, count: number) => void;
@@ -148,7 +148,7 @@ function isSameEntry(first: Entry, second: Entry): boolean {
 const lossPercent = 10;
 const requestDelayMaxMs = 26;
 
-/** The `purpose` keys for this file's random draws. The simulator itself does not use them. */
+/** The ids of this file's kinds of random draw. They differ from the ids in `random.ts`. */
 const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
 
 /**
@@ -344,7 +344,7 @@ export class LabCluster extends LabTime {
     return this.actor(server)?.term ?? 0;
   }
 
-  /** Proposes a command to a server. Returns undefined if the server rejects it. */
+  /** Proposes a command to a server, like `Start` in the labs. Returns undefined if rejected. */
   start(server: number, command: unknown): AcceptedCommand | undefined {
     const actor = this.actor(server);
     if (actor === undefined) return undefined;
@@ -399,7 +399,7 @@ export class LabCluster extends LabTime {
     return this.simulation.result();
   }
 
-  /** Converts a leader's log index, even of a pending proposal, to a count of commands only. */
+  /** Converts a leader's log index to a lab index, a position that counts only commands. */
   #labIndex({ snapshot, lastApplied }: ServerActor, logIndex: number): number {
     const { log } = snapshot!.context;
     const unapplied = log.slice(lastApplied + 1, log.length);
@@ -417,7 +417,7 @@ export class LabCluster extends LabTime {
     this.surroundings.weather.add({ touches, mattered: () => {} });
   }
 
-  /** Makes a server take a snapshot in a separate event, since it is still applying an entry. */
+  /** Schedules a snapshot. It is deferred because the server is still applying an entry. */
   #snapshotSoon(server: ServerId): void {
     const { actor } = this.#hosts.find(({ id }) => id === server)!;
     this.surroundings.clock.schedule(0, () => actor?.takeSnapshot());

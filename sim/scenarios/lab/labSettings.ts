@@ -5,7 +5,7 @@ import type { Settings } from '../../../machines/settings.js';
 export interface LabSettings {
   /** The id of the test in the table of scenarios, such as `R1`. */
   readonly row: string;
-  /** The name of the test in the labs. */
+  /** The name of the corresponding test in the MIT 6.824 labs. */
   readonly name: string;
   readonly servers: number;
   readonly settings?: Partial<Settings>;

@@ -1,10 +1,10 @@
-/** Virtual time, randomness and tasks for lab tests. Several clusters may share the clock. */
+/** Provides virtual time, random numbers and concurrent tasks to the MIT 6.824 lab tests. */
 import { draw } from '../../random.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioAssertions.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
-/** The lab tests' own `purpose` for `draw`, which keeps their random numbers independent. */
+/** The id that keeps the lab tests' random draws independent of the simulator's. */
 const labPurpose = 100;
 
 export abstract class LabTime {
@@ -56,7 +56,7 @@ export abstract class LabTime {
     }
   }
 
-  /** Runs a task to completion, not concurrently. It may sleep, but not wait for callbacks. */
+  /** Runs a task to completion in the foreground. The task may sleep, but not await callbacks. */
   perform<T>(task: Task<T>): T {
     for (let next = task.next(); ; next = task.next()) {
       if (next.done === true) return next.value;

@@ -6,7 +6,7 @@ import { Lab } from './lab.js';
 import type { LabTime } from './labTime.js';
 import { ScenarioFailed } from './scenarioAssertions.js';
 
-/** The labs' time limit for a test, here in virtual ms. */
+/** The time limit of a test in the MIT 6.824 labs, here in virtual ms. */
 const durationMaxMs = 120_000;
 
 export interface ScenarioResult {
@@ -28,8 +28,9 @@ export interface ScenarioResult {
 }
 
 /**
- * Runs a scenario under `laws` and the Applied In Order invariant. A failure is returned in the
- * result, not thrown. `machine` replaces the server statechart, for mutation testing.
+ * Runs a scenario, and checks the invariants in `laws` plus "Applied In Order". A failure is
+ * returned in the result, not thrown. `machine` replaces the server statechart, for mutation
+ * testing.
  */
 export function playScenario(
   scenario: Scenario,

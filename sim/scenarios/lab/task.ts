@@ -1,4 +1,7 @@
-/** Tasks: generators that run beside a scenario in virtual time, and yield what they wait for. */
+/**
+ * Defines tasks: coroutines that run concurrently with a scenario in virtual time. A task is a
+ * generator that yields whatever it waits for.
+ */
 import type { VirtualClock } from '../../time/virtualClock.js';
 
 /** What a task waits for: a time in virtual ms, or a function that calls `resume` when done. */
