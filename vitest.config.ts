@@ -100,9 +100,7 @@ function commonOptions(mode: string) {
             pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
           )
         : [...patterns],
-    /**
-     * The extra files to include in `test:all` (`added`), or to exclude in other modes (`left`).
-     */
+    /** The slow files to include in `test:all` (`added`) or exclude in other modes (`left`). */
     added: triesAll ? onlyInAll : [],
     left: triesAll ? [] : onlyInAll,
   };
@@ -136,9 +134,7 @@ function inProcessProjects({ plugins, everyProject, files, added, left }: Common
   ];
 }
 
-/**
- * Returns the project for tests that start child processes, which always run the compiled build.
- */
+/** Returns the project for tests that start child processes, which always run the build. */
 function processProjects({ plugins, everyProject, files, added, left }: CommonOptions) {
   return [
     {

@@ -141,9 +141,7 @@ export class Observer {
     for (const { watch } of this.#checkers) watch.tornTailCut?.(id, bytes);
   }
 
-  /**
-   * Checks the state that a server would recover after a crash. Called when its segments change.
-   */
+  /** Checks the state that a server would recover in a crash. Called when its segments change. */
   folderCopied(server: EventSource, recover: () => Recovered): void {
     if (!this.#checksFolders) return;
     try {

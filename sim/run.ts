@@ -7,9 +7,7 @@ import type { Violation } from './law.js';
 
 export type { Operation } from './clients/operation.js';
 
-/**
- * Records that a process correctly refused to start, as its folder was wrong, locked or damaged.
- */
+/** Records a process's correct refusal to start on a wrong, locked or damaged data folder. */
 export interface Refusal {
   readonly server: ServerId;
   readonly code: RaftErrorCode;
@@ -42,9 +40,7 @@ export interface Run {
   readonly history: readonly Operation[];
   /** For each fault kind, how often it was injected and how often it affected a server. */
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /**
-   * The cases in which a server detected a fault and refused to start. These are not violations.
-   */
+  /** The cases in which a server detected a fault and correctly refused to start. */
   readonly detected: readonly Refusal[];
   readonly sometimes: Readonly<Record<string, number>>;
 }

@@ -11,9 +11,7 @@ type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> 
 /** The counters that number events and faults. The tracers of all groups in a run share them. */
 interface Numbering {
   eventCount: number;
-  /**
-   * Maps a fault's group and its number within that group to a number that is unique in the run.
-   */
+  /** Maps a fault's group and its number in that group to a number that is unique in the run. */
   readonly faults: Map<string, number>;
 }
 

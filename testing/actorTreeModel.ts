@@ -54,9 +54,7 @@ export function toChild(child: string, event: AnyEventObject): never {
   return { type: toChildType, child, event } satisfies ChildEvent as never;
 }
 
-/**
- * An event, and the number of the actor that receives it. Actors are numbered in creation order.
- */
+/** An event, and the number of its receiving actor. Actors are numbered in creation order. */
 interface Delivery {
   readonly target: number;
   readonly event: EventObject;

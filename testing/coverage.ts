@@ -19,9 +19,7 @@ export class CoverageCounter {
   #pathCount = 0;
   #eventCount = 0;
 
-  /**
-   * Records one test path, given as its states. Each state lists the transitions that led to it.
-   */
+  /** Records one test path, as a list of states with the transitions that led to each. */
   addPath(path: readonly { readonly lines: readonly string[] }[]): void {
     this.#pathCount++;
     this.#eventCount += path.length - 1;

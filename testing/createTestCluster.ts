@@ -37,9 +37,7 @@ import { TimeKeeper } from './virtualTimeDriver.js';
 export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
-  /**
-   * Number of spare servers that can join later, 0 to 7 (default 0). They get the next free ids.
-   */
+  /** Number of spare servers that can join later, 0 to 7 (default 0). They get the next ids. */
   readonly newcomers?: number;
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;

@@ -11,9 +11,7 @@ import type { AsyncHook } from 'node:async_hooks';
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /**
-   * Whether some open resource is not a timeout, and so may finish within a few event-loop ticks.
-   */
+  /** Whether some open resource may finish within a few event-loop ticks. Timeouts do not. */
   readonly isDueSoon: boolean;
   stop(): void;
 }

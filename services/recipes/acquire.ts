@@ -48,9 +48,7 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /**
-   * The latest fencing token at the time the claim was queued. Its permit will have a higher one.
-   */
+  /** The latest fencing token when the claim was queued. Its permit will have a higher token. */
   readonly lastToken: number;
 }
 
@@ -96,9 +94,7 @@ class Acquisition {
       : this.#createGrant(ownGrant.token, sentMs);
   }
 
-  /**
-   * Waits until the queued claim is granted. Resolves with undefined when it is time to renew it.
-   */
+  /** Waits until the queued claim is granted. Resolves with undefined if it must be renewed. */
   async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
     const { clock, claim } = this.#client;
     const { leaseMs, validForMs } = this.#leaseTimes;

@@ -24,16 +24,12 @@ export interface CronRun extends Claim {
 }
 
 export interface CronContext {
-  /**
-   * The time up to which all scheduled runs have been claimed. Initially the job's creation time.
-   */
+  /** The time up to which all scheduled runs are claimed. Initially the job's creation time. */
   readonly lastMs: number;
   /** The token of the latest run; 0 if there has been none. */
   readonly lastToken: number;
   readonly run?: CronRun | undefined;
-  /**
-   * The scheduled time of a run that must be repeated, because it was declined or lost its lease.
-   */
+  /** The scheduled time of a run to repeat, because it was declined or lost its lease. */
   readonly owedMs?: number | undefined;
 }
 

@@ -33,9 +33,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
 
 /** The argument that a cron job's function receives for each run. */
 export interface Run {
-  /**
-   * The scheduled time, in Unix ms. A late run also replaces the runs that became due since then.
-   */
+  /** The scheduled time, in Unix ms. A late run also covers later runs that are already due. */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run, even of the same tick. */
   readonly token: number;

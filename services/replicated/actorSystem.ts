@@ -127,9 +127,7 @@ export class ActorSystem implements SystemHost {
   /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
-  /**
-   * Creates a system for one call of `begin`, `deliver` or `invoke`. To reuse it, call `recycle`.
-   */
+  /** Creates a system for one `begin`, `deliver` or `invoke`. To reuse it, call `recycle`. */
   constructor(options: SystemOptions, key: string) {
     this.#options = options;
     this.#key = key;
@@ -629,9 +627,7 @@ const errorObserver = { error: () => {} };
 const { cancel, emit, raise, sendTo, spawnChild, stopChild } = builtInActionTypes;
 const replicatedActionTypes = new Set<string>([cancel, emit, raise, sendTo, spawnChild, stopChild]);
 
-/**
- * Adds an actor for each activity in a state from step semantics 1 or 2, which stored no actors.
- */
+/** Adds an actor for each activity if the state is in the old format, which stored no actors. */
 export function withActivityActors(base: StepBase): StepBase {
   if (base.activities.every(({ actor }) => actor !== undefined)) return base;
   const actors = [...(base.state.actors ?? [])];
@@ -692,9 +688,7 @@ function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): ob
   return logic.restoreSnapshot?.(persisted, undefined as never) ?? persisted;
 }
 
-/**
- * Copies an event that leaves its instance. Errors become plain objects; actor references throw.
- */
+/** Copies an outgoing event. Errors become plain objects, and actor references are rejected. */
 function copyAsData(event: EventObject, path: string): EventObject {
   return unpack(pack(event, path, asData), path) as EventObject;
 }

@@ -166,9 +166,7 @@ export class HostedMachine {
     return isSystem ? this.#traps !== false : areTrapsEnabled(this.#traps, isSimulated);
   }
 
-  /**
-   * Runs a step in the sandbox. Serialization runs there too, since context getters are user code.
-   */
+  /** Runs a step in the sandbox, including serialization, as context getters are user code. */
   #inSandbox<T>(context: StepContext, salt: string, isSystem: boolean, step: () => T): T {
     return inSandbox({ context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem }, step);
   }

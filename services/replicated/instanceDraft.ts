@@ -28,9 +28,7 @@ export interface DraftOptions {
   readonly lastNumber: number;
 }
 
-/**
- * The part of an instance that a step reads. A {@link Draft} qualifies, so steps can be chained.
- */
+/** The part of an instance that a step reads. A draft has it too, so steps can be chained. */
 export type DraftBase = Omit<Instance, 'version' | 'digest'>;
 
 /** The tentative next state of an instance. */

@@ -226,9 +226,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /**
-   * Applies an activity's outcome, unless the activity was cancelled or claimed by a later leader.
-   */
+  /** Applies an activity's outcome, unless it was cancelled or a later leader has claimed it. */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     this.upgrader.adapt(this.store.activities.get(outcome.number));
     const pending = findClaimedActivity(this.store, outcome);
@@ -299,9 +297,7 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- timers
 
-  /**
-   * Fires up to `firedMax` due timers. Timers set meanwhile wait for the next call, for fairness.
-   */
+  /** Fires up to `firedMax` due timers. For fairness, newly set timers wait for the next call. */
   fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;

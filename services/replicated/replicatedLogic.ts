@@ -86,9 +86,7 @@ export interface ExecuteResult<M extends AnyStateMachine> {
   /** The log index of the event. */
   readonly index: number;
   readonly snapshot: SnapshotFrom<M>;
-  /**
-   * Whether the event triggered a transition. Undefined if the cluster is below feature level 4.
-   */
+  /** Whether the event triggered a transition. Undefined below cluster feature level 4. */
   readonly handled: boolean | undefined;
 }
 

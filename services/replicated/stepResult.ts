@@ -106,9 +106,7 @@ class ActorAddress {
   }
 }
 
-/**
- * Decodes the input of an activity. Actor references in the input deliver events through `send`.
- */
+/** Decodes an activity's input. Actor references in the input deliver events through `send`. */
 export function unpackActivityInput(
   input: Packed | undefined,
   send: (delivery: Delivery) => void,

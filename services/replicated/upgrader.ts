@@ -57,9 +57,7 @@ export class Upgrader {
     return this.#host.getStore().upgradedFrom > 0 && this.#page !== undefined;
   }
 
-  /**
-   * Restarts the search for instances to adapt. Call it after a shard move or a snapshot restore.
-   */
+  /** Restarts the search for instances to adapt. Call it after a shard move or a restore. */
   rescan(): void {
     this.#page = 0;
     this.#hasSkipped = false;

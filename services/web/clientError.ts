@@ -1,6 +1,4 @@
-/**
- * Defines the errors that are safe to show to clients. No other error message leaves the server.
- */
+/** Defines the errors that are safe to show to clients. No other error text leaves the server. */
 import { RaftError, type RaftErrorCode } from '../../actors/raftError.js';
 import type { WireError } from './protocol.js';
 

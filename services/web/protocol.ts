@@ -6,9 +6,7 @@ import type { StateValue } from 'xstate';
 import { RaftError, type RaftErrorCode } from '../../actors/raftError.js';
 import type { Packed } from '../replicated/packing/pack.js';
 
-/**
- * The header that carries the host name the client used. It is needed as proxies rewrite `Host`.
- */
+/** The header that carries the host name the client used, because proxies rewrite `Host`. */
 export const hostHeader = 'raftchart-host';
 
 /** The maximum number of events in one request. */

@@ -17,9 +17,7 @@ export interface WebClientOptions extends FetchOption {
   readonly headers?:
     | Readonly<Record<string, string>>
     | (() => Readonly<Record<string, string>> | PromiseLike<Readonly<Record<string, string>>>);
-  /**
-   * The `credentials` mode of `fetch`. The default, `include`, sends cookies to other origins too.
-   */
+  /** The `credentials` mode of `fetch`. Default: `include`, which sends cookies cross-origin. */
   readonly credentials?: 'omit' | 'same-origin' | 'include';
   readonly clock?: Clock;
   /** The random source for request ids and retry jitter. Default: the platform's generator. */

@@ -113,9 +113,7 @@ function traceOf(stateSpace: StateSpace, initial: ClusterState, path: readonly n
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */
   readonly servers?: number | undefined;
-  /**
-   * The server states to start from, as returned by `Simulation.view()`. Default: a new cluster.
-   */
+  /** The server states to start from, taken from `Simulation.view()`. Default: a new cluster. */
   readonly from?: readonly ServerView[] | undefined;
   /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;
@@ -129,9 +127,7 @@ export interface ExploreOptions {
   readonly settings?: Partial<Settings> | undefined;
   /** Replaces the server statechart, for mutation testing. */
   readonly machine?: typeof productionMachine | undefined;
-  /**
-   * Returns the current time in ms. Without it, the search has no time limit and reports no rate.
-   */
+  /** Returns the time in ms. Without it, the search has no time limit and reports no rate. */
   readonly nowMs?: (() => number) | undefined;
   /** Called with the progress each time the search has finished one depth. */
   readonly onDepth?: ((progress: SearchProgress) => void) | undefined;
@@ -141,9 +137,7 @@ export interface ExploreOptions {
 export interface Violation {
   readonly law: string;
   readonly detail: string;
-  /**
-   * The actions that lead to the violation, one per line, excluding those of the `prefix` option.
-   */
+  /** The actions that lead to the violation, one per line, after those of the `prefix` option. */
   readonly trace: readonly string[];
 }
 

@@ -6,9 +6,7 @@
 import type { StateInvariant } from './safetyProperties.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
-/**
- * The id that means "no state": the initial state's parent, or the result of adding a duplicate.
- */
+/** The id for "no state": the initial state's parent, or the result of adding a duplicate. */
 export const noState = -1;
 
 /**

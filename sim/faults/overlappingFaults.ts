@@ -24,9 +24,7 @@ export function addFaultCallback(
   return addActiveFault(activeFaults, () => mattered(), onAllHealed);
 }
 
-/**
- * Adds a one-shot hook that calls `startFault`. Returns a function that cancels or ends the fault.
- */
+/** Adds a one-shot hook that calls `startFault`. Returns a function that heals the fault. */
 export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => void): () => void {
   let heal = () => {};
   const hook = () => {

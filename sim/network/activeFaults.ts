@@ -14,9 +14,7 @@ export interface OutgoingMessage {
   /** Added latency, in ms. */
   extraMs: number;
   readonly copies: Duplicate[];
-  /**
-   * Callbacks to run on delivery. Each records that a fault took effect by delaying the message.
-   */
+  /** Callbacks to run on delivery. Each records that a fault has delayed the message. */
   readonly tellOnArrival: (() => void)[];
 }
 

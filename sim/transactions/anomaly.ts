@@ -28,9 +28,7 @@ export type AnomalyName =
    * write of the next transaction in the cycle.
    */
   | 'anti-dependency cycle'
-  /**
-   * The history is serializable, but a transaction missed a write that completed before it began.
-   */
+  /** The history is serializable, but a transaction missed a write that had already completed. */
   | 'stale read'
   /** The history is serializable, but only in an order that contradicts real time. */
   | 'order against time';

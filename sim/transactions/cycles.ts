@@ -89,9 +89,7 @@ class TarjanSearch {
   }
 }
 
-/**
- * Whether an edge's kind is in the bit mask `kinds`. Edges from a key's helper node always match.
- */
+/** Whether an edge's kind is in the mask `kinds`. A key's auxiliary edges always match. */
 function hasKind({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
   const kind = kindOf[edge]!;
   if (isAuxiliaryEdge(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;
@@ -137,9 +135,7 @@ class PathSearch {
   readonly #graph: Graph;
   readonly #component: Int32Array;
   readonly #kinds: number;
-  /**
-   * For each node, the number of the latest search that reached it. This serves as the visited set.
-   */
+  /** The visited set: for each node, the number of the latest search that reached it. */
   readonly #reachedIn: Int32Array;
   readonly #incomingEdges: Int32Array;
   readonly #predecessors: Int32Array;
@@ -154,9 +150,7 @@ class PathSearch {
     this.#predecessors = new Int32Array(graph.nodes);
   }
 
-  /**
-   * Returns the shortest path to `goal`, if any, or `'cut'` if the depth limit ended the search.
-   */
+  /** Returns the shortest path to `goal`, if any, or `'cut'` if the search hit `depthMax`. */
   shortestPath(
     start: number,
     goal: number,

@@ -16,9 +16,7 @@ import { findPendingActivity, type PendingActivity } from './claims.js';
 export type { ActivityExecutor, ActivityOutcome } from './activityRun.js';
 
 export interface RunnerOptions extends RunOptions {
-  /**
-   * Returns an activity's logic, or undefined if the machine's active version does not define it.
-   */
+  /** Returns an activity's logic, or undefined if the active machine version lacks it. */
   readonly logicOf: (machine: string, source: string) => AnyActorLogic | undefined;
   readonly getLogTimeMs: () => number;
 }
@@ -147,9 +145,7 @@ export class ActivityRunner {
     return lane;
   }
 
-  /**
-   * Proposes claims for the waiting activities in batches, with one command in flight at a time.
-   */
+  /** Proposes claims for waiting activities in batches, with one command in flight at a time. */
   #proposeClaims(): void {
     if (this.#isClaiming || this.#isStopped) return;
     const tasks: Task[] = [];

@@ -71,9 +71,7 @@ export interface ReportCommand {
   readonly duty: 'report';
   readonly number: number;
   readonly token: number;
-  /**
-   * The number of reports that this run sent earlier. It lets servers detect duplicate commands.
-   */
+  /** The number of reports that this run sent earlier, used to detect duplicate commands. */
   readonly after: number;
   readonly reports: readonly ActivityReport[];
 }

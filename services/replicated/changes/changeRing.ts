@@ -48,9 +48,7 @@ export interface Arrival {
 }
 
 export class ChangeRing {
-  /**
-   * The migrations into this group, oldest first. Each is dropped with the changes that follow it.
-   */
+  /** The migrations into this group, oldest first. They expire with the buffered changes. */
   #arrivals: Arrival[] = [];
   #changes: StoredChange[] = [];
   #oldestIndex = 0;

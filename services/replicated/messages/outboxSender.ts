@@ -1,6 +1,4 @@
-/**
- * Sends the messages in the outbox to their receivers. Runs on the leader. See `state/outbox.ts`.
- */
+/** Sends the messages in the outbox (`state/outbox.ts`) to their receivers. Runs on the leader. */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { SystemCommand } from '../activities/systemCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -92,9 +90,7 @@ export class OutboxSender {
     );
   }
 
-  /**
-   * Calls `release` and then sends more messages. After a failure, waits for a retry delay first.
-   */
+  /** Calls `release` and then sends more messages. After a failure, backs off first. */
   #continueAfter(hasSucceeded: boolean, release: () => void): void {
     if (this.#isStopped) return;
     const resume = () => {

@@ -156,9 +156,7 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
   store.upgradedFrom = older.length === 0 ? 0 : older.reduce((a, b) => Math.min(a, b));
 }
 
-/**
- * Renumbers an instance's timers and activities from `previousNumber + 1`, and drops its claims.
- */
+/** Renumbers an instance's timers and activities after `previousNumber`, and drops its claims. */
 function renumbered(instance: Omit<Instance, 'digest'>, previousNumber: number) {
   let lastNumber = previousNumber;
   const renumber = (pending: Pick<Instance, 'timers' | 'activities'>) => ({

@@ -18,9 +18,7 @@ export interface Timer {
   readonly actor?: number | undefined;
   /** The number of the actor that receives the event. Absent for the root. */
   readonly to?: number | undefined;
-  /**
-   * The log time at which the timer was set, in ms. Stored only for an `after` with a named delay.
-   */
+  /** When the timer was set, in ms of log time. Stored only for an `after` with a named delay. */
   readonly armedMs?: number;
 }
 
@@ -41,9 +39,7 @@ export interface Activity {
    * of the activity's events have been applied.
    */
   readonly claim?: { readonly term: number; readonly token: number; readonly reports?: number };
-  /**
-   * The idempotency key (`uid`) and the attempt number. Both are set when a leader first claims it.
-   */
+  /** The idempotency key (`uid`) and the attempt number. Absent until the activity first runs. */
   readonly uid?: string;
   readonly attempt?: number;
   /** The number of failed attempts that were retried. */
@@ -84,9 +80,7 @@ export interface Instance {
   readonly digest: StateDigest;
 }
 
-/**
- * A 64-bit hash, as two 32-bit halves. The digest of several instances is the sum of their digests.
- */
+/** A 64-bit hash, as two 32-bit halves. Digests of instances are combined by addition. */
 export interface StateDigest {
   readonly low: number;
   readonly high: number;

@@ -26,9 +26,7 @@ export interface SendCommand {
   readonly key: string;
   /** The packed events. They are applied in order, and each is accepted or rejected on its own. */
   readonly events: readonly Packed[];
-  /**
-   * If set, the instance is created with this input before the events, unless it already exists.
-   */
+  /** If set, first creates the instance with this input, unless it already exists. */
   readonly start?: { readonly input?: Packed };
   /** An idempotency key. A later command with the same id for this instance is not applied. */
   readonly id?: string;

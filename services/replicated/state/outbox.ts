@@ -74,9 +74,7 @@ export class Outbox {
     return this.#channels.get(to)?.has(from) === true;
   }
 
-  /**
-   * Stores a message. Its sequence number is based on log time, so it rises even after data loss.
-   */
+  /** Stores a message. Its sequence number derives from log time, to rise even after data loss. */
   add(message: Message, logTimeMs: number): void {
     this.lastNumber = Math.max(this.lastNumber + 1, logTimeMs * 1_000);
     this.restore({ ...message, number: this.lastNumber });

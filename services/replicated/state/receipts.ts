@@ -20,9 +20,7 @@ export const receiptLimits = {
   /** The retention of a receipt in ms, as long as all receipts fit into `usualBytesMax`. */
   keptMsMax: 24 * 60 * 60 * 1_000,
   usualBytesMax: 32 * 1024 * 1024,
-  /**
-   * Maximum total size of the receipts, in bytes. Beyond it, commands with new ids are rejected.
-   */
+  /** Maximum total bytes of receipts. Beyond this, commands with new ids are rejected. */
   bytesMax: 256 * 1024 * 1024,
   errorLengthMax: 300,
 } as const;
@@ -30,9 +28,7 @@ export const receiptLimits = {
 const receiptOverheadBytes = 200;
 
 export class Receipts {
-  /**
-   * The receipts, oldest first. The array is only appended to or replaced, so views can share it.
-   */
+  /** The receipts, oldest first. It is only appended to or replaced, so views can share it. */
   #queue: Receipt[] = [];
   #head = 0;
   #bytes = 0;

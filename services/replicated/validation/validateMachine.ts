@@ -52,9 +52,7 @@ interface ValidatorOptions {
   /** The name under which the root machine is replicated. */
   readonly name: string;
   readonly effects: 'leader' | undefined;
-  /**
-   * The machines that were already validated. This stops the recursion if a machine invokes itself.
-   */
+  /** The machines validated so far. This ends the recursion if a machine invokes itself. */
   readonly visited: Set<AnyStateMachine>;
 }
 

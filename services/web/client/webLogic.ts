@@ -148,9 +148,7 @@ export class WebProxy {
     return withoutError(this.#snapshotOr(latest?.state, latest && false, input));
   }
 
-  /**
-   * Restores a snapshot that came from `read` (possibly through JSON) or `getPersistedSnapshot`.
-   */
+  /** Restores a snapshot from `read` (possibly via JSON) or from `getPersistedSnapshot`. */
   #restore(persisted: object): AnyWebSnapshot {
     if ('matches' in persisted) return withoutError(persisted as AnyWebSnapshot);
     const { instance, state } = persisted as { instance?: string; state?: VisibleState };
@@ -192,9 +190,7 @@ export class WebProxy {
     return true;
   }
 
-  /**
-   * Subscribes to the instance. If `input` is given, also creates the instance if it is missing.
-   */
+  /** Subscribes to the instance. If `input` is given, also creates the instance if needed. */
   #follow(input: unknown, onUpdate: (update: ProxyUpdate) => void): Cancel {
     let isCancelled = false;
     let hasExisted = false;

@@ -73,9 +73,7 @@ export function stateOf(snapshot: AnyWebSnapshot): VisibleState | undefined {
   };
 }
 
-/**
- * Returns the snapshot to show until a state arrives: the chart's initial state, or an empty one.
- */
+/** Returns the snapshot to show until a state arrives: the initial state, or an empty state. */
 export function placeholderSnapshot(
   exists: false | undefined,
   chart: AnyStateMachine | undefined,

@@ -25,9 +25,7 @@ export interface WebRequest {
 
 /** Identifies a user and the instance that the user wants to access. */
 export interface Subject<Name, User> {
-  /**
-   * The user that the app's `identify` function returned. Undefined if the app has no `identify`.
-   */
+  /** The user that the app's `identify` function returned; undefined if it has no `identify`. */
   readonly user: User;
   readonly machine: Name;
   readonly key: string;

@@ -164,9 +164,7 @@ async function authorizeStart(
   return input === undefined ? {} : { input: pack(input, 'input') };
 }
 
-/**
- * Authorizes each event of a request. Returns the allowed events, and the errors for the others.
- */
+/** Authorizes each event of a request. Returns the allowed events, and errors for the others. */
 async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
   const events: Packed[] = [];
   const refusals: (Outcome | undefined)[] = [];
