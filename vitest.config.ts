@@ -34,7 +34,7 @@ class SlowFirstSequencer extends BaseSequencer {
 }
 
 /** Slow files that only `npm run test:all` runs. `npm test` has other tests of the same kind. */
-const onlyInAll = [
+const allModeOnlyFiles = [
   'properties/{mapReduceMutants,roleModels.all,faultsCount.all}.test.ts',
   'properties/{removal.all,shardScenarios.all,transactions/transactions.all}.test.ts',
   'properties/{mutants/mutants.all,search/campaign,search/coverage}.test.ts',
@@ -73,10 +73,10 @@ const buildSetup = { globalSetup: 'tools/buildForTests.js' };
  * that watch mode works.
  */
 function commonOptions(mode: string) {
-  const triesAll = mode === 'all';
-  const compiled = triesAll || mode === 'compiled';
-  const everyTest = {
-    provide: { triesAll },
+  const isAllMode = mode === 'all';
+  const usesBuild = isAllMode || mode === 'compiled';
+  const sharedTestOptions = {
+    provide: { triesAll: isAllMode },
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     // Test files share a process. Starting one for each file and reloading all modules would take
@@ -86,23 +86,27 @@ function commonOptions(mode: string) {
   };
   const root = import.meta.dirname;
   return {
-    plugins: [...(compiled ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
-    everyProject: compiled
-      ? { ...everyTest, ...buildSetup, server: { deps: { external: [compiledModules(root)] } } }
-      : everyTest,
+    plugins: [...(usesBuild ? [compiledModulesPlugin(root)] : []), pagePartsPlugin(root)],
+    everyProject: usesBuild
+      ? {
+          ...sharedTestOptions,
+          ...buildSetup,
+          server: { deps: { external: [compiledModules(root)] } },
+        }
+      : sharedTestOptions,
     /**
      * Returns the patterns of the test files to include. In `--mode all`, the patterns match only
      * the `*.all.*` files. `npm test` runs only a sample of the cases in those files.
      */
     files: (...patterns: readonly string[]) =>
-      triesAll
+      isAllMode
         ? patterns.flatMap((pattern) =>
             pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
           )
         : [...patterns],
     /** The slow files to include in `test:all` (`added`) or exclude in other modes (`left`). */
-    added: triesAll ? onlyInAll : [],
-    left: triesAll ? [] : onlyInAll,
+    added: isAllMode ? allModeOnlyFiles : [],
+    left: isAllMode ? [] : allModeOnlyFiles,
   };
 }
 

@@ -170,10 +170,10 @@ export function recoveredFingerprint(
 
 /** Returns the latest configuration in a recovered store. Throws if it cannot be decoded. */
 export function recoveredConfiguration({ entries }: Recovered, snapshot: Snapshot): Configuration {
-  const latest = entries.findLast(({ kind }) => kind === 'configuration');
-  return latest === undefined
+  const latestEntry = entries.findLast(({ kind }) => kind === 'configuration');
+  return latestEntry === undefined
     ? snapshot.configuration
-    : decodeConfiguration(latest.index, latest.bytes);
+    : decodeConfiguration(latestEntry.index, latestEntry.bytes);
 }
 
 /** Returns 96 random bits as 24 hexadecimal digits. */

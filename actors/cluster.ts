@@ -102,7 +102,7 @@ function memoryServerFactory<C, R, Q, A>(
 ): ServerFactory<C, R, Q, A> {
   const defer = (run: () => void) => clock.defer(run);
   const network = memoryNetwork({ defer, link, clock });
-  const makeStateMachine = requireDistinctInstances(stateMachine);
+  const makeStateMachine = rejectSharedInstances(stateMachine);
   return async (id, initialMembers) => {
     const identity = { id, cluster: 'memory', store: memoryStore({ defer }) };
     const servers = Object.fromEntries(
@@ -128,7 +128,7 @@ function memoryServerFactory<C, R, Q, A>(
  * Wraps a state machine factory so that it throws if it returns the same instance twice. Servers
  * that shared an instance would apply each command to it several times.
  */
-function requireDistinctInstances<C, R, Q, A>(
+function rejectSharedInstances<C, R, Q, A>(
   factory: MakeStateMachine<C, R, Q, A>,
 ): MakeStateMachine<C, R, Q, A> {
   const instances = new Set<unknown>();

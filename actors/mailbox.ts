@@ -113,9 +113,9 @@ export class Mailbox {
       this.#step({ type: 'ClientRequest', proposals, wallMs: time.clock.wallMs(), atMs });
     }
     const isLeading = !this.#isClosed && this.snapshot!.context.leadership !== undefined;
-    const batch = isLeading ? reads.nextBatch() : undefined;
-    if (batch !== undefined) {
-      this.#step({ type: 'ReadRequest', batch, atMs: time.clock.monotonicMs() });
+    const readBatchId = isLeading ? reads.nextBatch() : undefined;
+    if (readBatchId !== undefined) {
+      this.#step({ type: 'ReadRequest', batch: readBatchId, atMs: time.clock.monotonicMs() });
     }
   }
 

@@ -196,8 +196,8 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     this.#commandBytesMax = options.commandBytesMax ?? 8 * 1024 * 1024;
     const { uncommittedBytesMax } = { ...defaultSettings, ...options.settings };
     if (this.#commandBytesMax > uncommittedBytesMax) {
-      const excess = `is more than uncommittedBytesMax, ${uncommittedBytesMax}`;
-      throw new RangeError(`commandBytesMax: ${this.#commandBytesMax} ${excess}`);
+      const problem = `is more than uncommittedBytesMax, ${uncommittedBytesMax}`;
+      throw new RangeError(`commandBytesMax: ${this.#commandBytesMax} ${problem}`);
     }
     const encodeValue = (value: unknown) => codec.encode(value);
     this.#timeoutMs = timeoutMs;
@@ -346,10 +346,10 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
 
   #encode(command: C): Uint8Array {
     const bytes = this.#codec.encode(command);
-    const max = this.#commandBytesMax;
-    if (bytes.length <= max) return bytes;
-    const message = `a command of ${bytes.length} bytes is larger than commandBytesMax, ${max}`;
-    throw new RaftError('RAFT_TOO_LARGE', 'notDone', message);
+    const bytesMax = this.#commandBytesMax;
+    if (bytes.length <= bytesMax) return bytes;
+    const reason = `a command of ${bytes.length} bytes is larger than commandBytesMax, ${bytesMax}`;
+    throw new RaftError('RAFT_TOO_LARGE', 'notDone', reason);
   }
 }
 

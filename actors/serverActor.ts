@@ -50,7 +50,7 @@ import {
   removedReason,
 } from './membership/members.js';
 import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
-import { RoleWatch } from './observing/roleTracker.js';
+import { RoleTracker } from './observing/roleTracker.js';
 import { type Rpc, RpcStreams } from './observing/rpcs.js';
 import { type Observable, Subject } from './observing/rxjsImports.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
@@ -68,7 +68,7 @@ import { Snapshots } from './snapshots/snapshots.js';
 import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
-import { releaseFields } from './transport/handshake.js';
+import { fixedHandshakeFields } from './transport/handshake.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
 export interface ServerStep {
@@ -110,12 +110,12 @@ export class ServerActor {
   readonly #disk: DiskWrites;
   readonly #snapshots: Snapshots;
   readonly #startup: Startup;
-  readonly #roleWatch: RoleWatch;
+  readonly #roleTracker: RoleTracker;
   readonly #rpcs: RpcStreams;
   readonly #steps = new Subject<ServerStep>();
   readonly #applied = new Subject<Applied>();
   readonly #events = new Subject<RaftEvent>();
-  readonly #syncs = new Subject<number>();
+  readonly #syncLatencies = new Subject<number>();
   readonly #subscriptions: Unsubscribable[] = [];
   #isApplyDeferred = false;
   #isStopped = false;
@@ -157,7 +157,7 @@ export class ServerActor {
     this.#leaderHooks = new LeaderHooks({
       stateMachine,
       clock,
-      level: () => this.lowestFeatureLevel(),
+      lowestFeatureLevel: () => this.lowestFeatureLevel(),
       propose: (proposal, settle) => this.#proposeAfterPause(proposal, settle),
     });
     stateMachine.whenFailed?.((failed) =>
@@ -197,7 +197,7 @@ export class ServerActor {
       stallMs: this.#settings.electionTimeoutMaxMs,
       send: (effect) => this.#rpcs.send(effect),
       post: (event) => this.#mailbox.post(event),
-      onSync: (ms) => this.#syncs.observed && this.#syncs.next(ms),
+      onSync: (ms) => this.#syncLatencies.observed && this.#syncLatencies.next(ms),
       onConditionChange: (change) => this.#emit({ type: 'diskChanged', ...change }),
     });
     this.#snapshots = new Snapshots({
@@ -210,18 +210,18 @@ export class ServerActor {
       send: (to, message) => this.#rpcs.send({ to, message }),
       post: (event) => this.#mailbox.post(event),
       emit: (event) => this.#emit(event),
-      covered: (index) => this.#proposals.onSnapshotInstalled(index),
-      restored: () => {
+      onEntriesReplaced: (index) => this.#proposals.onSnapshotInstalled(index),
+      onRestored: () => {
         this.#members.onApplied(this.#context!.snapshot.configuration);
         this.#runGuarded(() => this.#applyCommitted());
       },
-      failed: (error) => this.#fail(error),
+      onFailed: (error) => this.#fail(error),
     });
-    this.#roleWatch = new RoleWatch({
+    this.#roleTracker = new RoleTracker({
       onLeadershipGained: () => this.#onElected(),
       onLeadershipLost: () => this.#onLeadershipLost(),
       emit: (event) => this.#emit(event),
-      changed: () => this.#emitStatus(),
+      onChange: () => this.#emitStatus(),
     });
     this.#startup = new Startup({
       id: options.id,
@@ -232,8 +232,8 @@ export class ServerActor {
       members: this.#members,
       snapshots: this.#snapshots,
       isStopped: () => this.#isStopped,
-      listen: () => this.#listen(),
-      begin: (recovered, snapshot) => this.#startStatechart(recovered, snapshot),
+      subscribe: () => this.#listen(),
+      startStatechart: (recovered, snapshot) => this.#startStatechart(recovered, snapshot),
       stop: (done) => this.stop(done),
     });
   }
@@ -260,7 +260,7 @@ export class ServerActor {
 
   /** Emits how long a write took to become durable, in ms. One write is timed at a time. */
   get syncs$(): Observable<number> {
-    return this.#syncs;
+    return this.#syncLatencies;
   }
 
   /** The injected dependencies that monitoring code needs. */
@@ -290,7 +290,7 @@ export class ServerActor {
     return {
       ...statusOf(this.#context, clock.monotonicMs(), clock.wallMs()),
       id: this.id,
-      role: isRunning ? this.#roleWatch.role : 'stopped',
+      role: isRunning ? this.#roleTracker.role : 'stopped',
       lastApplied: this.#applier.lastApplied,
       logTimeMs: this.#applier.logTimeMs,
       ...(Math.abs(clock.aheadMs) > jumpMinMs ? { clockAheadMs: Math.round(clock.aheadMs) } : {}),
@@ -511,7 +511,7 @@ export class ServerActor {
     this.#members.onRecovered(commitIndex);
     const { stepper, effects } = createStepper(input, machine);
     this.#mailbox.begin(stepper);
-    this.#roleWatch.begin(currentTerm);
+    this.#roleTracker.begin(currentTerm);
     if (this.#steps.observed) {
       const after = stepper.snapshot;
       this.#steps.next({ event: undefined, before: undefined, after, effects });
@@ -523,9 +523,9 @@ export class ServerActor {
 
   readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
-    this.#roleWatch.onStep(event, before, after);
-    const lostStateEvent = detectLostEntries(event, before, after);
-    if (lostStateEvent !== undefined) this.#emit(lostStateEvent);
+    this.#roleTracker.onStep(event, before, after);
+    const lostEntriesEvent = detectLostEntries(event, before, after);
+    if (lostEntriesEvent !== undefined) this.#emit(lostEntriesEvent);
     if (event.type === 'InstallSnapshotResponse')
       this.#snapshots.checkTransferDone(event.from, before, after);
     this.#members.onStep(after.context);
@@ -561,12 +561,12 @@ export class ServerActor {
    */
   lowestFeatureLevel(): number {
     const { transport } = this.#options;
-    const { featureLevel: ownLevel } = releaseFields;
+    const { featureLevel: ownLevel } = fixedHandshakeFields;
     const { featureLevels } = transport;
     if (featureLevels === undefined) return ownLevel;
     if (this.#context === undefined) return 0;
-    const others = serversOf(this.#context.configuration).filter((id) => id !== this.id);
-    return minOf([ownLevel, ...others.map((id) => featureLevels.get(id) ?? 0)]);
+    const peerIds = serversOf(this.#context.configuration).filter((id) => id !== this.id);
+    return minOf([ownLevel, ...peerIds.map((id) => featureLevels.get(id) ?? 0)]);
   }
 
   #emit(event: RaftEvent): void {
@@ -613,12 +613,12 @@ export class ServerActor {
   #applyCommitted(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
     const { log, commitIndex } = this.#context!;
-    const hasMore = this.#applier.apply(log, commitIndex);
+    const hasMoreEntries = this.#applier.apply(log, commitIndex);
     this.#reads.serveReady(this.#applier.lastApplied);
     this.#applyWaiters.advanceTo(this.#applier.lastApplied);
     if (this.isLeader) this.#runLeaderTasks();
     this.#snapshots.takeIfDue();
-    if (!hasMore) return;
+    if (!hasMoreEntries) return;
     this.#isApplyDeferred = true;
     this.#time.clock.defer(() => {
       this.#isApplyDeferred = false;
@@ -740,8 +740,8 @@ class AdmissionControl {
       return { refusal: 'RAFT_OVERLOADED', reason: `the disk of server ${this.#id} is full` };
     }
     if (this.#uncommittedBytes < this.#uncommittedBytesMax) return undefined;
-    const backlog = `${this.#uncommittedBytes} bytes wait to be committed`;
-    const reason = `${backlog}, and no more than ${this.#uncommittedBytesMax} may`;
+    const backlogText = `${this.#uncommittedBytes} bytes wait to be committed`;
+    const reason = `${backlogText}, and no more than ${this.#uncommittedBytesMax} may`;
     return { refusal: 'RAFT_OVERLOADED', reason };
   }
 

@@ -25,7 +25,7 @@ export interface ServerTimeOptions {
 export interface ServerTime {
   readonly clock: SteadyClock;
   readonly clusterTime: ClusterTime;
-  readonly pace: DelayMeter;
+  readonly delayMeter: DelayMeter;
   readonly timers: Timers;
 }
 
@@ -34,16 +34,16 @@ export function createServerTime(options: ServerTimeOptions): ServerTime {
   const clock = steadyClock(options.clock, options.jumpMaxMs, (ms) =>
     emit({ type: 'clockJumped', ms }),
   );
-  const pace = new DelayMeter(
-    (measured) => post({ type: 'paceMeasured', ...measured, atMs: clock.monotonicMs() }),
+  const delayMeter = new DelayMeter(
+    (delays) => post({ type: 'paceMeasured', ...delays, atMs: clock.monotonicMs() }),
     () => clock.crowd?.() ?? 0,
   );
   const timers = new Timers(clock, random, {
     fire: (timer) => post({ type: `timer.${timer}`, atMs: clock.monotonicMs() }),
-    overdue: () => post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() }),
-    woke: (lateMs) => pace.recordTimerDelay(lateMs),
-    late: (ms) => emit({ type: 'stalled', ms: Math.round(ms) }),
+    onHeartbeatOverdue: () => post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() }),
+    onWake: (lateMs) => delayMeter.recordTimerDelay(lateMs),
+    onStall: (ms) => emit({ type: 'stalled', ms: Math.round(ms) }),
   });
   const clusterTime = new ClusterTime(clock, lastStampMs, (ms) => emit({ type: 'clockApart', ms }));
-  return { clock, clusterTime, pace, timers };
+  return { clock, clusterTime, delayMeter, timers };
 }

@@ -23,9 +23,9 @@ export interface StartupOptions {
   readonly snapshots: Snapshots;
   readonly isStopped: () => boolean;
   /** Subscribes to the store and the transport. Called just before the transport opens. */
-  readonly listen: () => void;
+  readonly subscribe: () => void;
   /** Starts the statechart, as a follower. */
-  readonly begin: (recovered: Recovered, snapshot: Snapshot) => void;
+  readonly startStatechart: (recovered: Recovered, snapshot: Snapshot) => void;
   readonly stop: (done: () => void) => void;
 }
 
@@ -71,7 +71,7 @@ export class Startup {
   }
 
   #openTransport(recovered: Recovered, snapshot: Snapshot, done: StartCallback): void {
-    const { transport, isStopped, listen, begin, stop } = this.#options;
+    const { transport, isStopped, subscribe: listen, startStatechart: begin, stop } = this.#options;
     let transportOptions: TransportOptions;
     try {
       transportOptions = this.#transportOptions(recovered, snapshot);

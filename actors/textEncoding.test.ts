@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { bomEncoding, isEncoding, likelyEncoding } from './textEncoding.js';
+import { bomEncoding, isSupportedEncoding, likelyEncoding } from './textEncoding.js';
 
 describe('the encoding of a text', () => {
   it.each([
@@ -25,6 +25,6 @@ describe('the encoding of a text', () => {
 
   it('is recognized by any of its labels', () => {
     const names = ['latin1', 'windows-1252', 'Shift_JIS', undefined, 'latin0'];
-    expect(names.map(isEncoding)).toEqual([true, true, true, true, false]);
+    expect(names.map(isSupportedEncoding)).toEqual([true, true, true, true, false]);
   });
 });

@@ -25,7 +25,7 @@ export function likelyEncoding(bytes: Uint8Array): BomEncoding | undefined {
 }
 
 /** Whether `TextDecoder` supports this encoding label. Undefined means UTF-8. */
-export function isEncoding(name: string | undefined): boolean {
+export function isSupportedEncoding(name: string | undefined): boolean {
   try {
     return new TextDecoder(name) instanceof TextDecoder;
   } catch {

@@ -30,10 +30,10 @@ export class TimeSlicer {
 
   /** Runs all queued tasks immediately. */
   flush(): void {
-    const queued = this.#queue.slice(this.#queueHead);
+    const queuedTasks = this.#queue.slice(this.#queueHead);
     this.#queue = [];
     this.#queueHead = 0;
-    for (const task of queued) task();
+    for (const task of queuedTasks) task();
   }
 
   #chargeBudget(bytes: number): void {

@@ -77,9 +77,9 @@ function measureCheck(options: KvHistoryOptions): CheckTiming {
 
 /** Measures CPU time, which is less sensitive to other load than wall time. */
 function cpuTimeMs(work: () => void): number {
-  const before = process.cpuUsage();
+  const cpuBefore = process.cpuUsage();
   work();
-  const { user, system } = process.cpuUsage(before);
+  const { user, system } = process.cpuUsage(cpuBefore);
   return (user + system) / 1_000;
 }
 

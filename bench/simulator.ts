@@ -53,9 +53,9 @@ interface SimulatorSpeed {
 
 /** Simulates the schedule and returns its speed. Uses CPU time, which other load barely affects. */
 function measureSpeed(schedule: Schedule<number>): SimulatorSpeed {
-  const before = process.cpuUsage();
+  const cpuBefore = process.cpuUsage();
   const result = simulate({ schedule, seed: 1, stateMachine: sumStateMachine, laws: raftLaws });
-  const { user, system } = process.cpuUsage(before);
+  const { user, system } = process.cpuUsage(cpuBefore);
   const seconds = (user + system) / 1e6;
   if (!result.ok)
     throw new Error(`an invariant was violated: ${JSON.stringify(result.violations)}`);

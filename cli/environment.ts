@@ -11,7 +11,7 @@ const switchValues = new Map([
   ...['0', 'false', 'no', 'off'].map((text) => [text, false] as const),
 ]);
 
-export function variableOf(option: Option): string {
+export function envVariableName(option: Option): string {
   return `RAFTCHART_${option.name().toUpperCase().replaceAll('-', '_')}`;
 }
 
@@ -22,7 +22,7 @@ export function variableOf(option: Option): string {
  */
 export function bindEnvironment(command: Command): void {
   for (const option of command.options) {
-    const variable = variableOf(option);
+    const variable = envVariableName(option);
     const text = process.env[variable] ?? '';
     if (option.hidden || option.envVar !== undefined || text === '') continue;
     const isSwitch = !option.required && !option.optional;

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { likelyEncoding } from '../actors/textEncoding.js';
 import { BadInput } from '../sim/format/parseJson.js';
 import { CliError } from './cliError.js';
-import { verdictCodes } from './simulator/simulationReport.js';
+import { verdictExitCodes } from './simulator/simulationReport.js';
 
 /** The default size limit: 16 MiB. */
 const defaultBytesMax = 16 * 1_024 * 1_024;
@@ -22,7 +22,7 @@ export function inputName(file: string): string {
  */
 export function inputText(file: string, bytesMax = defaultBytesMax): string {
   const inputError = (reason: string, cause?: unknown) =>
-    new CliError(`${inputName(file)}: ${reason}`, { exitCode: verdictCodes.badInput, cause });
+    new CliError(`${inputName(file)}: ${reason}`, { exitCode: verdictExitCodes.badInput, cause });
   let bytes: Uint8Array | undefined;
   try {
     bytes = readBytes(file, bytesMax);
@@ -47,7 +47,7 @@ export function parseInput<T>(parse: () => T): T {
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
     throw new CliError(`${error.message}; docs/formats.md describes the format`, {
-      exitCode: verdictCodes.badInput,
+      exitCode: verdictExitCodes.badInput,
       cause: error,
     });
   }

@@ -4,15 +4,15 @@ import {
   addressesValue,
   addressText,
   addressValue,
-  announceValue,
+  announcedAddressValue,
   basePortValue,
-  clockSeed,
   clusterSizesValue,
   drainMsValue,
   electionTimeoutMsValue,
   faultKindsValue,
   folderValue,
   memorySizeValue,
+  seedFromClock,
   seedValue,
   serverCountValue,
   serverIdValue,
@@ -153,7 +153,7 @@ describe('a part of a campaign', () => {
 describe('a seed from the clock', () => {
   it('is a valid --seed at any time', () => {
     for (const nowMs of [0, 999_999_999, 1_000_000_000, 2 ** 30 - 1, 1_800_000_000_000]) {
-      const seed = clockSeed(nowMs);
+      const seed = seedFromClock(nowMs);
       expect(seedValue(String(seed)), `${nowMs}`).toBe(seed);
     }
   });
@@ -170,12 +170,12 @@ describe('sizes of simulated clusters', () => {
 });
 
 it('parses an announced address with or without a port, and rejects wildcards', () => {
-  expect(['db.example', 'db.example:9', '[::1]', '[::1]:9'].map(announceValue)).toEqual([
+  expect(['db.example', 'db.example:9', '[::1]', '[::1]:9'].map(announcedAddressValue)).toEqual([
     { host: 'db.example' },
     { host: 'db.example', port: 9 },
     { host: '::1' },
     { host: '::1', port: 9 },
   ]);
   for (const text of ['0.0.0.0', '[::]:9', 'db.example:0', ''])
-    expect(() => announceValue(text), text).toThrow();
+    expect(() => announcedAddressValue(text), text).toThrow();
 });

@@ -1,11 +1,11 @@
 /** Parsers for option values. Each throws InvalidArgumentError, which becomes a usage error. */
 import { InvalidArgumentError } from 'commander';
-import { isEncoding } from '../actors/textEncoding.js';
+import { isSupportedEncoding } from '../actors/textEncoding.js';
 import { type Address, parseAddress, validateAddress } from '../actors/transport/address.js';
 import type { ServerId } from '../machines/entry.js';
 import { firstGroup } from '../services/kv/hosting/groupName.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
-import { serversExploredMax } from '../sim/explore/fingerprint.js';
+import { exploredServersMax } from '../sim/explore/fingerprint.js';
 import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';
@@ -95,7 +95,7 @@ export function groupCountValue(text: string): number {
 
 /** Parses the number of servers in the cluster that `raftchart explore` searches. */
 export function exploredServersValue(text: string): number {
-  return parseInteger(text, 1, serversExploredMax);
+  return parseInteger(text, 1, exploredServersMax);
 }
 
 /** Parses how long a stopping server waits for its clients. */
@@ -119,7 +119,7 @@ export function workersValue(text: string): number {
 }
 
 /** Parses a non-negative integer limit. */
-export function boundValue(text: string): number {
+export function nonNegativeValue(text: string): number {
   return parseInteger(text, 0, 999_999_999);
 }
 
@@ -132,7 +132,7 @@ export function seedValue(text: string): number {
 }
 
 /** Derives a default seed from the clock. The result is always valid for `--seed`. */
-export function clockSeed(nowMs = Date.now()): number {
+export function seedFromClock(nowMs = Date.now()): number {
   return nowMs % seedCount;
 }
 
@@ -157,7 +157,7 @@ export function memorySizeValue(text: string): number {
 }
 
 /** Parses a positive decimal number, such as a number of minutes. */
-export function amountValue(text: string): number {
+export function positiveDecimalValue(text: string): number {
   const amount = /^\d{1,9}(\.\d{1,6})?$/u.test(text) ? Number(text) : Number.NaN;
   if (amount > 0) return amount;
   throw new InvalidArgumentError('Give a number above 0.');
@@ -212,7 +212,7 @@ export function separatorValue(text: string): string {
 
 /** Validates the name of a text encoding. */
 export function encodingValue(text: string): string {
-  if (isEncoding(text)) return text;
+  if (isSupportedEncoding(text)) return text;
   throw new InvalidArgumentError('Give an encoding such as latin1, windows-1252 or shift_jis.');
 }
 
@@ -220,7 +220,7 @@ export function encodingValue(text: string): string {
 export type AnnouncedAddress = Pick<Address, 'host'> & Partial<Address>;
 
 /** Parses `host` or `host:port`, for an address that clients must be able to connect to. */
-export function announceValue(text: string): AnnouncedAddress {
+export function announcedAddressValue(text: string): AnnouncedAddress {
   const hasPort = /^(?:\[.*\]|[^:[]*):/su.test(text);
   const { host, port } = addressValue(hasPort ? text : `${text}:1`);
   if (/^[0:.]+$/u.test(host))

@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { variableOf } from './environment.js';
+import { envVariableName } from './environment.js';
 import { type Actions, program } from './program.js';
 
 /** Parses `args` with stub actions, and returns the action called, its arguments and the output. */
@@ -274,7 +274,7 @@ describe('the environment', () => {
       const unset = await run(...others);
       const text = option.argChoices?.[0] ?? (option.required ? '100' : 'true');
       const given = await run(...others, flag, ...(option.required ? [text] : []));
-      vi.stubEnv(variableOf(option), text);
+      vi.stubEnv(envVariableName(option), text);
       const fromVariable = await run(...others);
       expect(fromVariable).not.toEqual(unset);
       expect({ ...fromVariable, printed: '' }).toEqual({ ...given, printed: '' });

@@ -34,7 +34,7 @@ import {
   addressesValue,
   addressText,
   addressValue,
-  announceValue,
+  announcedAddressValue,
   basePortValue,
   drainMsValue,
   electionTimeoutMsValue,
@@ -188,7 +188,7 @@ function addServe(raftchart: Command, actions: Actions): void {
     .option(
       '--announce <host[:port]>',
       'Redis address that cluster clients are given, for NAT and containers; default: --redis',
-      announceValue,
+      announcedAddressValue,
     )
     .option(
       '--listen <address>',

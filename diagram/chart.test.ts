@@ -180,7 +180,7 @@ describe('a transition of a chart', () => {
   it('has the name that the simulator uses for coverage', () => {
     for (const machine of machines) {
       const counter = new TransitionCounter();
-      counter.expect(machine);
+      counter.register(machine);
       const lines = statesOf(chartOf(machine)).flatMap(({ transitions }) => transitions);
       expect(new Set(lines.map(({ line }) => line))).toEqual(new Set(counter.result.untaken));
     }

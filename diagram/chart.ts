@@ -186,7 +186,7 @@ function invokedCharts(
     const name = typeof source === 'string' ? source : logic.id;
     const chart = stateOf(logic.root, [...invokers, logic]);
     return {
-      ...prefixed(chart, `${node.id}.invoke${index}.`, `${name} > `),
+      ...withPrefixes(chart, `${node.id}.invoke${index}.`, `${name} > `),
       name,
       isInvoked: true,
     };
@@ -197,7 +197,7 @@ function invokedCharts(
  * Prefixes an invoked chart's state ids and transition names, to make them unique. The transition
  * names then match those in generated tests.
  */
-function prefixed(state: ChartState, idPrefix: string, linePrefix: string): ChartState {
+function withPrefixes(state: ChartState, idPrefix: string, linePrefix: string): ChartState {
   const retarget = <T extends ChartBeginning>(transition: T): T => ({
     ...transition,
     targets: transition.targets.map((id) => idPrefix + id),
@@ -211,7 +211,7 @@ function prefixed(state: ChartState, idPrefix: string, linePrefix: string): Char
       line: linePrefix + transition.line,
       type: transition.type.replace(/^xstate\.done\.state\./u, (start) => start + idPrefix),
     })),
-    states: state.states.map((child) => prefixed(child, idPrefix, linePrefix)),
+    states: state.states.map((child) => withPrefixes(child, idPrefix, linePrefix)),
   };
 }
 

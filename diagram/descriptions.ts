@@ -1,6 +1,6 @@
 /** Builds the text that all formats share: properties of states and labels of transitions. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
-import { withoutControls } from './escaping.js';
+import { withoutControlChars } from './escaping.js';
 
 /** A property of a state: its label, such as `entry`, and its values. */
 export interface StateProperty {
@@ -20,7 +20,7 @@ export function titleOf({ name, history, isInvoked }: ChartState): string {
 }
 
 /** Returns the labels that follow a state's name in a picture: `invoked` and `parallel`. */
-export function kindsOf({ type, isInvoked }: ChartState): readonly string[] {
+export function typeLabelsOf({ type, isInvoked }: ChartState): readonly string[] {
   return [...(isInvoked === true ? ['invoked'] : []), ...(type === 'parallel' ? ['parallel'] : [])];
 }
 
@@ -29,7 +29,7 @@ export function descriptionLines(description: string | undefined): readonly stri
   const text = description?.trim() ?? '';
   return text === ''
     ? []
-    : text.split(/\r\n|[\n\r\p{Zl}\p{Zp}]/u).map((line) => withoutControls(line.trim()));
+    : text.split(/\r\n|[\n\r\p{Zl}\p{Zp}]/u).map((line) => withoutControlChars(line.trim()));
 }
 
 /** Returns a state's properties: hidden child count, tags, meta, actions, invocations, output. */
@@ -74,7 +74,7 @@ export function stateLines(state: ChartState): readonly string[] {
     ...descriptionLines(state.description),
     ...(state.instances === undefined ? [] : [`instances / ${state.instances}`]),
     ...propertiesOf(state).map(({ label, texts }) =>
-      withoutControls(`${label} / ${texts.join(', ')}`),
+      withoutControlChars(`${label} / ${texts.join(', ')}`),
     ),
     ...internalTransitions.flatMap((transition) => transitionTexts([transition])[0]!.split('\n')),
   ];
@@ -88,15 +88,20 @@ export function transitionTexts(transitions: readonly ChartTransition[]): readon
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {
     const { event, guard, rules, taken } = transition;
-    const notes = [...notesOf(transition), ...(taken === undefined ? [] : [longTakenText(taken)])];
+    const notes = [
+      ...notesOf(transition),
+      ...(taken === undefined ? [] : [longTakenCountText(taken)]),
+    ];
     const suffix = [
-      guard === undefined ? '' : withoutControls(` [${guard}]`),
-      rules.length === 0 ? '' : withoutControls(` / ${rules.join(', ')}`),
+      guard === undefined ? '' : withoutControlChars(` [${guard}]`),
+      rules.length === 0 ? '' : withoutControlChars(` / ${rules.join(', ')}`),
       notes.length === 0 ? '' : ` (${notes.join('; ')})`,
     ].join('');
     eventsBySuffix.set(suffix, [...(eventsBySuffix.get(suffix) ?? []), event]);
   }
-  return [...eventsBySuffix].map(([suffix, names]) => withoutControls(names.join(', ')) + suffix);
+  return [...eventsBySuffix].map(
+    ([suffix, names]) => withoutControlChars(names.join(', ')) + suffix,
+  );
 }
 
 /** Returns the annotations of a transition: its flags, description and meta. */
@@ -115,7 +120,7 @@ export function notesOf({
 }
 
 /** Formats how often a transition was taken, in at most six characters. */
-export function takenText(taken: number | true): string {
+export function takenCountText(taken: number | true): string {
   if (taken === true) return 'taken';
   if (taken === 0) return 'never';
   const units = ['', 'k', 'M', 'G', 'T'];
@@ -124,9 +129,9 @@ export function takenText(taken: number | true): string {
 }
 
 /** The maximum length of a formatted transition count, in characters. */
-export const takenLengthMax = 6;
+export const takenTextLengthMax = 6;
 
-function longTakenText(taken: number | true): string {
+function longTakenCountText(taken: number | true): string {
   if (taken === true) return 'taken';
   return taken === 0 ? 'never taken' : `taken ${taken} times`;
 }

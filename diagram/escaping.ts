@@ -11,20 +11,20 @@ export function safeIdentifiers(
   reserved: readonly string[] = [],
   invalid = /\W/g,
 ): ReadonlyMap<string, string> {
-  const used = new Set<string>();
+  const usedIdentifiers = new Set<string>();
   const reservedWords = new Set(reserved.map((word) => word.toLowerCase()));
   return new Map(
     statesOf(chart).map(({ id }) => {
       let name = id.replace(invalid, '_').replace(/^(?=\d)/, '_');
-      while (used.has(name) || reservedWords.has(name.toLowerCase())) name += '_';
-      used.add(name);
+      while (usedIdentifiers.has(name) || reservedWords.has(name.toLowerCase())) name += '_';
+      usedIdentifiers.add(name);
       return [id, name];
     }),
   );
 }
 
 /** Replaces line breaks and tabs with spaces, and other control characters with `?`. */
-export function withoutControls(text: string): string {
+export function withoutControlChars(text: string): string {
   return text.replace(/ *[\t\n\v\f\r\u0085\p{Zl}\p{Zp}]+ */gu, ' ').replace(/\p{C}/gu, '?');
 }
 
@@ -33,7 +33,7 @@ export const entityStart = /&(?=#?\w+;)/gu;
 
 /** Escapes text for XML content or a double-quoted attribute. Control characters become `?`. */
 export function escapeXml(text: string): string {
-  return withoutControls(text)
+  return withoutControlChars(text)
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
     .replaceAll(']]>', ']]&gt;')

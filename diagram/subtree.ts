@@ -10,31 +10,38 @@ import { findState } from './withActive.js';
 export function withDepth(chart: Chart, depth: number): Chart {
   if (!(Number.isInteger(depth) && depth >= 1))
     throw new RangeError(`${depth} is not a whole number of at least 1`);
-  const shownIdOf = new Map<string, string>();
+  const visibleIdById = new Map<string, string>();
   const findHidden = (state: ChartState, level: number): void => {
     if (level < depth) for (const child of state.states) findHidden(child, level + 1);
-    else for (const { id } of statesOf(state)) shownIdOf.set(id, state.id);
+    else for (const { id } of statesOf(state)) visibleIdById.set(id, state.id);
   };
   findHidden(chart, 0);
   const retarget = <T extends { readonly targets: readonly string[] }>(transition: T): T => ({
     ...transition,
-    targets: [...new Set(transition.targets.map((id) => shownIdOf.get(id) ?? id))],
+    targets: [...new Set(transition.targets.map((id) => visibleIdById.get(id) ?? id))],
   });
-  const cut = (state: ChartState): ChartState => {
-    const own = { ...state, transitions: state.transitions.map(retarget) };
-    if (!shownIdOf.has(state.id) || state.states.length === 0) {
+  const truncateState = (state: ChartState): ChartState => {
+    const retargeted = { ...state, transitions: state.transitions.map(retarget) };
+    if (!visibleIdById.has(state.id) || state.states.length === 0) {
       const initial = state.initial && retarget(state.initial);
-      return { ...own, initial, states: state.states.map(cut) };
+      return { ...retargeted, initial, states: state.states.map(truncateState) };
     }
-    const hidden = statesOf(state).slice(1);
-    const leaving = hidden
+    const hiddenDescendants = statesOf(state).slice(1);
+    const exitTransitions = hiddenDescendants
       .flatMap(({ transitions }) => transitions.map(retarget))
       .filter(({ targets }) => targets.some((id) => id !== state.id));
-    const transitions = groupedByEvent([...leaving, ...own.transitions]);
-    const hiddenStates = hidden.length;
-    return { ...own, type: 'atomic', initial: undefined, transitions, states: [], hiddenStates };
+    const transitions = groupedByEvent([...exitTransitions, ...retargeted.transitions]);
+    const hiddenStates = hiddenDescendants.length;
+    return {
+      ...retargeted,
+      type: 'atomic',
+      initial: undefined,
+      transitions,
+      states: [],
+      hiddenStates,
+    };
   };
-  return cut(chart);
+  return truncateState(chart);
 }
 
 /**
@@ -45,19 +52,19 @@ export function withDepth(chart: Chart, depth: number): Chart {
 export function subtreeOf(chart: Chart, name: string): Chart {
   const subtree = findState(chart, name);
   if (subtree === chart) return chart;
-  const inside = statesOf(subtree);
+  const subtreeStates = statesOf(subtree);
   const targets = new Set(
-    inside.flatMap(({ transitions, initial }) =>
+    subtreeStates.flatMap(({ transitions, initial }) =>
       [...transitions, ...(initial ? [initial] : [])].flatMap((transition) => transition.targets),
     ),
   );
-  for (const { id } of [chart, ...inside]) targets.delete(id);
-  const exits = statesOf(chart).filter(({ id }) => targets.has(id));
+  for (const { id } of [chart, ...subtreeStates]) targets.delete(id);
+  const exitTargets = statesOf(chart).filter(({ id }) => targets.has(id));
   return {
     ...asFinalState(chart),
     type: 'compound',
     initial: { rules: [], targets: [subtree.id] },
-    states: [subtree, ...exits.map(asFinalState)],
+    states: [subtree, ...exitTargets.map(asFinalState)],
   };
 }
 

@@ -10,7 +10,7 @@ import type { Film } from '../sim/page/runRecording.js';
 import { toHtml } from '../sim/page/toHtml.js';
 import { toSvg as runToSvg } from '../sim/page/toSvg.js';
 import { chartOf } from './chart.js';
-import { besideSource } from './drawing/chartWithSource.js';
+import { drawBesideSource } from './drawing/chartWithSource.js';
 import { toOverviewSvg, toSvg } from './drawing/toSvg.js';
 import { toScxml } from './formats/toScxml.js';
 
@@ -63,7 +63,7 @@ describe.skipIf(!existsSync(executablePath))('any text', () => {
         }),
       );
       const svg = await toSvg(chart);
-      const beside = besideSource({ title: text, source: text, chart, svg });
+      const beside = drawBesideSource({ title: text, source: text, chart, svg });
       for (const xml of [svg, beside, toOverviewSvg(chart), toScxml(chart)]) {
         await expectWellFormed(xml);
       }

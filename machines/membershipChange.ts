@@ -17,7 +17,7 @@ import {
 import type { ServerId } from './entry.js';
 
 /** The feature level that all servers must support before the first membership change. */
-export const membersLevel = 3;
+export const membershipFeatureLevel = 3;
 
 /** Returns the phase of the membership change that a configuration describes. */
 export function changeState(config: Configuration): 'settled' | 'learning' | 'joint' {
@@ -106,7 +106,7 @@ function nextConfiguration(
   const record = {
     wanted,
     founding: fingerprint,
-    level: Math.max(config.level, membersLevel),
+    level: Math.max(config.level, membershipFeatureLevel),
     ...changes,
     retired,
   };

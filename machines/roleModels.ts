@@ -65,17 +65,17 @@ interface Arguments {
   readonly event: EventFields;
 }
 
-const nothingHappened = { isNewTerm: false, hasAppended: false, response: null } as const;
+const clearedResults = { isNewTerm: false, hasAppended: false, response: null } as const;
 
 /** Clears the context fields that describe the previous event, and adopts a newer term (§5.1). */
 function receive({ event }: Arguments): Partial<RoleModelContext> {
   const newTerm = event.term === 'newer' ? { isNewTerm: true, votedFor: null, leaderId: null } : {};
-  return { ...nothingHappened, event: event as RoleModelEvent, ...newTerm };
+  return { ...clearedResults, event: event as RoleModelEvent, ...newTerm };
 }
 
 /** Clears the context fields that describe the previous event, and changes nothing else. */
 function ignoreEvent({ event }: Arguments): Partial<RoleModelContext> {
-  return { ...nothingHappened, event: event as RoleModelEvent };
+  return { ...clearedResults, event: event as RoleModelEvent };
 }
 
 /** Grants at most one vote in a term, to a candidate whose log is up to date (§5.2, §5.4.1). */
@@ -98,10 +98,10 @@ function answerPreVote({ context, event }: Arguments): Partial<RoleModelContext>
 
 /** Follows the sender, and accepts its entries if they continue the log (§5.3). */
 function answerAppend({ event: { carries } }: Arguments): Partial<RoleModelContext> {
-  const following = { leaderId: 's2', hasHeardLeader: true } as const;
-  if (carries === 'gap') return { ...following, response: 'rejected' };
+  const leaderContact = { leaderId: 's2', hasHeardLeader: true } as const;
+  if (carries === 'gap') return { ...leaderContact, response: 'rejected' };
   const hasAppended = carries === 'entry';
-  return { ...following, response: 'accepted', hasAppended, hasUncommitted: hasAppended };
+  return { ...leaderContact, response: 'accepted', hasAppended, hasUncommitted: hasAppended };
 }
 
 const model = setup({
@@ -132,11 +132,11 @@ const ignore = { actions: 'ignore' } as const;
 const stepDown = { guard: 'isNewer', target: 'follower', actions: 'receive' } as const;
 const answerVoteRequest = { actions: ['receive', 'answerVote'] } as const;
 const rejectAppend = { actions: ['receive', 'reject'] } as const;
-const follow = { target: 'follower', actions: ['receive', 'answerAppend'] } as const;
+const becomeFollower = { target: 'follower', actions: ['receive', 'answerAppend'] } as const;
 const askForPreVotes = { target: 'preCandidate', actions: ['receive', 'forgetLeader'] } as const;
 
 /** The default transitions of every role. A role may override them. */
-const everyRole = {
+const defaultTransitions = {
   ClientRequest: ignore,
   PreVoteRequest: { actions: ['receive', 'answerPreVote'] },
   PreVoteResponse: ignore,
@@ -146,15 +146,17 @@ const everyRole = {
     answerVoteRequest,
   ],
   RequestVoteResponse: [stepDown, ignore],
-  AppendEntriesRequest: [{ guard: 'isOlder', ...rejectAppend }, follow],
+  AppendEntriesRequest: [{ guard: 'isOlder', ...rejectAppend }, becomeFollower],
   AppendEntriesResponse: [stepDown, ignore],
 } as const;
 
 const roles = {
-  follower: model.createStateConfig({ on: { ...everyRole, electionTimeout: askForPreVotes } }),
+  follower: model.createStateConfig({
+    on: { ...defaultTransitions, electionTimeout: askForPreVotes },
+  }),
   preCandidate: model.createStateConfig({
     on: {
-      ...everyRole,
+      ...defaultTransitions,
       electionTimeout: askForPreVotes,
       RequestVoteRequest: [
         { ...stepDown, ...answerVoteRequest },
@@ -169,7 +171,7 @@ const roles = {
   }),
   candidate: model.createStateConfig({
     on: {
-      ...everyRole,
+      ...defaultTransitions,
       electionTimeout: askForPreVotes,
       RequestVoteResponse: [
         stepDown,
@@ -180,11 +182,11 @@ const roles = {
   }),
   leader: model.createStateConfig({
     on: {
-      ...everyRole,
+      ...defaultTransitions,
       // Without a quorum, the leader steps down (thesis §6.2).
       electionTimeout: { target: 'follower', actions: ['receive', 'forgetLeader'] },
       ClientRequest: { actions: ['receive', 'append'] },
-      AppendEntriesRequest: [{ guard: 'isNewer', ...follow }, rejectAppend],
+      AppendEntriesRequest: [{ guard: 'isNewer', ...becomeFollower }, rejectAppend],
       AppendEntriesResponse: [
         stepDown,
         { guard: 'isGranted', actions: ['receive', 'commit'] }, // two of three servers: a majority
@@ -200,7 +202,7 @@ const start: RoleModelContext = {
   hasHeardLeader: false,
   hasUncommitted: true,
   event: null,
-  ...nothingHappened,
+  ...clearedResults,
 };
 
 const serverChart = model.createMachine({

@@ -114,7 +114,7 @@ describe('XState internals: machines and snapshots', () => {
       ...implementations,
       actors: { work },
     } as never);
-    const machine = internals.reconfigured(first, { context: { n: 2 } });
+    const machine = internals.withConfigChanges(first, { context: { n: 2 } });
     expect(internals.implementationsOf(machine)).toMatchObject({
       ...implementations,
       actors: { work },

@@ -157,7 +157,7 @@ export function implementationsOf(machine: AnyStateMachine): {
 }
 
 /** Returns a copy of a machine with `changes` merged into its config. */
-export function reconfigured(machine: AnyStateMachine, changes: object): AnyStateMachine {
+export function withConfigChanges(machine: AnyStateMachine, changes: object): AnyStateMachine {
   const config = { ...machine.config, ...changes };
   return createMachine(config as never, machine.implementations as never);
 }
@@ -285,8 +285,8 @@ export function observersOf(actor: object): Iterable<{ error?: (error: unknown) 
 /** Returns the actions of a state and of its transitions. */
 export function actionsOf(node: AnyStateNode): readonly unknown[] {
   const transitions = [...transitionsByEvent(node).values(), node.always ?? []].flat();
-  const ofTransitions = transitions.flatMap(({ actions }) => actions as readonly unknown[]);
-  return [node.entry, node.exit, node.initial.actions, ofTransitions].flat();
+  const transitionActions = transitions.flatMap(({ actions }) => actions as readonly unknown[]);
+  return [node.entry, node.exit, node.initial.actions, transitionActions].flat();
 }
 
 /** Returns the type of the event that a state's `after` raises, which is also the timer's id. */
@@ -308,7 +308,7 @@ export interface SnapshotParts {
 }
 
 /** Builds a snapshot with the same state value as `template`. Much faster than `resolveState`. */
-export function snapshotLike(
+export function snapshotFromTemplate(
   template: AnyMachineSnapshot,
   parts: SnapshotParts,
 ): AnyMachineSnapshot {
@@ -558,8 +558,8 @@ export function runBuiltInAction(
   const action = implementation as BuiltInAction;
   const { context } = snapshot;
   const info = { context, event, self: scope.self, system: scope.system };
-  const given: unknown = typeof params === 'function' ? params({ context, event }) : params;
-  const [next, resolved] = action.resolve(scope, snapshot, info, given, action, {});
+  const actionParams: unknown = typeof params === 'function' ? params({ context, event }) : params;
+  const [next, resolved] = action.resolve(scope, snapshot, info, actionParams, action, {});
   if (action.execute === undefined) return next;
   const exec = () => action.execute!(scope, resolved);
   scope.actionExecutor({ type: action.type, info, params: resolved, exec } as never);
@@ -575,10 +575,10 @@ export function selectTransitions(
 }
 
 /** Returns a copy of `snapshot` whose active states are those of `template`. */
-export function inStatesOf(
+export function withActiveStatesOf(
   template: AnyMachineSnapshot,
   { status, context, output, error, children, historyValue: history }: AnyMachineSnapshot,
 ): AnyMachineSnapshot {
   const parts = { status, context, output, error, children, history, nodes: undefined };
-  return snapshotLike(template, parts);
+  return snapshotFromTemplate(template, parts);
 }

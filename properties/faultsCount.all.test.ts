@@ -8,7 +8,7 @@ import { SectorDisk } from '../sim/disks/disk.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
 import { allLaws } from './laws/allLaws.js';
-import { required, requiredOfLongCampaigns } from './laws/requiredSituations.js';
+import { requiredOfLongCampaigns, requiredSituations } from './laws/requiredSituations.js';
 import { commandsEvery, faultAt, faultFree } from './mutants/baseSchedule.js';
 import { type Mutant, provide, withMutant } from './mutants/mutant.js';
 import { mutantSchedules } from './mutants/mutantSchedules.js';
@@ -81,7 +81,7 @@ describe('a kind of fault', () => {
       campaign({ schedules: faultless, play, runs: triesAll ? 80 : 20, seed }),
     );
     for (const situation of faultSituations) expect(sometimes[situation], situation).toBe(0);
-    expect([...required, ...requiredOfLongCampaigns]).toEqual(
+    expect([...requiredSituations, ...requiredOfLongCampaigns]).toEqual(
       expect.arrayContaining([...faultSituations]),
     );
     const kinds = sampleOf(faultKinds, 8);

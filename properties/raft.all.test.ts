@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
-import { required } from './laws/requiredSituations.js';
+import { requiredSituations } from './laws/requiredSituations.js';
 import { assertLaws, assertTried, type Case, play } from './search/assertLaws.js';
 import { faultKinds, schedules } from './search/schedules.js';
 import { sampleOf, triesAll } from './support/sampling.js';
@@ -13,10 +13,10 @@ describe('the Raft invariants', () => {
   it('hold under random faults, and are all exercised', () => {
     const result = assertLaws({ runs: triesAll ? 300 : 40, seed: 1 });
     // A short campaign misses the rare situations.
-    if (!triesAll) return expect(result.missed.length).toBeLessThan(required.length / 4);
+    if (!triesAll) return expect(result.missed.length).toBeLessThan(requiredSituations.length / 4);
     assertTried(result);
     expect(Object.keys(result.faults).sort()).toEqual([...faultKinds].sort());
-    expect(Object.keys(result.sometimes)).toEqual(expect.arrayContaining([...required]));
+    expect(Object.keys(result.sometimes)).toEqual(expect.arrayContaining([...requiredSituations]));
   });
 
   it('are exercised by every kind of fault: each has an effect on its own', () => {

@@ -110,7 +110,14 @@ function watchIn(
 ): WatchResponse[] {
   const { clock, network } = simulation.surroundings;
   const moved = () => sometimes['a watch moved to another server']++;
-  const port = new ClientPort({ client, servers, clock, network, sending: () => {}, moved });
+  const port = new ClientPort({
+    client,
+    servers,
+    clock,
+    network,
+    onSend: () => {},
+    onFailover: moved,
+  });
   const watches = new WatchRequests({ port, clock: exactClock(clock) });
   const responses: WatchResponse[] = [];
   const poll = (after?: number) => {

@@ -24,18 +24,18 @@ import { SectorDisk } from './disks/disk.js';
 import type { DiskImage, DiskOperation } from './disks/diskPolicies.js';
 import { DataFolder, type FolderContents } from './disks/folder.js';
 import { watchLog } from './disks/logFileWatcher.js';
-import { type Heal, nothingToHeal } from './faults/heal.js';
+import { type Heal, noopHeal } from './faults/heal.js';
 import { addOneShotFault, type OnFaultEffect } from './faults/overlappingFaults.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import {
   type HostProcess,
   type HostResources,
   hostStore,
-  onHost,
   pausableTransport,
   processOptions,
   requestTimeoutMs,
   watchOptions,
+  withHostResources,
 } from './processOptions.js';
 import { draw, purposes, serverRandom } from './random.js';
 import type { Operation } from './run.js';
@@ -187,7 +187,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
    * member of its cluster. `done` receives the last index of the log from before the recovery.
    */
   recoverAlone(done: (lastIndex: number) => void): void {
-    const restart = this.#holdDownUntilHealed();
+    const restart = this.#keepDownUntilHealed();
     this.#endProcess();
     this.disk.kill();
     // Run the recovery on a copy of the disk, so that active disk faults cannot interrupt it.
@@ -211,18 +211,18 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   /** Kills the process and replaces its folder with a fresh one under the same server id. */
-  rebootstrap(mattered: OnFaultEffect): Heal {
+  rebootstrap(onEffect: OnFaultEffect): Heal {
     const files = bootstrappedFiles(this.#environment, this, this.#incarnation);
-    const damage = { isCorrupt: false, mattered };
+    const damage = { isCorrupt: false, mattered: onEffect };
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
   /** Simulates a power loss, which drops random unsynced sectors. Returns a restart function. */
-  crash(mattered: OnFaultEffect): Heal {
-    if (!this.#endProcess(true)) return nothingToHeal;
-    mattered();
+  crash(onEffect: OnFaultEffect): Heal {
+    if (!this.#endProcess(true)) return noopHeal;
+    onEffect();
     this.#dropUnsyncedSectors();
-    return this.#holdDownUntilHealed();
+    return this.#keepDownUntilHealed();
   }
 
   endWithProcess(isPowerLoss: boolean): void {
@@ -232,17 +232,17 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   #dropUnsyncedSectors(): void {
-    const drawn = (sector: number, write: number) =>
+    const randomBits = (sector: number, write: number) =>
       draw(this.#environment.seed, purposes.sector, this.number, sector, write);
-    this.disk.crash((_file, sector, write) => drawn(sector, write) % 2 === 0);
+    this.disk.crash((_file, sector, write) => randomBits(sector, write) % 2 === 0);
   }
 
   /** Kills the process. Unsynced writes survive in the page cache. */
-  kill(mattered: OnFaultEffect = () => {}): Heal {
-    if (!this.#endProcess()) return nothingToHeal;
-    mattered();
+  kill(onEffect: OnFaultEffect = () => {}): Heal {
+    if (!this.#endProcess()) return noopHeal;
+    onEffect();
     this.disk.kill();
-    return this.#holdDownUntilHealed();
+    return this.#keepDownUntilHealed();
   }
 
   /** Kills the process and replaces its data folder. The returned function restarts the server. */
@@ -250,14 +250,14 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
     this.#endProcess();
     this.folder.replace(folder);
     this.#environment.observer.folderReplaced(this, isAnotherStore);
-    return this.#holdDownUntilHealed();
+    return this.#keepDownUntilHealed();
   }
 
   /** Starts a second process on the folder of a running server, and checks that it is refused. */
-  startSecondProcess(mattered: OnFaultEffect): void {
+  startSecondProcess(onEffect: OnFaultEffect): void {
     const first = this.actor;
     if (first === undefined || first.isStopped) return;
-    mattered();
+    onEffect();
     const isAlive = () => this.actor === first && !first.isStopped;
     const options = processOptions(this.#environment, this, { number: 0, isAlive });
     // Use a separate network, so that the second process gets as far as the folder lock.
@@ -278,19 +278,19 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   /** Pauses the process in its next step, after the transition and before its effects. */
-  stall(mattered: OnFaultEffect): Heal {
-    return addOneShotFault(this.#stepHooks, () => this.scheduler.pause(mattered));
+  stall(onEffect: OnFaultEffect): Heal {
+    return addOneShotFault(this.#stepHooks, () => this.scheduler.pause(onEffect));
   }
 
   /** Kills the process while it applies its next command. */
-  exhaustMemory(mattered: OnFaultEffect): Heal {
+  exhaustMemory(onEffect: OnFaultEffect): Heal {
     return addOneShotFault(this.#applyHooks, () => {
       // Ignore whatever the dying process does in the rest of this step.
       this.#incarnation++;
       const resume = this.scheduler.pause(() => {});
-      const start = this.#holdDownUntilHealed();
+      const start = this.#keepDownUntilHealed();
       this.#environment.clock.schedule(0, () => {
-        this.kill(mattered)();
+        this.kill(onEffect)();
         resume();
       });
       // Defer the restart, so that it comes after the deferred kill even if the fault heals at
@@ -300,8 +300,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   }
 
   /** Makes disk operations fail. A server that stops as a result restarts when the fault heals. */
-  failDisk(operation: DiskOperation, mattered: OnFaultEffect): Heal {
-    return this.diskFaults.addFailure(operation, mattered, () => {
+  failDisk(operation: DiskOperation, onEffect: OnFaultEffect): Heal {
+    return this.diskFaults.addFailure(operation, onEffect, () => {
       if (this.#hasFailed) this.kill()();
     });
   }
@@ -315,14 +315,14 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
 
   #syncMs(syncNumber: number): number {
     const { seed, schedule } = this.#environment;
-    const drawn = draw(seed, purposes.disk, this.number, syncNumber);
+    const randomBits = draw(seed, purposes.disk, this.number, syncNumber);
     const isBootstrapped = this.#incarnation > 0;
     const slowMs = isBootstrapped ? (schedule.slowDisksMs?.[this.number] ?? 0) : 0;
-    return minSyncMs + (drawn % 16) / 16 + slowMs;
+    return minSyncMs + (randomBits % 16) / 16 + slowMs;
   }
 
   /** Keeps the server down until this fault and all others that stop it are healed. */
-  #holdDownUntilHealed(): Heal {
+  #keepDownUntilHealed(): Heal {
     this.#downFaultCount++;
     let isHealed = false;
     return () => {
@@ -356,7 +356,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources, Process
   createServer(options: ProgramServerOptions): CreatedServer {
     const { transport, ...hostProcess } = this.#beginProcess();
     const { isAlive } = hostProcess;
-    const serverOptions = onHost(this.#environment, this, hostProcess, options);
+    const serverOptions = withHostResources(this.#environment, this, hostProcess, options);
     const actor = new ServerActor({ ...serverOptions, transport });
     this.actor = actor;
     this.#subscribe(actor, isAlive, () => {});

@@ -14,7 +14,7 @@ import type { Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
 import { Digest } from './digest.js';
 import type { SectorDisk } from './disks/disk.js';
-import { type OnFaultEffect, reportMattered } from './faults/overlappingFaults.js';
+import { type OnFaultEffect, reportFaultEffect } from './faults/overlappingFaults.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import { serverRandom } from './random.js';
 import type { ProgramServerOptions } from './sharedProcess.js';
@@ -65,7 +65,7 @@ export function processOptions<C, R>(
   const { schedule, codec } = environment;
   const { sessionsMax } = schedule;
   const stateMachine = environment.stateMachine(host.id, { isSimulated: true });
-  return onHost(environment, host, hostProcess, {
+  return withHostResources(environment, host, hostProcess, {
     id: host.id,
     clusterId: environment.clusterId,
     servers: environment.addresses,
@@ -78,7 +78,7 @@ export function processOptions<C, R>(
 }
 
 /** Adds the disk, the clock and the random source of a host to the options of a server. */
-export function onHost<C, R, O extends ProgramServerOptions>(
+export function withHostResources<C, R, O extends ProgramServerOptions>(
   environment: HostEnvironment<C, R>,
   host: HostResources,
   hostProcess: HostProcess,
@@ -130,13 +130,13 @@ export function pausableTransport(transport: Transport, scheduler: ProcessSchedu
 function hostRandom(random: Random, host: HostResources): Random {
   return {
     integer: (below, purpose) => {
-      let drawn = random.integer(below, purpose);
-      if (drawn !== 0 && host.shortTimerFaults.size > 0 && purpose.startsWith('timer.')) {
-        reportMattered(host.shortTimerFaults);
-        drawn = 0;
+      let randomValue = random.integer(below, purpose);
+      if (randomValue !== 0 && host.shortTimerFaults.size > 0 && purpose.startsWith('timer.')) {
+        reportFaultEffect(host.shortTimerFaults);
+        randomValue = 0;
       }
-      if (purpose === 'timer.election') host.electionJitterMs = drawn;
-      return drawn;
+      if (purpose === 'timer.election') host.electionJitterMs = randomValue;
+      return randomValue;
     },
   };
 }

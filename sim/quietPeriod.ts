@@ -57,8 +57,8 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
     hasConnectedQuorum(healthyServers, activeFaults, members.voterSetsOf(healthyServers));
   if (run.isBroken || !hasQuorum()) return;
   const startMs = run.nowMs;
-  const commitBefore = highestCommitIndex(hosts);
-  const hasProgress = () => highestCommitIndex(hosts) > commitBefore;
+  const initialCommitIndex = highestCommitIndex(hosts);
+  const hasProgress = () => highestCommitIndex(hosts) > initialCommitIndex;
   probeUntil(run, quietMs, hasProgress);
   if (run.isBroken) return;
   observer.leftAlone(hasProgress() ? run.nowMs - startMs : undefined);
@@ -138,8 +138,8 @@ function hasConnectedQuorum(
   ): boolean => {
     if (isQuorum(voterSets, (id) => clique.some((member) => member.id === id))) return true;
     return candidates.some((next, index) => {
-      const reachesAll = clique.every((member) => areConnected(member, next));
-      return reachesAll && extendsToQuorum([...clique, next], candidates.slice(index + 1));
+      const connectsToClique = clique.every((member) => areConnected(member, next));
+      return connectsToClique && extendsToQuorum([...clique, next], candidates.slice(index + 1));
     });
   };
   return extendsToQuorum([], healthyServers);

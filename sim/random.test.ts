@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { draw, happens, purposes, serverRandom, withSeedSalt } from './random.js';
+import { draw, isWithinPercent, purposes, serverRandom, withSeedSalt } from './random.js';
 
 const sampleSize = 10_000;
 const numbers = Array.from({ length: sampleSize }, (_, i) => i);
@@ -46,7 +46,9 @@ describe('a draw', () => {
 describe('happens', () => {
   it('is true for the given percentage of draws', () => {
     for (const percent of [0, 0.5, 1, 30, 60, 100]) {
-      const happened = numbers.filter((i) => happens(percent, draw(3, purposes.loss, 1, i))).length;
+      const happened = numbers.filter((i) =>
+        isWithinPercent(percent, draw(3, purposes.loss, 1, i)),
+      ).length;
       const expected = (sampleSize * percent) / 100;
       const deviation = Math.sqrt(expected * (1 - percent / 100));
       expect(Math.abs(happened - expected)).toBeLessThanOrEqual(5 * deviation);

@@ -53,8 +53,8 @@ export function draw(seed: number, purpose: number, a: number, b: number, c = 0)
 }
 
 /** Turns a random draw into a decision that is true with a probability of `percent` percent. */
-export function happens(percent: number, drawn: number): boolean {
-  return drawn % 10_000 < percent * 100;
+export function isWithinPercent(percent: number, randomBits: number): boolean {
+  return randomBits % 10_000 < percent * 100;
 }
 
 /** The random source of one server. Each purpose has its own sequence of draws. */

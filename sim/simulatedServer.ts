@@ -50,8 +50,8 @@ export function resolveTarget<S extends SimulatedServer>(
     case 'upToDate':
       return mostUpToDate(servers)[0];
     case 'onlyUpToDate': {
-      const [only, ...others] = mostUpToDate(servers);
-      return others.length === 0 ? only : undefined;
+      const [bestFollower, ...others] = mostUpToDate(servers);
+      return others.length === 0 ? bestFollower : undefined;
     }
     default:
       return undefined;
@@ -71,8 +71,8 @@ function roleOfServer({ actor }: SimulatedServer): string | undefined {
 function mostUpToDate<S extends SimulatedServer>(servers: readonly S[]): S[] {
   const followers = followersOf(servers);
   const lastIndex = ({ actor }: S) => actor!.snapshot!.context.log.lastIndex;
-  const longest = maxOf(followers.map(lastIndex));
-  return followers.filter((server) => lastIndex(server) === longest);
+  const highestLastIndex = maxOf(followers.map(lastIndex));
+  return followers.filter((server) => lastIndex(server) === highestLastIndex);
 }
 
 function termOf({ actor }: SimulatedServer): number {

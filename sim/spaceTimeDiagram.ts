@@ -32,15 +32,15 @@ export function spaceTime(
   trace: readonly TraceEvent[],
   { linesMax = 60 }: SpaceTimeOptions = {},
 ): string[] {
-  const drawing = new DiagramBuilder(servers);
-  for (const event of trace) drawing.add(event);
-  const { lines } = drawing;
+  const builder = new DiagramBuilder(servers);
+  for (const event of trace) builder.add(event);
+  const { lines } = builder;
   const lastLines = lines.slice(-linesMax);
   const header = servers.map((id) => id.padEnd(laneWidth)).join('');
-  const omitted = lines.length - lastLines.length;
+  const omittedCount = lines.length - lastLines.length;
   return [
     `${'ms'.padStart(9)}  ${header}`.trimEnd(),
-    ...(omitted === 0 ? [] : [`${'...'.padStart(9)}  ${omitted} earlier lines`]),
+    ...(omittedCount === 0 ? [] : [`${'...'.padStart(9)}  ${omittedCount} earlier lines`]),
     ...lastLines.map(({ at, lanes, text }) =>
       `${at.toFixed(1).padStart(9)}  ${lanes}${text}`.trimEnd(),
     ),

@@ -20,7 +20,7 @@ export class Tracer {
   readonly #listener: ((event: TraceEvent) => void) | undefined;
   #numbering: Numbering = { eventCount: 0, faults: new Map() };
   /** The name of each server in the trace, by id. Undefined in a run of one group. */
-  #lanes: Readonly<Record<ServerId, string>> | undefined;
+  #serverNames: Readonly<Record<ServerId, string>> | undefined;
   /** The results of the statechart guards that were evaluated since the last step. */
   readonly #guardResults: GuardAnswer[] = [];
 
@@ -33,7 +33,7 @@ export class Tracer {
   forGroup(lanes: Readonly<Record<ServerId, string>>): Tracer {
     const tracer = new Tracer(this.#clock, this.#listener);
     tracer.#numbering = this.#numbering;
-    tracer.#lanes = lanes;
+    tracer.#serverNames = lanes;
     return tracer;
   }
 
@@ -48,12 +48,12 @@ export class Tracer {
     const guards = this.#guardResults.splice(0);
     this.#emit(cause, {
       type: 'step',
-      server: this.#laneOf(server),
+      server: this.#traceNameOf(server),
       event: event?.type ?? 'Restart',
-      ...(event !== undefined && 'from' in event && { from: this.#laneOf(event.from) }),
+      ...(event !== undefined && 'from' in event && { from: this.#traceNameOf(event.from) }),
       role: roleOf(after),
       term: currentTerm,
-      ...(votedFor !== undefined && { votedFor: this.#laneOf(votedFor) }),
+      ...(votedFor !== undefined && { votedFor: this.#traceNameOf(votedFor) }),
       lastIndex: log.lastIndex,
       commitIndex,
       ...(guards.length > 0 && { guards }),
@@ -66,8 +66,8 @@ export class Tracer {
     this.#numbering.eventCount++;
     this.#emit(this.#clock.origin, {
       type: 'lost',
-      from: this.#laneOf(from),
-      to: this.#laneOf(to),
+      from: this.#traceNameOf(from),
+      to: this.#traceNameOf(to),
       event,
     });
   }
@@ -79,9 +79,10 @@ export class Tracer {
     server: ServerId | undefined,
   ): void {
     const cause = this.#beginEvent();
-    const target = server !== undefined && { server: this.#laneOf(server) };
-    if (this.#lanes === undefined) return this.#emit(cause, { type, count, fault, ...target });
-    const [servers, { faults }] = [Object.values(this.#lanes), this.#numbering];
+    const target = server !== undefined && { server: this.#traceNameOf(server) };
+    if (this.#serverNames === undefined)
+      return this.#emit(cause, { type, count, fault, ...target });
+    const [servers, { faults }] = [Object.values(this.#serverNames), this.#numbering];
     const key = `${servers.join()} ${count}`;
     if (!faults.has(key)) faults.set(key, faults.size + 1);
     this.#emit(cause, { type, count: faults.get(key)!, fault, ...target, servers });
@@ -98,8 +99,8 @@ export class Tracer {
     this.#emit(this.#clock.origin, { type: 'settled', client, operation, outcome, ...outputField });
   }
 
-  #laneOf(server: ServerId): string {
-    return this.#lanes?.[server] ?? server;
+  #traceNameOf(server: ServerId): string {
+    return this.#serverNames?.[server] ?? server;
   }
 
   /** Numbers a new event, and makes it the cause of later ones. Returns the new event's cause. */

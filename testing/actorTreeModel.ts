@@ -123,13 +123,16 @@ class TransitionNames {
     this.#machines.add(machine);
     for (const [transition, name] of transitionNames(machine))
       this.#names.set(transition, prefix + name);
-    const inline = statesIn(machine.root).flatMap(invokedSources).filter(isMachine);
-    const named = Object.entries(implementationsOf(machine).actors);
-    for (const [name, logic] of [...named, ...inline.map((child) => [child.id, child] as const)])
+    const inlineChildren = statesIn(machine.root).flatMap(invokedSources).filter(isMachine);
+    const namedChildren = Object.entries(implementationsOf(machine).actors);
+    for (const [name, logic] of [
+      ...namedChildren,
+      ...inlineChildren.map((child) => [child.id, child] as const),
+    ])
       if (isMachine(logic)) this.add(logic, `${prefix}${name} > `);
   }
 
-  of(transition: AnyTransitionDefinition): string | undefined {
+  nameOf(transition: AnyTransitionDefinition): string | undefined {
     return this.#names.get(transition);
   }
 
@@ -176,13 +179,13 @@ class ActorTree implements SystemHost {
   /** Finds the receiver of a test event. Returns undefined if the event cannot happen now. */
   deliveryOf(event: EventObject): Delivery | undefined {
     const machines = this.runningMachines();
-    const to = (actor: AnyActorRef | undefined, delivered: EventObject) =>
+    const deliveryTo = (actor: AnyActorRef | undefined, delivered: EventObject) =>
       actor && { target: this.#actors.indexOf(actor), event: delivered };
     const childNamed = (id: string) =>
       machines.slice(1).find((actor) => actor.id === id || actor === this.#system.get(id));
     if (event.type === toChildType) {
-      const { child, event: inner } = event as ChildEvent;
-      return to(childNamed(child), inner);
+      const { child, event: innerEvent } = event as ChildEvent;
+      return deliveryTo(childNamed(child), innerEvent);
     }
     const builtIn = parseBuiltInEvent(event.type);
     // The model runs child machines, so the test must not inject their done or error events.
@@ -190,7 +193,7 @@ class ActorTree implements SystemHost {
     const receiver = machines.find((actor) =>
       canReceive(event, actor.getSnapshot() as AnyMachineSnapshot),
     );
-    return to(receiver, event);
+    return deliveryTo(receiver, event);
   }
 
   nextSessionId(): string {
@@ -209,7 +212,7 @@ class ActorTree implements SystemHost {
 
   onMicrostep(_: AnyActorRef, __: EventObject, taken: readonly AnyTransitionDefinition[]): void {
     for (const transition of taken) {
-      const name = this.#names.of(transition);
+      const name = this.#names.nameOf(transition);
       if (name !== undefined) this.lines.push(name);
     }
   }

@@ -46,8 +46,8 @@ export class CoverageCounter {
 /** Formats coverage: a summary line, then one line for each transition that was never taken. */
 export function coverageText({ paths, events, states, isWhole, lines, untaken }: Coverage): string {
   const total = Object.keys(lines).length;
-  const taken = `${total - untaken.length} of ${total} lines taken`;
-  const truncationNote = isWhole ? '' : ', and there are more';
-  const summary = `${taken} in ${paths} paths, ${events} events, ${states} states${truncationNote}`;
+  const takenText = `${total - untaken.length} of ${total} lines taken`;
+  const suffix = isWhole ? '' : ', and there are more';
+  const summary = `${takenText} in ${paths} paths, ${events} events, ${states} states${suffix}`;
   return [summary, ...untaken.map((name) => `- never taken: ${name}`)].join('\n');
 }

@@ -32,7 +32,7 @@ import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
 import { IdleSkipping } from './idleSkipping.js';
 import { VirtualLinks } from './virtualLinks.js';
-import { TimeKeeper } from './virtualTimeDriver.js';
+import { VirtualTimeDriver } from './virtualTimeDriver.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
@@ -112,7 +112,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly #links: VirtualLinks | undefined;
   readonly #simulation: Simulation<C, R>;
   readonly #faults: InjectedFaults;
-  readonly #timeKeeper: TimeKeeper;
+  readonly #timeKeeper: VirtualTimeDriver;
   readonly #port: ClusterPort;
   readonly #client: AsyncClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
@@ -142,7 +142,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#links = link && new VirtualLinks(link, ids, network, this.clock);
     const idleSkipping = new IdleSkipping(this.#simulation.servers, this.clock);
     this.#faults = new InjectedFaults(this.#simulation, () => idleSkipping.wake());
-    this.#timeKeeper = new TimeKeeper(
+    this.#timeKeeper = new VirtualTimeDriver(
       this.#simulation,
       () => {
         this.#subscribeToNewServers();
@@ -227,7 +227,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   async eventually<T>(condition: () => T, withinMs = defaultTimeoutMs): Promise<NonNullable<T>> {
     let result: T | undefined;
     let cause: unknown;
-    const isMet = () => {
+    const isConditionMet = () => {
       try {
         result = condition();
       } catch (error) {
@@ -236,7 +236,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
       if (isPromise(result)) throw new TypeError('the condition returned a promise; use settled()');
       return Boolean(result);
     };
-    if (await this.#timeKeeper.advance(withinMs, isMet)) return result!;
+    if (await this.#timeKeeper.advance(withinMs, isConditionMet)) return result!;
     const message = `condition not met within ${withinMs} ms of virtual time: ${String(condition)}`;
     throw new Error(`${message}\n${this.#faults.describe()}`, { cause });
   }

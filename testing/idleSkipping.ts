@@ -14,15 +14,15 @@ const remainingMinMs = 10_000;
  * The largest clock jump, as a fraction of the idle time so far. It is small, so that a test which
  * waits for a certain time does not overshoot much.
  */
-const jumpShare = 0.01;
+const jumpFractionMax = 0.01;
 
 export class IdleSkipping {
   readonly #servers: readonly SimulatedServer[];
   readonly #clock: Clock;
   /** The functions that resume the suspended timers; undefined while timers run normally. */
-  #resumers: (() => void)[] | undefined;
-  #progress = '';
-  #changedMs = 0;
+  #resumeCallbacks: (() => void)[] | undefined;
+  #stateSummary = '';
+  #lastChangeMs = 0;
 
   constructor(servers: readonly SimulatedServer[], clock: Clock) {
     this.#servers = servers;
@@ -32,23 +32,23 @@ export class IdleSkipping {
   /** Suspends or resumes the timers. Returns the latest time to which the clock may jump. */
   update(untilMs: number): number {
     const nowMs = this.#clock.monotonicMs();
-    if (this.#resumers === undefined && untilMs - nowMs <= remainingMinMs) return untilMs;
-    const progress = this.#servers.map(progressOf).join();
-    if (progress !== this.#progress) this.wake();
-    this.#progress = progress;
-    const idleMs = nowMs - this.#changedMs;
+    if (this.#resumeCallbacks === undefined && untilMs - nowMs <= remainingMinMs) return untilMs;
+    const progress = this.#servers.map(stateSummaryOf).join();
+    if (progress !== this.#stateSummary) this.wake();
+    this.#stateSummary = progress;
+    const idleMs = nowMs - this.#lastChangeMs;
     if (idleMs < idleAfterMs) return untilMs;
-    this.#resumers ??= this.#servers.flatMap(({ actor, isPaused }) =>
+    this.#resumeCallbacks ??= this.#servers.flatMap(({ actor, isPaused }) =>
       actor === undefined || isPaused ? [] : actor.suspendTimers(),
     );
-    return Math.min(untilMs, nowMs + idleMs * jumpShare);
+    return Math.min(untilMs, nowMs + idleMs * jumpFractionMax);
   }
 
   /** Resumes the timers, and starts measuring the idle time again. */
   wake(): void {
-    const resumers = this.#resumers ?? [];
-    this.#resumers = undefined;
-    this.#changedMs = this.#clock.monotonicMs();
+    const resumers = this.#resumeCallbacks ?? [];
+    this.#resumeCallbacks = undefined;
+    this.#lastChangeMs = this.#clock.monotonicMs();
     for (const resume of resumers) resume();
   }
 
@@ -56,8 +56,8 @@ export class IdleSkipping {
   scheduleWhileAwake(ms: number, run: () => void): Cancel {
     let isCancelled = false;
     let cancel = this.#clock.schedule(ms, () => {
-      if (this.#resumers === undefined) return run();
-      this.#resumers.push(() => {
+      if (this.#resumeCallbacks === undefined) return run();
+      this.#resumeCallbacks.push(() => {
         if (!isCancelled) cancel = this.#clock.schedule(0, run);
       });
     });
@@ -69,7 +69,7 @@ export class IdleSkipping {
 }
 
 /** Summarizes the part of a server's state that heartbeats alone do not change. */
-function progressOf({ actor, isPaused }: SimulatedServer): string {
+function stateSummaryOf({ actor, isPaused }: SimulatedServer): string {
   const context = actor?.snapshot?.context;
   if (actor === undefined || context === undefined) return 'down';
   const { currentTerm, leaderId, log, commitIndex, installation } = context;

@@ -16,7 +16,7 @@ import {
 } from 'rxjs';
 import type { Rpc } from '../actors/observing/rpcs.js';
 import type { ServerId } from '../machines/entry.js';
-import { draw, happens, purposes, textHash } from '../sim/random.js';
+import { draw, isWithinPercent, purposes, textHash } from '../sim/random.js';
 
 export interface RandomLinkOptions {
   /** The random seed that decides which RPCs are affected (default 0). */
@@ -31,7 +31,7 @@ export function loseRpcs(
   probability: number,
   { seed = 0 }: RandomLinkOptions = {},
 ): MonoTypeOperatorFunction<Rpc> {
-  const isLost = chance(probability, seed, purposes.loss);
+  const isLost = randomPredicate(probability, seed, purposes.loss);
   return filter((rpc, index) => !isLost(rpc, index));
 }
 
@@ -40,7 +40,7 @@ export function duplicateRpcs(
   probability: number,
   { seed = 0 }: RandomLinkOptions = {},
 ): MonoTypeOperatorFunction<Rpc> {
-  const isDuplicated = chance(probability, seed, purposes.duplicate);
+  const isDuplicated = randomPredicate(probability, seed, purposes.duplicate);
   return mergeMap((rpc, index) => (isDuplicated(rpc, index) ? [rpc, rpc] : [rpc]));
 }
 
@@ -93,14 +93,14 @@ function filterByLatest<T>(
     );
 }
 
-function chance(
+function randomPredicate(
   probability: number,
   seed: number,
   purpose: number,
 ): (rpc: Rpc, index: number) => boolean {
   if (!(probability >= 0 && probability <= 1))
     throw new RangeError(`probability: ${probability} is not a number from 0 to 1`);
-  return (rpc, index) => happens(100 * probability, drawFor(rpc, index, seed, purpose));
+  return (rpc, index) => isWithinPercent(100 * probability, drawFor(rpc, index, seed, purpose));
 }
 
 /** Returns a random 32-bit number for the RPC at position `index` of its link. */

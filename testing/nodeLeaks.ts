@@ -70,10 +70,10 @@ class NodeLeakDetector implements LeakDetector {
     this.#hook = createHook({
       init: (id, type, _trigger, resource) => {
         if (!Object.hasOwn(resourceNames, type)) return;
-        const opener = executionAsyncResource();
+        const parentResource = executionAsyncResource();
         // Ignore resources that an earlier test's leaked timer opens, such as when that timer
         // re-arms itself.
-        if (isTimer(opener) && !this.#testResources.has(opener)) return;
+        if (isTimer(parentResource) && !this.#testResources.has(parentResource)) return;
         this.#testResources.add(resource);
         this.#resourcesById.set(id, { type, resource, origin: new Error('opened') });
       },
@@ -82,9 +82,9 @@ class NodeLeakDetector implements LeakDetector {
   }
 
   pending(): readonly string[] {
-    return this.#openResources().map(({ type, resource, location: place }) => {
+    return this.#openResources().map(({ type, resource, location: sourceLocation }) => {
       const isRepeated = type === 'Timeout' && typeof resource._repeat === 'number';
-      return `${isRepeated ? 'setInterval' : resourceNames[type]}${place}`;
+      return `${isRepeated ? 'setInterval' : resourceNames[type]}${sourceLocation}`;
     });
   }
 
@@ -98,12 +98,12 @@ class NodeLeakDetector implements LeakDetector {
   }
 
   #openResources(): readonly OpenResource[] {
-    for (const [id, opened] of this.#resourcesById) {
+    for (const [id, openResource] of this.#resourcesById) {
       // Check the timer's own flag, because Node calls the `destroy` hook a few ticks late.
-      if (opened.resource._destroyed === true) this.#resourcesById.delete(id);
-      else if (opened.location === undefined) {
-        opened.location = locationIn(opened.origin.stack ?? '', opened.type);
-        if (opened.location === undefined) this.#resourcesById.delete(id);
+      if (openResource.resource._destroyed === true) this.#resourcesById.delete(id);
+      else if (openResource.location === undefined) {
+        openResource.location = locationIn(openResource.origin.stack ?? '', openResource.type);
+        if (openResource.location === undefined) this.#resourcesById.delete(id);
       }
     }
     return [...this.#resourcesById.values()];

@@ -7,8 +7,8 @@ export class PathFailed extends Error {
   /** The events that were sent until the system and the machine first differed. */
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown) {
-    const after = events.length === 0 ? 'at the beginning' : `after ${eventsText(events)}`;
-    super(`${after}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    const whenText = events.length === 0 ? 'at the beginning' : `after ${eventsText(events)}`;
+    super(`${whenText}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
     this.name = 'PathFailed';
     this.events = events;
   }

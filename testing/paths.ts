@@ -16,7 +16,7 @@ import { eventsText, historyText, stateText } from './formatState.js';
 import type { Model, ModelState } from './model.js';
 import { PathFailed } from './pathFailedError.js';
 import type { Sut } from './systemUnderTest.js';
-import { hasTimers, replayTimed, slowMoves, type TimingOptions } from './timedPaths.js';
+import { hasTimers, movesWithWaits, replayTimed, type TimingOptions } from './timedPaths.js';
 
 export interface PathOptions<
   M extends AnyStateMachine,
@@ -60,13 +60,13 @@ export function paths<M extends AnyStateMachine, const E extends readonly EventF
 ): readonly Path<M>[] {
   const model = createModel(machine, options);
   const selected = selectPaths(model, options).paths;
-  const quickPaths = selected.map(
+  const untimedPaths = selected.map(
     (path): Path<M> => ({
       description: describePath(path),
       test: (sut) => replayPath(path, sut as unknown as Sut<AnyStateMachine>),
     }),
   );
-  return [...quickPaths, ...slowPaths(model, selected, options)];
+  return [...untimedPaths, ...pathsWithWaits(model, selected, options)];
 }
 
 /** Explores the model and selects the paths that `options.cover` asks for. */
@@ -79,14 +79,14 @@ export function selectPaths<M extends AnyStateMachine>(
     throw new RangeError(`limit: ${limit} is not a positive integer`);
   }
   const events = (snapshot: AnyMachineSnapshot) => options.events(snapshot as never);
-  const explored = exploreModel({ model, events, keyOf: stateKeys(options), limit });
+  const explored = exploreModel({ model, events, keyOf: stateKeyFunction(options), limit });
   return cover === 'events'
     ? explored
     : { ...explored, paths: pathsCoveringTransitions(explored.paths) };
 }
 
 /** Returns the function that decides which states count as one. */
-function stateKeys<M extends AnyStateMachine>(
+function stateKeyFunction<M extends AnyStateMachine>(
   options: PathOptions<M>,
 ): (state: ModelState) => string {
   const childText = (child: AnyMachineSnapshot) =>
@@ -100,17 +100,19 @@ function stateKeys<M extends AnyStateMachine>(
 }
 
 /** Returns a variant with waits between events for each path that involves a timer. */
-export function slowPaths<M extends AnyStateMachine>(
+export function pathsWithWaits<M extends AnyStateMachine>(
   model: Model,
-  quickPaths: readonly ModelPath[],
+  untimedPaths: readonly ModelPath[],
   options: PathOptions<M>,
 ): readonly Path<M>[] {
   if (options.timing === false) return [];
-  const timed = quickPaths.filter(({ initial, steps }) => hasTimers([initial, ...steps]));
-  return timed.map((path) => ({
+  const pathsWithTimers = untimedPaths.filter(({ initial, steps }) =>
+    hasTimers([initial, ...steps]),
+  );
+  return pathsWithTimers.map((path) => ({
     description: `${describePath(path)}, slowly`,
     async test(sut) {
-      const moves = slowMoves(path.steps, stateKeys(options));
+      const moves = movesWithWaits(path.steps, stateKeyFunction(options));
       await replayTimed(model, moves, sut as unknown as Sut<AnyStateMachine>, options);
     },
   }));
@@ -120,10 +122,10 @@ export function slowPaths<M extends AnyStateMachine>(
 function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly ModelPath[] {
   const takenTransitions = new Set<string>();
   return candidates.filter(({ initial, steps }) => {
-    const before = takenTransitions.size;
+    const countBefore = takenTransitions.size;
     for (const { lines } of [initial, ...steps])
       for (const transition of lines) takenTransitions.add(transition);
-    return takenTransitions.size > before;
+    return takenTransitions.size > countBefore;
   });
 }
 

@@ -55,8 +55,8 @@ export async function propertyTest<M extends AnyStateMachine>(
     eventsOf: (steps: readonly T[]) => readonly EventObject[],
     run: (steps: readonly T[]) => Promise<readonly ModelState[]>,
   ): Promise<void> => {
-    const lists = fc.array(step, { maxLength: eventsMax, size: 'max' });
-    const property = fc.asyncProperty(lists, async (steps) => count(await run(steps)));
+    const stepLists = fc.array(step, { maxLength: eventsMax, size: 'max' });
+    const property = fc.asyncProperty(stepLists, async (steps) => count(await run(steps)));
     const report = await fc.check(property, { numRuns: runs, seed });
     if (!report.failed) return;
     const { counterexample, errorInstance, numShrinks } = report;

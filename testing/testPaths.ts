@@ -35,7 +35,7 @@ import { type Coverage, CoverageCounter, coverageText } from './coverage.js';
 import { createModel } from './createModel.js';
 import type { ModelPath } from './explore.js';
 import { eventsText } from './formatState.js';
-import { type PathOptions, replayPath, selectPaths, slowPaths } from './paths.js';
+import { type PathOptions, pathsWithWaits, replayPath, selectPaths } from './paths.js';
 import type { Sut } from './systemUnderTest.js';
 
 export interface TestPathsOptions<
@@ -66,7 +66,7 @@ export async function testPaths<
     await replayPath(path, (await options.sut()) as unknown as Sut<AnyStateMachine>);
     counter.addPath([path.initial, ...path.steps]);
   }
-  for (const { test } of slowPaths(model, paths, options)) await test(await options.sut());
+  for (const { test } of pathsWithWaits(model, paths, options)) await test(await options.sut());
   const coverage = counter.result(model.lines, states, !isTruncated);
   assertCoverage(coverage, options.unreachable ?? {});
   return coverage;
@@ -90,8 +90,8 @@ function assertInvariant(paths: readonly ModelPath[], invariant: (snapshot: unkn
     [initial, ...steps].forEach(({ snapshot }, index) => {
       if (invariant(snapshot)) return;
       const events = eventsText(steps.slice(0, index).map(({ event }) => event));
-      const when = index === 0 ? 'at the beginning' : `after ${events}`;
-      throw new InvariantFailed(`the invariant does not hold ${when}`);
+      const whenText = index === 0 ? 'at the beginning' : `after ${events}`;
+      throw new InvariantFailed(`the invariant does not hold ${whenText}`);
     });
   }
 }

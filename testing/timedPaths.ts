@@ -61,7 +61,7 @@ export function hasTimers(states: readonly ModelState[]): boolean {
 }
 
 /** Returns the steps of a path with waits added. The final event is sent as late as possible. */
-export function slowMoves(
+export function movesWithWaits(
   steps: readonly PathStep[],
   keyOf: (state: ModelState) => string,
 ): readonly TimedMove[] {
@@ -81,7 +81,7 @@ class TimedReplay {
   #state: ModelState;
   #isAsynchronous = false;
   /** Waiting time to add to the next event's `afterMs`, because the system rejected `waitEvent`. */
-  #unsentMs = 0;
+  #deferredWaitMs = 0;
   /** The total of all waits so far. */
   #waitedMs = 0;
   #longestDelayMs = 0;
@@ -109,9 +109,9 @@ class TimedReplay {
     else await this.#wait(2 * this.#longestDelayMs);
   }
 
-  async #sendEvent(event: EventObject, share: number): Promise<void> {
+  async #sendEvent(event: EventObject, waitFraction: number): Promise<void> {
     if (!this.#model.canReceive(this.#state, event)) return;
-    await this.#wait(Math.floor(share * this.#safeWaitMs()));
+    await this.#wait(Math.floor(waitFraction * this.#safeWaitMs()));
     if (!this.#hasNoClock) await this.#step(event, this.#model.step(this.#state, event));
   }
 
@@ -123,7 +123,7 @@ class TimedReplay {
     try {
       await this.#step(timer.event, this.#model.fireNextTimer(this.#state));
     } catch (error) {
-      this.#hasNoClock = await this.#ignoredWaits(timer.event);
+      this.#hasNoClock = await this.#ignoresWaits(timer.event);
       if (!this.#hasNoClock) throw error;
     }
   }
@@ -155,7 +155,7 @@ class TimedReplay {
     this.#state = { ...this.#state, clock: { ...clock, nowMs: clock.nowMs + ms } };
     this.#waitedMs += ms;
     this.sentEvents.push({ type: `wait ${ms} ms` });
-    if (!isAccepted) this.#unsentMs += ms;
+    if (!isAccepted) this.#deferredWaitMs += ms;
     else await this.#send(waitEvent, ms);
     await this.#check();
   }
@@ -165,7 +165,7 @@ class TimedReplay {
    * events. To find out, resends the total waiting time as a plain wait, and then with
    * `timerEvent`.
    */
-  async #ignoredWaits(timerEvent: EventObject): Promise<boolean> {
+  async #ignoresWaits(timerEvent: EventObject): Promise<boolean> {
     const catchesUpOn = (event: EventObject) =>
       succeeds(async () => {
         await this.#send(event, this.#waitedMs);
@@ -175,8 +175,8 @@ class TimedReplay {
   }
 
   async #step(event: EventObject, next: ModelState): Promise<void> {
-    const afterMs = this.#unsentMs + next.clock.nowMs - this.#state.clock.nowMs;
-    this.#unsentMs = 0;
+    const afterMs = this.#deferredWaitMs + next.clock.nowMs - this.#state.clock.nowMs;
+    this.#deferredWaitMs = 0;
     this.sentEvents.push(event);
     this.#enter(next);
     await this.#send(event, afterMs);
@@ -192,14 +192,14 @@ class TimedReplay {
 
   #send(event: EventObject, afterMs: number): unknown {
     const send = () => this.#sut.send(event as never, { afterMs });
-    return this.#noteAsynchrony(event === waitEvent ? withoutWaitWarning(send) : send());
+    return this.#detectAsync(event === waitEvent ? withoutWaitWarning(send) : send());
   }
 
   #check(): unknown {
-    return this.#noteAsynchrony(this.#sut.check(this.#state.snapshot));
+    return this.#detectAsync(this.#sut.check(this.#state.snapshot));
   }
 
-  #noteAsynchrony(result: unknown): unknown {
+  #detectAsync(result: unknown): unknown {
     this.#isAsynchronous ||= typeof (Object(result) as { then?: unknown }).then === 'function';
     return result;
   }

@@ -15,7 +15,7 @@ const ticksMax = 20;
 /** Stops the leak detector of a cluster that is garbage-collected without being stopped. */
 const detectorCleanup = new FinalizationRegistry<LeakDetector>((leaks) => leaks.stop());
 
-export class TimeKeeper {
+export class VirtualTimeDriver {
   readonly #simulation: Simulation<any, any>;
   /** Called after each simulation event. */
   readonly #onStep: () => void;

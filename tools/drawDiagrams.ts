@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { ownCharts } from '../cli/diagram/builtInCharts.js';
+import { builtInCharts } from '../cli/diagram/builtInCharts.js';
 import { computeLayout } from '../diagram/drawing/layeredLayout.js';
 import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
 import { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
@@ -22,7 +22,7 @@ export const layoutsPath = path.join('diagram', 'drawing', 'ownLayouts.ts');
 /** Returns the SVG of every picture in `docs/diagrams`, by file name. */
 export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
   const pictures = new Map<string, string>();
-  for (const [name, { chart, title, isOverview }] of Object.entries(ownCharts)) {
+  for (const [name, { chart, title, isOverview }] of Object.entries(builtInCharts)) {
     if (skippedCharts.has(name)) continue;
     const svg = isOverview ? toOverviewSvg(chart, { title }) : await toSvg(chart, { title });
     pictures.set(`${name}.svg`, svg);
@@ -33,7 +33,7 @@ export async function drawDiagrams(): Promise<ReadonlyMap<string, string>> {
 /** Returns the source of `ownLayouts.ts`: the layout of each chart, with and without coverage. */
 export async function ownLayoutsText(): Promise<string> {
   const layouts = new Map<string, readonly [string, PackedLayout]>();
-  for (const [name, { chart, isOverview }] of Object.entries(ownCharts)) {
+  for (const [name, { chart, isOverview }] of Object.entries(builtInCharts)) {
     if (isOverview) continue;
     layouts.set(name, await computeLayout(chart));
     layouts.set(`${name}, with counts`, await computeLayout(withCoverage(chart, {})));

@@ -13,7 +13,7 @@ import type { ServerId } from '../machines/entry.js';
 import { allLaws } from '../properties/laws/allLaws.js';
 import { allMutants } from '../properties/mutants/allMutants.js';
 import { type Found, search } from '../properties/search/assertLaws.js';
-import { filmCase } from '../properties/search/recordCase.js';
+import { recordCase } from '../properties/search/recordCase.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import { triggerDescriptions } from '../sim/faults/trigger.js';
 import type { Law } from '../sim/law.js';
@@ -46,7 +46,7 @@ function pictureOf(found: Found, runs: number): string {
   const { violation, case: testCase } = found;
   const [, index, term] = /without entry (\d+) of term (\d+)/u.exec(violation.detail)!;
   const holders = new EntryHolderTracker(Number(index), Number(term));
-  const film = filmCase(testCase, { machine: machine!, laws: [holders.law, ...allLaws] });
+  const film = recordCase(testCase, { machine: machine!, laws: [holders.law, ...allLaws] });
   const marks = holders.marks(violation.at, `entry ${index} of term ${term}`);
   return toSvg(film, undefined, { marks, notes: notesOf(found, runs) });
 }

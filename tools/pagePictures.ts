@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { filmCase } from '../properties/search/recordCase.js';
+import { recordCase } from '../properties/search/recordCase.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
 import { toSvg } from '../sim/page/toSvg.js';
 
@@ -18,7 +18,7 @@ export function pagePictures(folder: string): ReadonlyMap<string, string> {
     schedules.map((name) => {
       const source = path.join(folder, `${name}.json`);
       const testCase = parseSchedule(readFileSync(source, 'utf8'), source);
-      return [`${name}.svg`, toSvg(filmCase(testCase))];
+      return [`${name}.svg`, toSvg(recordCase(testCase))];
     }),
   );
 }

@@ -8,17 +8,17 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Command, CommanderError } from 'commander';
-import { amountValue, clockSeed, seedValue, shardValue } from '../cli/optionValues.js';
+import { positiveDecimalValue, seedFromClock, seedValue, shardValue } from '../cli/optionValues.js';
 import type { CampaignShard } from '../cli/simulator/runBatchOptions.js';
 import {
   campaignLines,
   progressLine,
-  verdictCodes,
+  verdictExitCodes,
   violationLines,
 } from '../cli/simulator/simulationReport.js';
 import { type Campaign, campaign, clearest, type Failure } from '../properties/search/campaign.js';
 import { assertCampaignCovered } from '../properties/search/coverage.js';
-import { countedBy, play } from '../properties/search/play.js';
+import { play, withTransitionCounter } from '../properties/search/play.js';
 import { schedules } from '../properties/search/schedules.js';
 import { TransitionCounter } from '../properties/search/transitionCounter.js';
 import { NotCovered } from '../properties/search/unreachableTransitions.js';
@@ -43,7 +43,7 @@ const progressIntervalMs = 5_000;
 /** Interval at which the search yields to the event loop, so that signals are handled. */
 const yieldIntervalMs = 250;
 
-async function search({ minutes, scenarios, seed = clockSeed(), shard }: SearchOptions) {
+async function search({ minutes, scenarios, seed = seedFromClock(), shard }: SearchOptions) {
   const startedMs = performance.now();
   let deadlineMs = startedMs + minutes * 60_000;
   // On Ctrl-C, finish normally, so that the findings are saved.
@@ -53,11 +53,11 @@ async function search({ minutes, scenarios, seed = clockSeed(), shard }: SearchO
   if (scenarios === true) {
     const isOver = () => performance.now() >= deadlineMs;
     const isOk = await searchScenarios({ seed, shard, isOver });
-    process.exitCode = isOk ? verdictCodes.held : verdictCodes.broken;
+    process.exitCode = isOk ? verdictExitCodes.held : verdictExitCodes.broken;
     return;
   }
   const counter = new TransitionCounter();
-  const countingOptions = countedBy(counter);
+  const countingOptions = withTransitionCounter(counter);
   const steps = campaign({
     schedules: schedules(),
     play: (testCase) => play(testCase, countingOptions),
@@ -89,7 +89,7 @@ function reportCampaign(campaign: Campaign, wallMs: number): void {
   for (const line of campaignLines(campaign, wallMs)) console.log(line);
   if (failure !== undefined) saveCounterexample(failure, campaign.seed);
   const isCovered = checkCoverage(campaign);
-  process.exitCode = campaign.ok && isCovered ? verdictCodes.held : verdictCodes.broken;
+  process.exitCode = campaign.ok && isCovered ? verdictExitCodes.held : verdictExitCodes.broken;
 }
 
 /** Whether the search covered every required event and every transition. */
@@ -118,7 +118,7 @@ function saveCounterexample({ run, violation, case: testCase }: Failure, seed: n
 
 const command = new Command('npm run search --')
   .description('search for a schedule that violates an invariant, with fresh seeds')
-  .option('--minutes <number>', 'how long to search', amountValue, 10)
+  .option('--minutes <number>', 'how long to search', positiveDecimalValue, 10)
   .option('--seed <number>', 'the first seed; default: from the clock', seedValue)
   .option('--scenarios', 'run the scenario tables instead, with one seed after another')
   .option('--shard <i/n>', 'run only part i of n, counted from 0', shardValue)
@@ -128,5 +128,5 @@ const command = new Command('npm run search --')
 
 command.parseAsync().catch((error: unknown) => {
   if (!(error instanceof CommanderError)) throw error;
-  process.exitCode = error.exitCode === 0 ? 0 : verdictCodes.badInput;
+  process.exitCode = error.exitCode === 0 ? 0 : verdictExitCodes.badInput;
 });

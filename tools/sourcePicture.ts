@@ -8,7 +8,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { chartOf } from '../diagram/chart.js';
-import { besideSource } from '../diagram/drawing/chartWithSource.js';
+import { drawBesideSource } from '../diagram/drawing/chartWithSource.js';
 import { layeredLayout } from '../diagram/drawing/layeredLayout.js';
 import { svgOf } from '../diagram/drawing/svg.js';
 import { partOf } from '../diagram/topLevelState.js';
@@ -26,7 +26,7 @@ export async function sourcePicture(root: string): Promise<string> {
   const source = readFileSync(path.join(root, 'machines', 'candidate.ts'), 'utf8');
   // Omit the tables of transitions inside the state boxes, which would repeat the source.
   const svg = svgOf(await layeredLayout(chart, false), title);
-  return besideSource({ title, source: withoutComments(source), chart, svg });
+  return drawBesideSource({ title, source: withoutComments(source), chart, svg });
 }
 
 /** Removes comments, which would make the picture wider than the page. */

@@ -61,7 +61,7 @@ export class Applier {
   /** Set while the recovered log is replayed. After the entry `last`, the replay calls `end`. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
   /** The remaining steps of `Slicing.prepare` for the next entry, if that work is unfinished. */
-  #preparation: Steps<void> | undefined;
+  #preparationSteps: Steps<void> | undefined;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -109,12 +109,12 @@ export class Applier {
     const end = Math.min(commitIndex, this.#lastApplied.index + entriesPerTurnMax);
     const deadlineMs = monotonicMs() + sliceMsMax;
     for (let index = first; index <= end; index++) {
-      const isClockCheck = (index - first) % entriesPerClockCheck === entriesPerClockCheck - 1;
-      if (isClockCheck && monotonicMs() > deadlineMs) return true;
+      const isClockCheckDue = (index - first) % entriesPerClockCheck === entriesPerClockCheck - 1;
+      if (isClockCheckDue && monotonicMs() > deadlineMs) return true;
       const entry = log.entryAt(index);
       invariant(entry !== undefined, 'State Machine Safety', `entry ${index} is not in the log`);
       if (!this.#prepare(entry, deadlineMs)) return true;
-      if (this.#replay !== undefined) this.#endReplayIfPast(entry);
+      if (this.#replay !== undefined) this.#endReplayIfEntryIsNew(entry);
       this.#lastApplied = entry;
       this.#entriesSinceSnapshot++;
       this.#bytesSinceSnapshot += entry.bytes.length + entryOverheadBytes;
@@ -142,7 +142,7 @@ export class Applier {
       'a snapshot is older than the applied state',
     );
     this.#lastApplied = base;
-    this.#preparation = undefined;
+    this.#preparationSteps = undefined;
     this.#configuration = configuration;
     this.#sessions = new SessionTable(sessions, this.#options.sessionLimits);
     this.#entriesSinceSnapshot = 0;
@@ -156,21 +156,21 @@ export class Applier {
     try {
       const command = commandKinds.includes(entry.kind) ? entry.bytes : undefined;
       const steps =
-        this.#preparation ?? stateMachine.slicing.prepare(command, entry.index, entry.stampMs);
+        this.#preparationSteps ?? stateMachine.slicing.prepare(command, entry.index, entry.stampMs);
       if (steps === undefined) return true;
-      this.#preparation = steps;
+      this.#preparationSteps = steps;
       for (let stepCount = 1; steps.next().done !== true; stepCount++) {
         if (stepCount === entriesPerTurnMax || monotonicMs() > deadlineMs) return false;
       }
     } catch {
       // Ignore the error. Applying the entry throws it again, in the same way on every server.
     }
-    this.#preparation = undefined;
+    this.#preparationSteps = undefined;
     return true;
   }
 
   /** Ends the startup replay if this entry is newer than the last one recovered from disk. */
-  #endReplayIfPast({ index, term }: Entry): void {
+  #endReplayIfEntryIsNew({ index, term }: Entry): void {
     const { last, end } = this.#replay!;
     if (index <= last.index && term <= last.term) return;
     this.#replay = undefined;
@@ -276,7 +276,7 @@ class EntryView implements AppliedEntry {
   readonly term: number;
   readonly at: number;
   readonly featureLevel: number;
-  #drawCount = 0;
+  #randomDrawCount = 0;
 
   constructor(entry: Entry) {
     this.index = entry.index;
@@ -287,7 +287,7 @@ class EntryView implements AppliedEntry {
 
   random(): number {
     let x = (Math.imul(this.index, 0x9e3779b1) ^ Math.imul(this.term, 0x85ebca6b)) >>> 0;
-    x = (x + Math.imul(++this.#drawCount, 0xc2b2ae35)) >>> 0;
+    x = (x + Math.imul(++this.#randomDrawCount, 0xc2b2ae35)) >>> 0;
     x = Math.imul(x ^ (x >>> 16), 0x21f0aaad);
     x = Math.imul(x ^ (x >>> 15), 0x735a2d97);
     return ((x ^ (x >>> 15)) >>> 0) / 2 ** 32;

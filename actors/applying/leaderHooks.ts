@@ -10,7 +10,7 @@ export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
   /** Returns the cluster's lowest feature level. See `Office.level`. */
-  readonly level: () => number;
+  readonly lowestFeatureLevel: () => number;
   /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
 }
@@ -26,14 +26,14 @@ export class LeaderHooks {
 
   /** Proposes the command that the `elected` hook returns, right after the new leader's no-op. */
   onElected(): void {
-    const { stateMachine, level, propose } = this.#options;
+    const { stateMachine, lowestFeatureLevel: level, propose } = this.#options;
     const command = stateMachine.elected?.(level());
     if (command !== undefined) propose(proposal('command', command), () => {});
   }
 
   /** Calls the `lead` hook once per term. The leader must have applied an entry of its term. */
   startLeading(term: number): void {
-    const { stateMachine, clock, level } = this.#options;
+    const { stateMachine, clock, lowestFeatureLevel: level } = this.#options;
     if (this.#isLeading || stateMachine.lead === undefined) return;
     this.#isLeading = true;
     this.#cleanup = stateMachine.lead({

@@ -101,9 +101,12 @@ export class SessionTable {
   #generation = 0;
 
   /** Creates an empty table, or restores one from a snapshot's sessions. */
-  constructor(restored: Iterable<SessionSnapshot> = [], limits: Partial<SessionLimits> = {}) {
+  constructor(
+    restoredSessions: Iterable<SessionSnapshot> = [],
+    limits: Partial<SessionLimits> = {},
+  ) {
     this.#limits = { ...sessionLimits, ...limits };
-    for (const session of restored) {
+    for (const session of restoredSessions) {
       const bytes = sum([...session.answers.values()].map(sizeOfResult));
       const answers = new ChurnMap(session.answers);
       this.#sessions.set(session.id, { ...session, answers, bytes, generation: 0 });
@@ -165,10 +168,10 @@ export class SessionTable {
     const isFresh = session !== undefined && !session.answers.has(sequence);
     invariant(isFresh, 'Exactly Once', `session ${sessionId}, sequence ${sequence}`);
     // Copy with the constructor, because `slice` on a Node Buffer returns a view.
-    const cached = { index, threw: result.threw, bytes: new Uint8Array(result.bytes) };
-    session.answers.set(sequence, cached);
-    session.bytes += sizeOfResult(cached);
-    this.#resultBytes += sizeOfResult(cached);
+    const cachedResult = { index, threw: result.threw, bytes: new Uint8Array(result.bytes) };
+    session.answers.set(sequence, cachedResult);
+    session.bytes += sizeOfResult(cachedResult);
+    this.#resultBytes += sizeOfResult(cachedResult);
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
@@ -189,12 +192,16 @@ export class SessionTable {
 
   /** Marks a session as most recently used, and returns a mutable version of it. */
   #touch(id: number, nowMs: number): MutableSession | undefined {
-    const existing = this.#sessions.get(id);
-    if (existing === undefined) return undefined;
-    const isFrozen = existing.generation !== this.#generation;
-    const session = isFrozen
-      ? { ...existing, answers: new ChurnMap(existing.answers.all), generation: this.#generation }
-      : existing;
+    const storedSession = this.#sessions.get(id);
+    if (storedSession === undefined) return undefined;
+    const isSharedWithSnapshot = storedSession.generation !== this.#generation;
+    const session = isSharedWithSnapshot
+      ? {
+          ...storedSession,
+          answers: new ChurnMap(storedSession.answers.all),
+          generation: this.#generation,
+        }
+      : storedSession;
     session.touchedMs = nowMs;
     this.#sessions.delete(id);
     this.#sessions.set(id, session);
@@ -203,11 +210,14 @@ export class SessionTable {
 
   /** Discards acknowledged results. Does nothing unless `firstUnacknowledged` has advanced. */
   #discardAcknowledged(session: MutableSession, firstUnacknowledged: number): void {
-    const previousFirst = session.firstUnacknowledged;
-    if (firstUnacknowledged <= previousFirst) return;
+    const previousFirstUnacknowledged = session.firstUnacknowledged;
+    if (firstUnacknowledged <= previousFirstUnacknowledged) return;
     session.firstUnacknowledged = firstUnacknowledged;
-    const end = Math.min(firstUnacknowledged, previousFirst + this.#limits.requestsInFlightMax);
-    for (let sequence = previousFirst; sequence < end; sequence++) {
+    const end = Math.min(
+      firstUnacknowledged,
+      previousFirstUnacknowledged + this.#limits.requestsInFlightMax,
+    );
+    for (let sequence = previousFirstUnacknowledged; sequence < end; sequence++) {
       const result = session.answers.get(sequence);
       if (result === undefined) continue;
       session.answers.delete(sequence);

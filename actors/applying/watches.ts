@@ -46,7 +46,7 @@ export class Watches {
   readonly #options: WatchesOptions;
   readonly #limits: WatchLimits;
   /** Pending watches by id, in arrival order, which is also deadline order. */
-  readonly #pending = new Map<number, PendingWatch>();
+  readonly #pendingWatches = new Map<number, PendingWatch>();
   #lastId = 0;
   #queryByteCount = 0;
   #cancelTimeoutCheck: Cancel | undefined;
@@ -58,7 +58,7 @@ export class Watches {
   }
 
   get size(): number {
-    return this.#pending.size;
+    return this.#pendingWatches.size;
   }
 
   /**
@@ -75,7 +75,7 @@ export class Watches {
     const { clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + this.#limits.holdMs;
     const watch: PendingWatch = { query, respond, deadlineMs, cancel: () => {} };
-    this.#pending.set(id, watch);
+    this.#pendingWatches.set(id, watch);
     this.#queryByteCount += query.length;
     this.#cancelTimeoutCheck ??= clock.schedule(this.#limits.holdMs, () =>
       this.#completeTimedOut(),
@@ -86,14 +86,14 @@ export class Watches {
 
   stop(): void {
     this.#isStopped = true;
-    for (const id of this.#pending.keys()) this.#finish(id, stoppedResponse);
+    for (const id of this.#pendingWatches.keys()) this.#finish(id, stoppedResponse);
   }
 
   #rejectionReason(query: Uint8Array): string | undefined {
     const { watchesMax, bytesMax } = this.#limits;
     if (this.#isStopped) return stoppedResponse.reason;
     const advice = 'ask another server, or try again later';
-    if (this.#pending.size >= watchesMax) {
+    if (this.#pendingWatches.size >= watchesMax) {
       return `${watchesMax} watches are pending at this server, its limit (watchesMax); ${advice}`;
     }
     if (this.#queryByteCount + query.length > bytesMax) {
@@ -127,11 +127,11 @@ export class Watches {
   }
 
   #finish(id: number, response?: ForwardAnswer): void {
-    const watch = this.#pending.get(id);
+    const watch = this.#pendingWatches.get(id);
     if (watch === undefined) return;
-    this.#pending.delete(id);
+    this.#pendingWatches.delete(id);
     this.#queryByteCount -= watch.query.length;
-    if (this.#pending.size === 0) {
+    if (this.#pendingWatches.size === 0) {
       this.#cancelTimeoutCheck?.();
       this.#cancelTimeoutCheck = undefined;
     }
@@ -144,11 +144,11 @@ export class Watches {
     this.#cancelTimeoutCheck = undefined;
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    for (const [id, { query, deadlineMs: untilMs }] of this.#pending) {
-      if (untilMs > nowMs) break;
+    for (const [id, { query, deadlineMs: watchDeadlineMs }] of this.#pendingWatches) {
+      if (watchDeadlineMs > nowMs) break;
       this.#finish(id, this.#queryNow(query));
     }
-    const [next] = this.#pending.values();
+    const [next] = this.#pendingWatches.values();
     if (next === undefined) return;
     this.#cancelTimeoutCheck ??= clock.schedule(next.deadlineMs - nowMs, () =>
       this.#completeTimedOut(),

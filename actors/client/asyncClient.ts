@@ -141,9 +141,9 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
 
   #encode(kind: string, payload: unknown): Uint8Array {
     const bytes = this.#codec.encode(payload);
-    const max = this.#commandBytesMax;
-    if (bytes.length <= max) return bytes;
-    const message = `a ${kind} of ${bytes.length} bytes is larger than commandBytesMax, ${max}`;
-    throw new RaftError('RAFT_TOO_LARGE', 'notDone', message);
+    const bytesMax = this.#commandBytesMax;
+    if (bytes.length <= bytesMax) return bytes;
+    const reason = `a ${kind} of ${bytes.length} bytes is larger than commandBytesMax, ${bytesMax}`;
+    throw new RaftError('RAFT_TOO_LARGE', 'notDone', reason);
   }
 }

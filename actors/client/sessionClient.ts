@@ -116,14 +116,14 @@ export class SessionClient {
         return this.#callbacks.take(effect.number)?.(effect.outcome);
       }
       case 'wakeBy':
-        return this.#wakeBy(effect.atMs);
+        return this.#scheduleWake(effect.atMs);
       default:
         return this.#finishStop();
     }
   }
 
   /** Schedules a `wake` event for `atMs`, unless the timer is already set to fire by then. */
-  #wakeBy(atMs: number): void {
+  #scheduleWake(atMs: number): void {
     if (atMs >= this.#nextWakeMs) return;
     this.#cancelWake?.();
     this.#nextWakeMs = atMs;

@@ -16,7 +16,7 @@ function startMonitor() {
     stallMs,
     recentLatencyMs: () => recentLatency.ms,
     onLatencySample: (ms) => samples.push(ms),
-    findRoom: () => polls.push(clock.monotonicMs()),
+    checkFreeSpace: () => polls.push(clock.monotonicMs()),
     onChange: (disk) => changes.push(`${disk} at ${clock.monotonicMs()}`),
   });
   return {

@@ -14,14 +14,14 @@ export interface DiskMonitorOptions {
   /** Receives each measured write latency, in ms. Only some writes are measured. */
   readonly onLatencySample: (ms: number) => void;
   /** Makes the store check for free space again. */
-  readonly findRoom: () => void;
+  readonly checkFreeSpace: () => void;
   readonly onChange: (disk: DiskCondition) => void;
 }
 
 /** Poll interval for free space on a full disk, in ms. */
 const freeSpacePollMs = 1_000;
 /** A write counts as stalled once it takes this many times as long as recent writes. */
-const latencyFactor = 4;
+const stallLatencyFactor = 4;
 /** Slow recent writes can raise the stall timeout to at most this multiple of `stallMs`. */
 const stallFactorMax = 5;
 /** Assumed worst-case disk throughput. It is used to extend the stall timeout of large writes. */
@@ -86,7 +86,7 @@ export class DiskMonitor {
     this.#cancelSpacePoll?.();
     this.#cancelSpacePoll = hasFreeSpace
       ? undefined
-      : this.#options.clock.schedule(freeSpacePollMs, () => this.#options.findRoom());
+      : this.#options.clock.schedule(freeSpacePollMs, () => this.#options.checkFreeSpace());
     this.#updateCondition();
   }
 
@@ -111,8 +111,11 @@ export class DiskMonitor {
 
   #stallTimeoutMs(): number {
     const { stallMs, recentLatencyMs } = this.#options;
-    const allowanceMs = Math.min(latencyFactor * recentLatencyMs(), stallFactorMax * stallMs);
-    return Math.max(stallMs, allowanceMs) + this.#largestWrite.bytes / worstCaseBytesPerMs;
+    const latencyAllowanceMs = Math.min(
+      stallLatencyFactor * recentLatencyMs(),
+      stallFactorMax * stallMs,
+    );
+    return Math.max(stallMs, latencyAllowanceMs) + this.#largestWrite.bytes / worstCaseBytesPerMs;
   }
 
   /**

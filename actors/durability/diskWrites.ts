@@ -35,7 +35,7 @@ export class DiskWrites {
 
   constructor(options: DiskWritesOptions) {
     const { store, time, stallMs, send, post, onConditionChange } = options;
-    const { clock, pace } = time;
+    const { clock, delayMeter: pace } = time;
     this.#options = options;
     this.#gate = new DurabilityGate(send);
     this.#monitor = new DiskMonitor({
@@ -46,7 +46,7 @@ export class DiskWrites {
         pace.recordSync(ms);
         options.onSync?.(ms);
       },
-      findRoom: () => store.findRoom(),
+      checkFreeSpace: () => store.findRoom(),
       onChange: (disk) => {
         const isThreadPoolBusy = disk === 'stalled' && store.isThreadPoolBusy?.() === true;
         onConditionChange(isThreadPoolBusy ? { disk, cause: 'threadPool' } : { disk });
@@ -118,9 +118,9 @@ export function assertKeepsCommitted(
   id: ServerId,
   leaderId: ServerId | undefined,
 ): void {
-  const isBaseSafe = base === undefined || base.index >= commitIndex;
+  const keepsCommittedPrefix = base === undefined || base.index >= commitIndex;
   const firstWrittenIndex = entries[0]?.index ?? Number.POSITIVE_INFINITY;
-  if (isBaseSafe && firstWrittenIndex > commitIndex) return;
+  if (keepsCommittedPrefix && firstWrittenIndex > commitIndex) return;
   const firstReplacedIndex = Math.min(firstWrittenIndex, base?.index ?? firstWrittenIndex);
   throw new RaftError(
     'RAFT_COMMITTED_LOST',

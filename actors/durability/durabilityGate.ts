@@ -8,10 +8,10 @@ export class DurabilityGate {
   #durableWrite = 0;
   #heldMessages: Send[] = [];
   readonly #pendingWrites: { readonly number: number; readonly lastIndex: number }[] = [];
-  readonly #release: (send: Send) => void;
+  readonly #sendMessage: (send: Send) => void;
 
   constructor(release: (send: Send) => void) {
-    this.#release = release;
+    this.#sendMessage = release;
   }
 
   /** Sequence number of the latest write that is known to be durable. */
@@ -26,17 +26,17 @@ export class DurabilityGate {
 
   /** Sends a message once the write it depends on is durable. Waiting messages stay in order. */
   send(send: Send): void {
-    if (send.awaits <= this.#durableWrite) this.#release(send);
+    if (send.awaits <= this.#durableWrite) this.#sendMessage(send);
     else this.#heldMessages.push(send);
   }
 
   /** Marks the writes up to `writeNumber` as durable. Returns the last log index at that write. */
   onPersisted(writeNumber: number): number {
     this.#durableWrite = Math.max(this.#durableWrite, writeNumber);
-    const firstPending = this.#pendingWrites.findIndex((write) => write.number > writeNumber);
+    const firstPendingIndex = this.#pendingWrites.findIndex((write) => write.number > writeNumber);
     const completedWrites = this.#pendingWrites.splice(
       0,
-      firstPending < 0 ? this.#pendingWrites.length : firstPending,
+      firstPendingIndex < 0 ? this.#pendingWrites.length : firstPendingIndex,
     );
     return completedWrites[completedWrites.length - 1]?.lastIndex ?? 0;
   }
@@ -44,8 +44,8 @@ export class DurabilityGate {
   /** Sends the held messages whose writes are durable. */
   releaseReady(): void {
     if (this.#heldMessages.length === 0) return;
-    const held = this.#heldMessages;
-    this.#heldMessages = held.filter((send) => send.awaits > this.#durableWrite);
-    for (const send of held) if (send.awaits <= this.#durableWrite) this.#release(send);
+    const heldMessages = this.#heldMessages;
+    this.#heldMessages = heldMessages.filter((send) => send.awaits > this.#durableWrite);
+    for (const send of heldMessages) if (send.awaits <= this.#durableWrite) this.#sendMessage(send);
   }
 }

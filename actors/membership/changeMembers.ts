@@ -21,7 +21,7 @@ type MembershipView = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCo
  * A view of the log that is polled to follow a membership change. It is either one particular
  * server's log, or the log of whichever server has the highest commit index.
  */
-export interface ChangeLog {
+export interface MembershipLogView {
   members(): MembershipView | undefined;
   /** The highest known term. */
   readonly term: number;
@@ -30,7 +30,7 @@ export interface ChangeLog {
 }
 
 export interface PendingChangeOptions {
-  readonly log: ChangeLog;
+  readonly log: MembershipLogView;
   readonly events$: Observable<RaftEvent>;
   readonly port: RequestPort;
   readonly clock: Clock;
@@ -182,7 +182,7 @@ class PendingChange {
 }
 
 /** Returns a view of the log of whichever server has the highest commit index. */
-export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLog {
+export function mostAdvancedLog(servers: () => readonly ServerActor[]): MembershipLogView {
   const maxOverServers = (valueOf: (server: ServerActor) => number) =>
     maxOf([0, ...servers().map(valueOf)]);
   return {

@@ -10,7 +10,7 @@ import { SnapshotDamaged } from '../snapshots/snapshotDecoder.js';
 import type { Disk, Done } from '../store/disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../store/logStore.js';
 import { folderRemedy } from '../store/recoveryAdvice.js';
-import { readWalFolder, recoveredFrom, type WalFolder } from '../store/wal/walFolder.js';
+import { readWalFolder, toRecoveredState, type WalFolder } from '../store/wal/walFolder.js';
 import { snapshotFileName } from '../store/wal/walSnapshotName.js';
 import { SnapshotFiles } from '../store/wal/walSnapshots.js';
 
@@ -48,7 +48,7 @@ export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): 
       if (error !== undefined || folder === undefined) return finish(error, undefined);
       readNewestSnapshot(disk, folder, (readError, snapshot) => {
         if (readError !== undefined) return finish(readError, undefined);
-        finish(undefined, surveyOf(recoveredFrom(folder), snapshot));
+        finish(undefined, surveyOf(toRecoveredState(folder), snapshot));
       });
     });
   });
@@ -57,15 +57,15 @@ export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): 
 /** Reads and verifies the newest snapshot, if there is one. */
 function readNewestSnapshot(
   disk: Disk,
-  { newestSnapshot: newest, snapshots }: WalFolder,
+  { newestSnapshot: newestBase, snapshots }: WalFolder,
   done: Done<Snapshot>,
 ): void {
-  if (newest === undefined) return done(undefined, noSnapshot);
+  if (newestBase === undefined) return done(undefined, noSnapshot);
   const storedSnapshots = new SnapshotFiles(disk, snapshots);
   const options = {
     store: { openSnapshot: storedSnapshots.open.bind(storedSnapshots) },
     stateMachine: discardingStateMachine,
-    base: newest,
+    base: newestBase,
     defer: (run: () => void) => run(),
     isCancelled: () => false,
   };
@@ -73,7 +73,7 @@ function readNewestSnapshot(
     storedSnapshots.close(() => {
       if (restored !== undefined) return done(undefined, restored.head);
       const isDamaged = error instanceof SnapshotDamaged;
-      const file = `${disk.place}/${snapshotFileName(newest)}`;
+      const file = `${disk.place}/${snapshotFileName(newestBase)}`;
       done(
         isDamaged ? new StoreDamaged(file, error.offset, error.problem, folderRemedy) : error,
         noSnapshot,

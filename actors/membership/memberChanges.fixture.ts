@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membersLevel } from '../../machines/membershipChange.js';
+import { membershipFeatureLevel } from '../../machines/membershipChange.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import type { MembersChange } from '../membersFormat.js';
 import type { Random } from '../random.js';
@@ -152,7 +152,7 @@ function settledMembers(context: ServerContext | undefined): string | undefined 
   const { outgoing, wanted, members, level } = context.configuration;
   if (outgoing.length + wanted.length > 0) return undefined;
   const descriptions = members.map(({ id, address }) => `${id} at ${address}`);
-  return level < membersLevel ? 'never changed' : descriptions.sort().join();
+  return level < membershipFeatureLevel ? 'never changed' : descriptions.sort().join();
 }
 
 /** A new server replaces another, which learns of its removal. Commands keep working. */

@@ -31,7 +31,7 @@
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membersLevel, votersOf } from '../../machines/membershipChange.js';
+import { membershipFeatureLevel, votersOf } from '../../machines/membershipChange.js';
 import { changeRejectionReason } from '../../machines/rules/membership.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';
@@ -114,11 +114,12 @@ export class MembershipManager {
     const { id, servers, transport } = this.#options;
     const isNewcomer = !serversOf(config).includes(id) && !config.retired.includes(id);
     if (isNewcomer) return { servers, isNewcomer };
-    const usesLogAddresses = config.level >= membersLevel && transport.reach !== undefined;
-    const fromLog = [...config.outgoing, ...config.members].filter(
+    const usesLogAddresses =
+      config.level >= membershipFeatureLevel && transport.reach !== undefined;
+    const loggedMembers = [...config.outgoing, ...config.members].filter(
       (m) => !usesLogAddresses || m.id === id,
     );
-    return { servers: { ...fieldById(fromLog, 'address'), ...servers }, isNewcomer };
+    return { servers: { ...fieldById(loggedMembers, 'address'), ...servers }, isNewcomer };
   }
 
   /** Called after every step. Updates the transport if the configuration or the leader changed. */
@@ -131,7 +132,7 @@ export class MembershipManager {
     this.#lastConfiguration = config;
     this.#isCommitted = commitIndex >= config.index;
     this.#leaderId = leaderId;
-    if (config.level < membersLevel) return;
+    if (config.level < membershipFeatureLevel) return;
     const peers = peersOf(context, this.#peerAddresses);
     this.#peerAddresses = peers.servers;
     this.#options.transport.reach?.(peers);
@@ -158,7 +159,7 @@ export class MembershipManager {
 
   /** Called for each committed configuration, from an applied entry or a restored snapshot. */
   onApplied(config: Configuration): void {
-    if (config.index <= this.#reportedIndex || config.level < membersLevel) return;
+    if (config.index <= this.#reportedIndex || config.level < membershipFeatureLevel) return;
     this.#reportedIndex = config.index;
     this.#options.onCommitted(config);
   }
@@ -199,17 +200,17 @@ export class MembershipManager {
     done: ChangeStartCallback,
   ): void {
     const { id, context, post } = this.#options;
-    const before = this.#requireLeader(done);
-    if (before === undefined) return;
-    const event = this.#toChangeEvent(before, change, learners);
-    const rejection = this.#validate(before, event, change);
+    const contextBefore = this.#requireLeader(done);
+    if (contextBefore === undefined) return;
+    const event = this.#toChangeEvent(contextBefore, change, learners);
+    const rejection = this.#validate(contextBefore, event, change);
     if (rejection !== undefined) return done(rejection);
-    const quorumRejection = validateResultingQuorum(before, event, moves);
+    const quorumRejection = validateResultingQuorum(contextBefore, event, moves);
     if (quorumRejection !== undefined)
       return done(quorumRejection.reason, undefined, quorumRejection.isRetryable);
     post(event);
     const { index } = context()!.configuration;
-    if (index > before.configuration.index) return done(undefined, index);
+    if (index > contextBefore.configuration.index) return done(undefined, index);
     done(`server ${id} is handing leadership over; try again`, undefined, true);
   }
 
@@ -238,18 +239,20 @@ export class MembershipManager {
     return (
       validateChange(change, config, this.#knownMembers(config)) ??
       changeRejectionReason(context, event) ??
-      (config.level < membersLevel ? this.#checkFeatureLevels(event.wanted, change) : undefined)
+      (config.level < membershipFeatureLevel
+        ? this.#checkFeatureLevels(event.wanted, change)
+        : undefined)
     );
   }
 
   /** Returns the Raft context if this server can start a change. Otherwise it fails `done`. */
   #requireLeader(done: ChangeStartCallback): ServerContext | undefined {
     const { id, context } = this.#options;
-    const current = context();
+    const currentContext = context();
     let reason = 'does not lead';
-    if (current?.leadership !== undefined) {
-      const isNewLeader = current.commitIndex < current.leadership.noOpIndex;
-      if (!isNewLeader && !this.isHandingOver(current)) return current;
+    if (currentContext?.leadership !== undefined) {
+      const isNewLeader = currentContext.commitIndex < currentContext.leadership.noOpIndex;
+      if (!isNewLeader && !this.isHandingOver(currentContext)) return currentContext;
       reason = isNewLeader
         ? 'was only just elected; try again'
         : 'was removed and is handing over; try again';
@@ -288,7 +291,7 @@ export class MembershipManager {
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;
-    const runsOldRelease = (id: ServerId) => (featureLevels.get(id) ?? 0) < membersLevel;
+    const runsOldRelease = (id: ServerId) => (featureLevels.get(id) ?? 0) < membershipFeatureLevel;
     const remainingServers = ids.filter((id) => id !== this.#options.id && !Object.hasOwn(add, id));
     const outdatedId = remainingServers.find(runsOldRelease);
     if (outdatedId === undefined) return undefined;
@@ -307,7 +310,7 @@ export class MembershipManager {
     const { servers } = this.#options;
     return [...config.members, ...config.outgoing].map((member) => {
       const { id, storeId } = member;
-      const startupAddress = config.level < membersLevel ? servers[id] : undefined;
+      const startupAddress = config.level < membershipFeatureLevel ? servers[id] : undefined;
       const address = move[id] ?? startupAddress ?? member.address;
       return { ...member, address, storeId: storeId || (this.#storeIds.get(id) ?? '') };
     });
@@ -352,13 +355,15 @@ function validateChange(
     ...newAddresses,
   };
   for (const [id, address] of Object.entries(newAddresses)) {
-    const owner = Object.keys(addresses).find(
+    const addressOwnerId = Object.keys(addresses).find(
       (other) => other !== id && isSameAddress(addresses[other]!, address),
     );
-    if (owner === undefined) continue;
-    const alternative =
-      Object.hasOwn(add, id) && ids.includes(owner) ? `, or replace ${owner}` : '';
-    return `${address} is the address of ${owner}; give ${id} another one${alternative}`;
+    if (addressOwnerId === undefined) continue;
+    const replaceAdvice =
+      Object.hasOwn(add, id) && ids.includes(addressOwnerId)
+        ? `, or replace ${addressOwnerId}`
+        : '';
+    return `${address} is the address of ${addressOwnerId}; give ${id} another one${replaceAdvice}`;
   }
   return undefined;
 }

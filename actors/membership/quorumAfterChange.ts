@@ -76,10 +76,10 @@ export function validateResultingQuorum(
   // A sole voter needs no connections, so its address may be changed before it listens there.
   if (isSoleVoter) return undefined;
   const isConfirmed = (id: ServerId): boolean =>
-    isReachable(id) && (moveErrors.has(id) || isContactCurrent(context, id, sinceMs));
-  const setWithoutQuorum = voterSets.find((ids) => !isQuorum([ids], isConfirmed));
-  if (setWithoutQuorum === undefined) return undefined;
-  const summary = `too few of ${setWithoutQuorum.join(', ')} answer to confirm the change`;
+    isReachable(id) && (moveErrors.has(id) || hasRespondedSince(context, id, sinceMs));
+  const votersWithoutQuorum = voterSets.find((ids) => !isQuorum([ids], isConfirmed));
+  if (votersWithoutQuorum === undefined) return undefined;
+  const summary = `too few of ${votersWithoutQuorum.join(', ')} answer to confirm the change`;
   return {
     reason: [summary, ...failures.map(({ text }) => text)].join('; '),
     isRetryable: isQuorum(voterSets, isReachable),
@@ -91,7 +91,7 @@ export function validateResultingQuorum(
  * committed, the follower must also have that entry. Otherwise its last contact time is unreliable:
  * an election resets the time, and after an address change it may refer to the old address.
  */
-function isContactCurrent(
+function hasRespondedSince(
   { id: ownId, configuration, commitIndex, leadership }: ServerContext,
   id: ServerId,
   sinceMs: number,

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
-import { changeState, membersLevel } from '../../machines/membershipChange.js';
+import { changeState, membershipFeatureLevel } from '../../machines/membershipChange.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, type Server } from '../server.js';
@@ -63,7 +63,7 @@ it('lets a survivor lead with all its data, and retires the other ids', async ()
   expect([changeState(after.configuration), retired, level, founding]).toEqual([
     'settled',
     ['s1', 's3'],
-    membersLevel,
+    membershipFeatureLevel,
     's1,s2,s3',
   ]);
   const server = createOn('s2', disk!);

@@ -7,21 +7,21 @@ import type { ServerId } from '../../machines/entry.js';
 import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js';
 import { leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
-export interface RoleWatchOptions {
+export interface RoleTrackerOptions {
   readonly onLeadershipGained: () => void;
   readonly onLeadershipLost: () => void;
   readonly emit: (event: RaftEvent) => void;
   /** Called when the role, leader or term has changed. */
-  readonly changed: () => void;
+  readonly onChange: () => void;
 }
 
-export class RoleWatch {
-  readonly #options: RoleWatchOptions;
+export class RoleTracker {
+  readonly #options: RoleTrackerOptions;
   #role: Role = 'follower';
   #leaderId: ServerId | undefined;
   #term = 0;
 
-  constructor(options: RoleWatchOptions) {
+  constructor(options: RoleTrackerOptions) {
     this.#options = options;
   }
 
@@ -44,7 +44,7 @@ export class RoleWatch {
   }
 
   #handleChange(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
-    const { onLeadershipGained, onLeadershipLost, emit, changed } = this.#options;
+    const { onLeadershipGained, onLeadershipLost, emit, onChange: changed } = this.#options;
     const role = roleOf(after);
     const { leaderId, currentTerm } = after.context;
     const events = leadershipEventsOf(event, before, after);

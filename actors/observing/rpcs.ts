@@ -70,29 +70,32 @@ export class RpcStreams {
  * has subscribers itself.
  */
 export class ClusterRpcs {
-  readonly #byServer = new Map<ServerId, Observable<Rpc>>();
-  readonly #changes = new Subject<ServerId>();
+  readonly #rpcsByServer = new Map<ServerId, Observable<Rpc>>();
+  readonly #changedServerIds = new Subject<ServerId>();
   readonly rpcs$: Observable<Rpc> = new Observable((subscriber) => this.#subscribe(subscriber));
 
   /** Adds a server, or replaces the stream of a server that has restarted. */
   set(id: ServerId, rpcs$: Observable<Rpc>): void {
-    this.#byServer.set(id, rpcs$);
-    this.#changes.next(id);
+    this.#rpcsByServer.set(id, rpcs$);
+    this.#changedServerIds.next(id);
   }
 
   complete(): void {
-    this.#changes.complete();
+    this.#changedServerIds.complete();
   }
 
   #subscribe(subscriber: Subscriber<Rpc>): Subscription {
     const subscriptions = new Map<ServerId, Subscription>();
-    const follow = (id: ServerId): void => {
+    const subscribeToServer = (id: ServerId): void => {
       subscriptions.get(id)?.unsubscribe();
-      const subscription = this.#byServer.get(id)!.subscribe((rpc) => subscriber.next(rpc));
+      const subscription = this.#rpcsByServer.get(id)!.subscribe((rpc) => subscriber.next(rpc));
       subscriptions.set(id, subscription);
       subscriber.add(subscription);
     };
-    for (const id of this.#byServer.keys()) follow(id);
-    return this.#changes.subscribe({ next: follow, complete: () => subscriber.complete() });
+    for (const id of this.#rpcsByServer.keys()) subscribeToServer(id);
+    return this.#changedServerIds.subscribe({
+      next: subscribeToServer,
+      complete: () => subscriber.complete(),
+    });
   }
 }

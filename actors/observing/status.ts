@@ -128,7 +128,10 @@ function followersOf(
       matchIndex,
       lagEntries,
       lagBytes: bytesAfter(log, matchIndex),
-      lagMs: lagEntries === 0 ? 0 : Math.max(0, wallMs - (stampAfter(log, matchIndex) ?? wallMs)),
+      lagMs:
+        lagEntries === 0
+          ? 0
+          : Math.max(0, wallMs - (firstTimestampAfter(log, matchIndex) ?? wallMs)),
       silentMs: Math.max(0, Math.round(monotonicMs - contactMs)),
       snapshotOffset: installing?.offset,
     };
@@ -141,17 +144,17 @@ function followersOf(
  * Returns the timestamp of the first entry after `index` that has one. Entries before the log's
  * first command have no timestamp.
  */
-function stampAfter(log: Log, index: number): number | undefined {
-  const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
-  if (oldest.stampMs > 0) return oldest.stampMs;
-  return log.slice(index + 1, measuredEntriesMax).find(({ stampMs }) => stampMs > 0)?.stampMs;
+function firstTimestampAfter(log: Log, index: number): number | undefined {
+  const oldestEntry = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
+  if (oldestEntry.stampMs > 0) return oldestEntry.stampMs;
+  return log.slice(index + 1, lagSampleEntriesMax).find(({ stampMs }) => stampMs > 0)?.stampMs;
 }
 
-const measuredEntriesMax = 4_096;
+const lagSampleEntriesMax = 4_096;
 
 function bytesAfter(log: Log, index: number): number {
   const lagEntries = log.lastIndex - index;
-  const entries = log.slice(index + 1, measuredEntriesMax);
+  const entries = log.slice(index + 1, lagSampleEntriesMax);
   if (entries.length === 0) return 0;
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0);
   return Math.round((bytes / entries.length) * lagEntries);

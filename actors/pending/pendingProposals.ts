@@ -16,14 +16,14 @@ interface PendingProposal {
   readonly settle: SettleCallback;
   readonly deadlineMs: number;
   /** An earlier term's proposal for the same index. It was truncated here, but may yet commit. */
-  readonly earlier: PendingProposal | undefined;
+  readonly earlierProposal: PendingProposal | undefined;
 }
 
 export class PendingProposals {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** The latest proposal at each index. All indexes are above `lastApplied`. */
-  readonly #byIndex = new SequenceMap<PendingProposal>();
+  readonly #proposalsByIndex = new SequenceMap<PendingProposal>();
   #cancelTimer: Cancel | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
@@ -33,19 +33,25 @@ export class PendingProposals {
 
   add(index: number, term: number, settle: SettleCallback): void {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    const earlier = this.#byIndex.get(index);
-    this.#byIndex.set(index, { index, term, settle, deadlineMs, earlier });
+    const earlier = this.#proposalsByIndex.get(index);
+    this.#proposalsByIndex.set(index, {
+      index,
+      term,
+      settle,
+      deadlineMs,
+      earlierProposal: earlier,
+    });
     this.#cancelTimer ??= this.#clock.schedule(this.#timeoutMs, () => this.#settleTimedOut());
   }
 
   get size(): number {
-    return this.#byIndex.all().flatMap(oldestFirst).length;
+    return this.#proposalsByIndex.all().flatMap(oldestFirst).length;
   }
 
   /** Settles the proposals for an applied index. Only the one in the entry's term has succeeded. */
   onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
-    let pending = this.#byIndex.take(index);
-    for (; pending !== undefined; pending = pending.earlier) {
+    let pending = this.#proposalsByIndex.take(index);
+    for (; pending !== undefined; pending = pending.earlierProposal) {
       const isProposedEntry = pending.term === term;
       pending.settle(
         isProposedEntry ? outcome : notDone('another entry took its place in the log'),
@@ -69,29 +75,32 @@ export class PendingProposals {
 
   #settleTimedOut(): void {
     const nowMs = this.#clock.monotonicMs();
-    const expired = this.#removeWhere(({ deadlineMs }) => deadlineMs <= nowMs);
-    const deadlinesMs = this.#byIndex.all().map((latest) => oldestFirst(latest)[0]!.deadlineMs);
-    const nextMs = deadlinesMs.reduce((earliest, ms) => Math.min(earliest, ms), Infinity);
+    const expiredProposals = this.#removeWhere(({ deadlineMs }) => deadlineMs <= nowMs);
+    const deadlinesMs = this.#proposalsByIndex
+      .all()
+      .map((latest) => oldestFirst(latest)[0]!.deadlineMs);
+    const nextDeadlineMs = deadlinesMs.reduce((earliest, ms) => Math.min(earliest, ms), Infinity);
     this.#cancelTimer =
-      nextMs === Infinity
+      nextDeadlineMs === Infinity
         ? undefined
-        : this.#clock.schedule(nextMs - nowMs, () => this.#settleTimedOut());
-    for (const { settle } of expired) settle(unknown(`no answer within ${this.#timeoutMs} ms`));
+        : this.#clock.schedule(nextDeadlineMs - nowMs, () => this.#settleTimedOut());
+    for (const { settle } of expiredProposals)
+      settle(unknown(`no answer within ${this.#timeoutMs} ms`));
   }
 
   #removeWhere(matches: (pending: PendingProposal) => boolean): PendingProposal[] {
-    const removed: PendingProposal[] = [];
-    for (const latest of this.#byIndex.all()) {
+    const removedProposals: PendingProposal[] = [];
+    for (const latest of this.#proposalsByIndex.all()) {
       const proposalsAtIndex = oldestFirst(latest);
-      const kept = proposalsAtIndex.filter((pending) => !matches(pending));
-      if (kept.length === proposalsAtIndex.length) continue;
-      pushAll(removed, proposalsAtIndex.filter(matches));
-      this.#byIndex.take(latest.index);
+      const keptProposals = proposalsAtIndex.filter((pending) => !matches(pending));
+      if (keptProposals.length === proposalsAtIndex.length) continue;
+      pushAll(removedProposals, proposalsAtIndex.filter(matches));
+      this.#proposalsByIndex.take(latest.index);
       let earlier: PendingProposal | undefined;
-      for (const pending of kept) earlier = { ...pending, earlier };
-      if (earlier !== undefined) this.#byIndex.set(latest.index, earlier);
+      for (const pending of keptProposals) earlier = { ...pending, earlierProposal: earlier };
+      if (earlier !== undefined) this.#proposalsByIndex.set(latest.index, earlier);
     }
-    return removed;
+    return removedProposals;
   }
 }
 
@@ -100,7 +109,7 @@ function oldestFirst(latest: PendingProposal): PendingProposal[] {
   for (
     let pending: PendingProposal | undefined = latest;
     pending !== undefined;
-    pending = pending.earlier
+    pending = pending.earlierProposal
   )
     proposalsAtIndex.unshift(pending);
   return proposalsAtIndex;

@@ -43,11 +43,11 @@ export class ReadQueue {
   takeReady(lastApplied: number): readonly ReadCallback[] {
     if (this.#confirmedBatches.length === 0 || this.#confirmedBatches[0]!.readIndex > lastApplied)
       return [];
-    const ready = this.#confirmedBatches.filter((batch) => batch.readIndex <= lastApplied);
+    const readyBatches = this.#confirmedBatches.filter((batch) => batch.readIndex <= lastApplied);
     this.#confirmedBatches = this.#confirmedBatches.filter(
       (batch) => batch.readIndex > lastApplied,
     );
-    return ready.flatMap((batch) => batch.reads);
+    return readyBatches.flatMap((batch) => batch.reads);
   }
 
   /**
@@ -56,14 +56,16 @@ export class ReadQueue {
    * entries will still be applied.
    */
   rejectPending(reason: string, commitIndex = 0): void {
-    const uncommitted = this.#confirmedBatches.filter((batch) => batch.readIndex > commitIndex);
-    const confirmed = uncommitted.flatMap((batch) => batch.reads);
-    const rejected = [...confirmed, ...(this.#inFlightReads ?? []), ...this.#queuedReads];
+    const uncommittedBatches = this.#confirmedBatches.filter(
+      (batch) => batch.readIndex > commitIndex,
+    );
+    const confirmedReads = uncommittedBatches.flatMap((batch) => batch.reads);
+    const rejectedReads = [...confirmedReads, ...(this.#inFlightReads ?? []), ...this.#queuedReads];
     this.#confirmedBatches = this.#confirmedBatches.filter(
       (batch) => batch.readIndex <= commitIndex,
     );
     this.#inFlightReads = undefined;
     this.#queuedReads = [];
-    for (const read of rejected) read(reason);
+    for (const read of rejectedReads) read(reason);
   }
 }

@@ -21,22 +21,22 @@ export class SequenceMap<T extends object> {
   #end = 0;
   #occupiedSlotCount = 0;
   /** Entries with keys below `#first`. They are kept here so that the ring buffer stays small. */
-  #stragglers = new ChurnMap<number, T>();
+  #overflowEntries = new ChurnMap<number, T>();
 
   get size(): number {
-    return this.#occupiedSlotCount + this.#stragglers.size;
+    return this.#occupiedSlotCount + this.#overflowEntries.size;
   }
 
   get(key: number): T | undefined {
-    if (key < this.#first) return this.#stragglers.get(key);
+    if (key < this.#first) return this.#overflowEntries.get(key);
     return key < this.#end ? this.#slots[key & (this.#slots.length - 1)] : undefined;
   }
 
   set(key: number, value: T): void {
-    const canRebase =
-      this.#occupiedSlotCount === 0 && (key >= this.#first || this.#stragglers.size === 0);
-    if (canRebase) this.#first = this.#end = key;
-    if (key < this.#first) return this.#stragglers.set(key, value);
+    const canMoveWindow =
+      this.#occupiedSlotCount === 0 && (key >= this.#first || this.#overflowEntries.size === 0);
+    if (canMoveWindow) this.#first = this.#end = key;
+    if (key < this.#first) return this.#overflowEntries.set(key, value);
     if (key >= this.#end) this.#extendTo(key);
     const slot = key & (this.#slots.length - 1);
     if (this.#slots[slot] === undefined) this.#occupiedSlotCount++;
@@ -46,15 +46,15 @@ export class SequenceMap<T extends object> {
   take(key: number): T | undefined {
     const value = this.get(key);
     if (value === undefined) return undefined;
-    if (key < this.#first) this.#stragglers.delete(key);
+    if (key < this.#first) this.#overflowEntries.delete(key);
     else this.#clearSlot(key);
     return value;
   }
 
   /** Returns all values in key order. */
   all(): T[] {
-    const stragglers = [...this.#stragglers.all].sort(([a], [b]) => a - b);
-    const values = stragglers.map(([, value]) => value);
+    const overflowEntries = [...this.#overflowEntries.all].sort(([a], [b]) => a - b);
+    const values = overflowEntries.map(([, value]) => value);
     for (let key = this.#first; key < this.#end; key++) {
       const value = this.get(key);
       if (value !== undefined) values.push(value);
@@ -67,7 +67,7 @@ export class SequenceMap<T extends object> {
     this.#slots = emptySlots(slotsMin);
     this.#first = this.#end;
     this.#occupiedSlotCount = 0;
-    this.#stragglers = new ChurnMap();
+    this.#overflowEntries = new ChurnMap();
     return values;
   }
 
@@ -78,7 +78,7 @@ export class SequenceMap<T extends object> {
       else {
         const [first, value] = [this.#first, this.get(this.#first)!];
         this.#clearSlot(first);
-        this.#stragglers.set(first, value);
+        this.#overflowEntries.set(first, value);
       }
     }
     if (this.#occupiedSlotCount === 0) this.#first = key;

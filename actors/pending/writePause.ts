@@ -11,8 +11,8 @@ export const pauseMsMax = 2_000;
 export class WritePause {
   readonly #clock: Clock;
   /** The ids of the backups that have paused the log. */
-  readonly #holders = new Set<string>();
-  readonly #waiting: (() => void)[] = [];
+  readonly #backupIds = new Set<string>();
+  readonly #queuedCallbacks: (() => void)[] = [];
   #cancelTimeout: Cancel | undefined;
   #isDraining = false;
 
@@ -22,32 +22,33 @@ export class WritePause {
 
   /** Whether requests are paused. If so, a request must be queued instead of run. */
   get isHolding(): boolean {
-    return this.#holders.size > 0 || this.#isDraining;
+    return this.#backupIds.size > 0 || this.#isDraining;
   }
 
   /** Queues `run` until the pause has ended. Queued callbacks run in order. */
   hold(run: () => void): void {
-    this.#waiting.push(run);
+    this.#queuedCallbacks.push(run);
   }
 
   /** Starts a pause of at most `ms`, or joins the current one without prolonging it. */
   begin(id: string, ms: number): void {
-    this.#holders.add(id);
+    this.#backupIds.add(id);
     this.#cancelTimeout ??= this.#clock.schedule(Math.min(ms, pauseMsMax), () => this.endAll());
   }
 
   end(id: string): void {
-    if (this.#holders.delete(id) && this.#holders.size === 0) this.endAll();
+    if (this.#backupIds.delete(id) && this.#backupIds.size === 0) this.endAll();
   }
 
   endAll(): void {
-    this.#holders.clear();
+    this.#backupIds.clear();
     this.#cancelTimeout?.();
     this.#cancelTimeout = undefined;
     if (this.#isDraining) return;
     this.#isDraining = true;
     try {
-      while (this.#waiting.length > 0) for (const run of this.#waiting.splice(0)) run();
+      while (this.#queuedCallbacks.length > 0)
+        for (const run of this.#queuedCallbacks.splice(0)) run();
     } finally {
       this.#isDraining = false;
     }

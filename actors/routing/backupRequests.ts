@@ -39,14 +39,14 @@ export function encodeBackupRequest(request: BackupRequest): ForwardRequest {
 export const viewIdleMs = 60_000;
 const viewsMax = 8;
 /** Idle time in ms after which a view may be evicted for a new one, if `viewsMax` are open. */
-const abandonedMs = 5_000;
+const evictableIdleMs = 5_000;
 const readBytesMax = 1024 * 1024;
 const applyWaitMsMax = 5_000;
 
 interface View {
   readonly chunks: Iterator<Uint8Array>;
   /** The unread part of the latest chunk. */
-  rest: Uint8Array;
+  unreadBytes: Uint8Array;
   offset: number;
   lastReadMs: number;
   cancelExpiry: Cancel;
@@ -88,7 +88,7 @@ export class BackupRequests {
       case 'freeze':
         return this.#whenApplied(request, respond);
       case 'read':
-        return respond(this.#guarded(request.id, () => this.#read(request)));
+        return respond(this.#runGuarded(request.id, () => this.#read(request)));
       case 'close':
         this.#close(request.id);
         return respond({ type: 'done', index: 0, bytes: noBytes });
@@ -114,15 +114,16 @@ export class BackupRequests {
     whenAppliedLocally(index, { actor, clock, deadlineMs }, (reason) => {
       if (reason !== undefined) respond({ type: 'notDone', reason });
       else if (type === 'catchUp') respond({ type: 'done', index, bytes: noBytes });
-      else respond(this.#guarded(id, () => this.#freeze(id)));
+      else respond(this.#runGuarded(id, () => this.#freeze(id)));
     });
   }
 
   #freeze(id: string): ForwardAnswer {
     this.#close(id);
     const nowMs = this.#clock.monotonicMs();
-    for (const [other, { lastReadMs }] of this.#views)
-      if (this.#views.size >= viewsMax && nowMs - lastReadMs >= abandonedMs) this.#close(other);
+    for (const [viewId, { lastReadMs }] of this.#views)
+      if (this.#views.size >= viewsMax && nowMs - lastReadMs >= evictableIdleMs)
+        this.#close(viewId);
     if (this.#views.size >= viewsMax)
       return {
         type: 'threw',
@@ -130,7 +131,7 @@ export class BackupRequests {
       };
     const { base, state } = this.#actor.freeze();
     const chunks = state[Symbol.iterator]();
-    const view = { chunks, rest: noBytes, offset: 0, lastReadMs: 0, cancelExpiry: () => {} };
+    const view = { chunks, unreadBytes: noBytes, offset: 0, lastReadMs: 0, cancelExpiry: () => {} };
     this.#views.set(id, view);
     this.#keepAlive(id, view);
     return { type: 'done', index: base.index, bytes: jsonCodec.encode(base) };
@@ -140,20 +141,23 @@ export class BackupRequests {
     const view = this.#views.get(id);
     if (view?.offset !== offset) {
       const causes = `the connection has changed, or nothing was read for ${viewIdleMs / 1000} s`;
-      return { type: 'unknown', reason: `server ${this.#actor.id} lacks the backup: ${causes}` };
+      return {
+        type: 'unknown',
+        reason: `server ${this.#actor.id} lacks the backup: ${causes}`,
+      };
     }
     const bytes = new Uint8Array(Math.min(Math.max(1, bytesMax), readBytesMax));
     let length = 0;
     while (length < bytes.length) {
-      if (view.rest.length === 0) {
+      if (view.unreadBytes.length === 0) {
         const next = view.chunks.next();
         if (next.done === true) break;
-        view.rest = next.value;
+        view.unreadBytes = next.value;
       }
-      const part = view.rest.subarray(0, bytes.length - length);
+      const part = view.unreadBytes.subarray(0, bytes.length - length);
       bytes.set(part, length);
       length += part.length;
-      view.rest = view.rest.subarray(part.length);
+      view.unreadBytes = view.unreadBytes.subarray(part.length);
     }
     view.offset += length;
     if (length === 0) this.#close(id);
@@ -162,7 +166,7 @@ export class BackupRequests {
   }
 
   /** Calls `run`, and returns a thrown error as a response, so that only the backup fails. */
-  #guarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
+  #runGuarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
     try {
       return run();
     } catch (error) {
@@ -186,7 +190,7 @@ export class BackupRequests {
   }
 }
 
-const numberFields: Readonly<Record<BackupRequest['type'], readonly string[]>> = {
+const numericFieldsByType: Readonly<Record<BackupRequest['type'], readonly string[]>> = {
   pause: ['ms'],
   resume: [],
   catchUp: ['index', 'ms'],
@@ -199,7 +203,7 @@ function decodeRequest(bytes: Uint8Array): BackupRequest | undefined {
   try {
     const request = jsonCodec.decode(bytes) as BackupRequest & Record<string, number>;
     const isCount = (field: string) => Number.isSafeInteger(request[field]) && request[field]! >= 0;
-    return typeof request.id === 'string' && numberFields[request.type].every(isCount)
+    return typeof request.id === 'string' && numericFieldsByType[request.type].every(isCount)
       ? request
       : undefined;
   } catch {

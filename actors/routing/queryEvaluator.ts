@@ -55,7 +55,7 @@ export class QueryEvaluator {
   }
 
   /** Runs the steps of a slow read over several ticks. The read saw the state as of `index`. */
-  compute(steps: Steps<unknown>, index: number, respond: Respond): void {
+  computeInSlices(steps: Steps<unknown>, index: number, respond: Respond): void {
     this.#stepRunner.run(steps, (outcome) => {
       if (outcome.type === 'done')
         respond({ type: 'done', index, bytes: this.#options.encodeValue(outcome.value) });
@@ -96,7 +96,7 @@ export class QueryEvaluator {
           // If another slow read is running, wait and start over, to recheck backpressure.
           if (this.#stepRunner.isBusy)
             this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
-          else this.compute(response, this.#options.actor.lastApplied, respond);
+          else this.computeInSlices(response, this.#options.actor.lastApplied, respond);
           return;
         }
         if (response.type === 'done') resultByteCount = response.bytes.length;

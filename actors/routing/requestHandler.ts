@@ -79,7 +79,7 @@ export class ForwardedResults {
   ): void {
     whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
       const bytes = this.#resultsByTag.take(tag)?.get(index);
-      if (bytes instanceof DeferredResult) this.#queries.compute(bytes.steps, index, done);
+      if (bytes instanceof DeferredResult) this.#queries.computeInSlices(bytes.steps, index, done);
       else if (bytes !== undefined) done({ type: 'done', index, bytes });
       else done({ type: 'unknown', reason: `applied at ${index}, but ${reason}` });
     });
@@ -212,9 +212,12 @@ export class RequestHandler {
       if (rejection !== undefined || report === undefined)
         respond({ type: 'notDone', reason: rejection ?? `server ${actor.id} does not run` });
       else {
-        const hasFollowers = bytes[0] === withFollowersPayload[0] && actor.leaderId === actor.id;
-        const full = hasFollowers ? { ...report, followers: actor.status().followers } : report;
-        respond({ type: 'done', index: report.index, bytes: encodeReport(full) });
+        const includesFollowers =
+          bytes[0] === withFollowersPayload[0] && actor.leaderId === actor.id;
+        const fullReport = includesFollowers
+          ? { ...report, followers: actor.status().followers }
+          : report;
+        respond({ type: 'done', index: report.index, bytes: encodeReport(fullReport) });
       }
     };
     if (knownIndex > 0 && actor.members()?.index === knownIndex)
@@ -240,12 +243,12 @@ export class RequestHandler {
     // releases would apply the command differently (`isNewer`).
     const { stateMachine } = this.#options.actor;
     const kind = requestedKind === 'command' ? commandKindOf(stateMachine, bytes) : requestedKind;
-    const proposed = { kind, sessionId, sequence, firstUnacknowledged, bytes };
+    const proposedEntry = { kind, sessionId, sequence, firstUnacknowledged, bytes };
     const rejection = checkFeatureLevels(this.#options.transport.featureLevels, kind);
     if (rejection !== undefined) return respond(rejection);
-    const position = this.#options.actor.propose(proposed, (outcome) => {
+    const position = this.#options.actor.propose(proposedEntry, (outcome) => {
       if (outcome.type === 'done' && outcome.value instanceof DeferredResult)
-        this.#options.queries.compute(outcome.value.steps, outcome.index, respond);
+        this.#options.queries.computeInSlices(outcome.value.steps, outcome.index, respond);
       else respond(this.#toResponse(kind, outcome));
     });
     if ('refusal' in position) respond({ type: 'notDone', reason: position.reason });

@@ -52,7 +52,7 @@ interface Route {
   readonly stream: ForwardStream | undefined;
   readonly inFlight: SequenceMap<RoutedRequest>;
   /** Requests that the leader rejected. To keep order, retries wait until none are in flight. */
-  readonly rejected: RoutedRequest[];
+  readonly rejectedRequests: RoutedRequest[];
   /** Whether the route is closing: it accepts no new requests, and waits for those in flight. */
   isDraining: boolean;
   /** Cancels the timer that closes the stream after a leader change. */
@@ -189,7 +189,7 @@ export class Router {
     this.#route = undefined;
   }
 
-  #requeueRejected({ rejected: rejectedRequests }: Route): void {
+  #requeueRejected({ rejectedRequests }: Route): void {
     if (rejectedRequests.length === 0) return;
     this.#queue = [...rejectedRequests.splice(0), ...this.#queue].sort((a, b) => a.id - b.id);
   }
@@ -210,7 +210,7 @@ export class Router {
       term,
       stream,
       inFlight: new SequenceMap(),
-      rejected: [],
+      rejectedRequests: [],
       isDraining: false,
       cancelClose: undefined,
     };
@@ -236,9 +236,9 @@ export class Router {
     const isRetryable =
       response.type === 'notDone' ||
       (response.type === 'unknown' && request.payload.kind === 'query');
-    const isLeftOut = response.type === 'done' && response.isLeftOut === true;
-    if (!isLeftOut) this.#results.forget(request.id);
-    if (isLeftOut) this.#completeLocally(response.index, request);
+    const isResultOmitted = response.type === 'done' && response.isLeftOut === true;
+    if (!isResultOmitted) this.#results.forget(request.id);
+    if (isResultOmitted) this.#completeLocally(response.index, request);
     else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(response);
     else this.#onRejected(route, request, response.reason);
     if (route.isDraining && route.inFlight.size === 0) this.#drainQueue();
@@ -255,7 +255,7 @@ export class Router {
   /** Handles a rejected request: pauses its route, and retries it ahead of later requests. */
   #onRejected(route: Route, request: RoutedRequest, reason: string): void {
     request.lastRejection = reason;
-    route.rejected.push(request);
+    route.rejectedRequests.push(request);
     if (route.isDraining) return;
     route.isDraining = true;
     this.#cancelRetry = this.#options.clock.schedule(retryDelayMs, () => {
@@ -271,26 +271,29 @@ export class Router {
   #failExpired(): void {
     const route = this.#route;
     if (route !== undefined) this.#requeueRejected(route);
-    const unsent = this.#expiredPrefix(this.#queue);
-    const unanswered = this.#expiredPrefix(route?.inFlight.all() ?? []);
-    this.#queue.splice(0, unsent.length);
-    for (const { id: requestId } of unanswered) {
+    const expiredUnsent = this.#findExpired(this.#queue);
+    const expiredInFlight = this.#findExpired(route?.inFlight.all() ?? []);
+    this.#queue.splice(0, expiredUnsent.length);
+    for (const { id: requestId } of expiredInFlight) {
       route!.inFlight.take(requestId);
       this.#results.forget(requestId);
     }
     this.#scheduleExpiryCheck();
-    for (const { done, lastRejection: rejection = 'no leader was found in time' } of unsent) {
+    for (const {
+      done,
+      lastRejection: rejection = 'no leader was found in time',
+    } of expiredUnsent) {
       done({ type: 'notDone', reason: rejection });
     }
     const reason = `no answer within ${this.#timeoutMs} ms`;
-    for (const { payload, done } of unanswered) {
+    for (const { payload, done } of expiredInFlight) {
       done({ type: payload.kind === 'query' ? 'notDone' : 'unknown', reason });
     }
     this.#drainQueue();
   }
 
   /** Returns the expired requests. They are at the front, since deadlines follow request order. */
-  #expiredPrefix(requests: Iterable<RoutedRequest>): RoutedRequest[] {
+  #findExpired(requests: Iterable<RoutedRequest>): RoutedRequest[] {
     const expired: RoutedRequest[] = [];
     for (const request of requests) {
       if (!this.#isExpired(request)) break;
@@ -304,14 +307,14 @@ export class Router {
     const [inFlight] = this.#route?.inFlight.all() ?? [];
     const [oldestQueued] = this.#queue;
     const noDeadline = Number.POSITIVE_INFINITY;
-    const nextMs = Math.min(
+    const nextDeadlineMs = Math.min(
       inFlight?.deadlineMs ?? noDeadline,
       oldestQueued?.deadlineMs ?? noDeadline,
     );
     this.#cancelExpiryCheck =
-      nextMs === noDeadline
+      nextDeadlineMs === noDeadline
         ? undefined
-        : clock.schedule(nextMs - clock.monotonicMs(), () => this.#failExpired());
+        : clock.schedule(nextDeadlineMs - clock.monotonicMs(), () => this.#failExpired());
   }
 }
 

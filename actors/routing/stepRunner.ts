@@ -25,7 +25,7 @@ export class StepRunner {
   #job: Job | undefined;
   readonly #waiters: (() => void)[] = [];
   /** What remains of this tick's budget. Undefined until the tick has run a step. */
-  #slice: { readonly deadlineMs: number; stepsLeft: number } | undefined;
+  #tickBudget: { readonly deadlineMs: number; stepsLeft: number } | undefined;
   #isRunning = false;
   #isStopped = false;
 
@@ -73,14 +73,14 @@ export class StepRunner {
 
   #takeStepFromBudget(): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (this.#slice === undefined) {
-      this.#slice = { deadlineMs: nowMs + sliceMsMax, stepsLeft: stepsPerSliceMax };
+    if (this.#tickBudget === undefined) {
+      this.#tickBudget = { deadlineMs: nowMs + sliceMsMax, stepsLeft: stepsPerSliceMax };
       this.#clock.defer(() => {
-        this.#slice = undefined;
+        this.#tickBudget = undefined;
         this.#runSlice();
       });
     }
-    return this.#slice.stepsLeft-- > 0 && nowMs <= this.#slice.deadlineMs;
+    return this.#tickBudget.stepsLeft-- > 0 && nowMs <= this.#tickBudget.deadlineMs;
   }
 
   #finish({ done }: Job, outcome: StepsOutcome): void {

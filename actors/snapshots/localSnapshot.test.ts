@@ -20,8 +20,8 @@ function startTaking({ isSynchronous = false } = {}) {
   const localSnapshots = new LocalSnapshots({
     store,
     clock,
-    taken: (snapshot, bytes) => taken.push([snapshot, bytes]),
-    failed: ({ message }) => failures.push(message),
+    onTaken: (snapshot, bytes) => taken.push([snapshot, bytes]),
+    onFailed: ({ message }) => failures.push(message),
   });
   const pulled = { slices: 0 };
   const contentOf = (index: number, slices: number, bytes = sliceBytes): SnapshotContent => ({

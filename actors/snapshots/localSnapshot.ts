@@ -11,9 +11,9 @@ export interface LocalSnapshotsOptions {
   readonly store: LogStore;
   readonly clock: Clock;
   /** Called once the snapshot is durable. `bytes` is its size. */
-  readonly taken: (snapshot: Snapshot, bytes: number) => void;
+  readonly onTaken: (snapshot: Snapshot, bytes: number) => void;
   /** Called if the snapshot could not be written. The previous snapshot remains valid. */
-  readonly failed: (error: Error) => void;
+  readonly onFailed: (error: Error) => void;
 }
 
 export class LocalSnapshots {
@@ -34,7 +34,7 @@ export class LocalSnapshots {
   take(content: SnapshotContent): void {
     this.#isInProgress = true;
     this.#options.store.createSnapshot(content.base, (error, writer) => {
-      if (error !== undefined) return this.#finishAttempt(() => this.#options.failed(error));
+      if (error !== undefined) return this.#finishAttempt(() => this.#options.onFailed(error));
       if (this.#isStopped) return writer.abandon();
       this.#writer = writer;
       this.#writeFrames(writer, content, encodeSnapshot(content), 0);
@@ -53,12 +53,12 @@ export class LocalSnapshots {
     frames: Iterator<Uint8Array>,
     initialBytes: number,
   ): void {
-    const { clock, taken } = this.#options;
+    const { clock, onTaken: taken } = this.#options;
     const fail = (error: Error) => {
       // Close the iterator so that the state machine can release its point-in-time view of the
       // state.
       frames.return?.();
-      this.#finishAttempt(() => this.#options.failed(error));
+      this.#finishAttempt(() => this.#options.onFailed(error));
     };
     const writeNext = (bytesWritten: number): void => {
       if (this.#isStopped) return;

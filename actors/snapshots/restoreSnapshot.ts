@@ -79,8 +79,8 @@ function readAll(options: RestoreOptions, reader: SnapshotReader, done: RestoreC
 
 /** Restores incrementally if the state machine supports it; otherwise buffers all chunks. */
 function beginRestore(stateMachine: RestoreOptions['stateMachine']): IncrementalRestore {
-  const incremental = stateMachine.beginRestore?.();
-  if (incremental !== undefined) return incremental;
+  const incrementalRestore = stateMachine.beginRestore?.();
+  if (incrementalRestore !== undefined) return incrementalRestore;
   const chunks: Uint8Array[] = [];
   return {
     push: (chunk) => chunks.push(chunk.slice()),

@@ -27,7 +27,7 @@ export interface SnapshotSenderOptions {
   readonly chunkBytesMax: number;
   readonly send: (to: ServerId, message: InstallSnapshotRequest) => void;
   /** Called if the snapshot cannot be read. The statechart then requests the chunk again. */
-  readonly failed: (error: Error, to: ServerId, base: LogBase) => void;
+  readonly onFailed: (error: Error, to: ServerId, base: LogBase) => void;
 }
 
 interface OutgoingTransfer {
@@ -70,7 +70,7 @@ export class SnapshotSender {
   }
 
   /** Size in bytes of the snapshot being sent to `to`, once it is open. */
-  lengthFor(to: ServerId): number | undefined {
+  snapshotBytesFor(to: ServerId): number | undefined {
     return this.#transfers.get(to)?.reader?.length;
   }
 
@@ -89,8 +89,8 @@ export class SnapshotSender {
   }
 
   #transferFor(to: ServerId, { base }: InstallSnapshotRequest): OutgoingTransfer {
-    const existing = this.#transfers.get(to);
-    if (existing?.base.index === base.index) return existing;
+    const existingTransfer = this.#transfers.get(to);
+    if (existingTransfer?.base.index === base.index) return existingTransfer;
     this.end(to);
     const reader = undefined;
     const message = undefined;
@@ -154,7 +154,7 @@ export class SnapshotSender {
   #fail(to: ServerId, transfer: OutgoingTransfer, error: Error): void {
     if (transfer.isEnded) return;
     this.end(to);
-    this.#options.failed(error, to, transfer.base);
+    this.#options.onFailed(error, to, transfer.base);
   }
 }
 
@@ -186,14 +186,14 @@ function verifyChunk(
 export interface SnapshotReceiverOptions {
   readonly store: LogStore;
   /** Called when all bytes of the snapshot before `offset` have been written. */
-  readonly chunkStored: (base: LogBase, offset: number) => void;
+  readonly onChunkStored: (base: LogBase, offset: number) => void;
   /** Called when the whole snapshot is durable. */
-  readonly snapshotStored: (snapshot: Snapshot) => void;
+  readonly onSnapshotStored: (snapshot: Snapshot) => void;
   /**
    * Called when the transfer fails and the partial snapshot is discarded. The error is a
    * `SnapshotDamaged` for corrupt data, and a disk error otherwise.
    */
-  readonly failed: (base: LogBase, error: Error) => void;
+  readonly onFailed: (base: LogBase, error: Error) => void;
 }
 
 class IncomingTransfer {
@@ -258,7 +258,7 @@ export class SnapshotReceiver {
       if (error !== undefined) return this.#fail(transfer, error);
       const end = offset + bytes.length;
       if (isLast) this.#commit(transfer);
-      else this.#options.chunkStored(base, end);
+      else this.#options.onChunkStored(base, end);
     });
   }
 
@@ -267,13 +267,13 @@ export class SnapshotReceiver {
       if (transfer.isAbandoned) return;
       if (error !== undefined) return this.#fail(transfer, error);
       this.#transfer = undefined;
-      this.#options.snapshotStored(transfer.snapshot!);
+      this.#options.onSnapshotStored(transfer.snapshot!);
     });
   }
 
   #fail(transfer: IncomingTransfer, error: Error): void {
     if (transfer.isAbandoned) return;
     this.stop();
-    this.#options.failed(transfer.base, error);
+    this.#options.onFailed(transfer.base, error);
   }
 }

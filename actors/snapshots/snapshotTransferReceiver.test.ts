@@ -29,9 +29,9 @@ function startReceiving({ isSynchronous = false } = {}) {
   const failures: [number, Error][] = [];
   const receiver = new SnapshotReceiver({
     store,
-    chunkStored: ({ index }, offset) => stored.push([index, offset]),
-    snapshotStored: (snapshot) => void installed.push(snapshot),
-    failed: ({ index }, error) => failures.push([index, error]),
+    onChunkStored: ({ index }, offset) => stored.push([index, offset]),
+    onSnapshotStored: (snapshot) => void installed.push(snapshot),
+    onFailed: ({ index }, error) => failures.push([index, error]),
   });
   /** Delivers the bytes from `from` to `to`, and runs all resulting callbacks. */
   const deliver = (base: LogBase, encoded: Uint8Array, from: number, to: number) => {

@@ -47,7 +47,7 @@ function startSending({ isSynchronous = false, stored7 = bytes7 } = {}) {
     store,
     chunkBytesMax: 400,
     send: (to, { offset, bytes, isLast }) => sent.push([to, offset, [...bytes], isLast]),
-    failed: ({ message }) => failures.push(message),
+    onFailed: ({ message }) => failures.push(message),
   });
   const requestChunk = (to: ServerId, base: LogBase, offset: number) =>
     sender.send({ type: 'sendChunk', to, message: request(base, offset) });
@@ -99,10 +99,10 @@ describe('sending a snapshot', () => {
       ['S2', 0, bytes7.slice(0, 400), false],
       ['S3', 400, bytes9.slice(400), true],
     ]);
-    expect([sender.lengthFor('S2'), sender.lengthFor('S3')]).toEqual([1_000, 500]);
+    expect([sender.snapshotBytesFor('S2'), sender.snapshotBytesFor('S3')]).toEqual([1_000, 500]);
     expect(store.openSnapshots).toBe(2);
     sender.end('S2');
-    expect([sender.lengthFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
+    expect([sender.snapshotBytesFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
   });
 
   it('keeps reading an open snapshot after the store has deleted it', () => {

@@ -65,11 +65,11 @@ export interface SnapshotsOptions {
   readonly post: (event: ServerEvent) => void;
   readonly emit: (event: RaftEvent) => void;
   /** Called when a received snapshot replaces the entries up to `index`. */
-  readonly covered: (index: number) => void;
+  readonly onEntriesReplaced: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
-  readonly restored: () => void;
+  readonly onRestored: () => void;
   /** Called when restoring the state or opening a view of it fails. The server must then stop. */
-  readonly failed: (error: Error) => void;
+  readonly onFailed: (error: Error) => void;
 }
 
 /** Delay before retrying a snapshot that could not be taken, in ms. */
@@ -88,7 +88,7 @@ export class Snapshots {
   /** Cancels the timer, if any, for the next attempt to replace a damaged snapshot. */
   #cancelReplacement: (() => void) | undefined;
   /** The value of `appliedSinceSnapshot` when the snapshot in progress was started. */
-  #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
+  #appliedSizeAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
   #retryAtMs = Number.NEGATIVE_INFINITY;
   /** Last entry of the snapshot that awaits a restore. No entries are applied while this is set. */
@@ -101,8 +101,8 @@ export class Snapshots {
     this.#localSnapshots = new LocalSnapshots({
       store,
       clock,
-      taken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
-      failed: (error) => {
+      onTaken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
+      onFailed: (error) => {
         this.#retryAtMs = clock.monotonicMs() + retryMs;
         emit({ type: 'snapshotFailed', during: 'taking', error });
       },
@@ -112,7 +112,7 @@ export class Snapshots {
       store,
       chunkBytesMax,
       send,
-      failed: (error, to, base) => this.#onUnreadable(error, to, base),
+      onFailed: (error, to, base) => this.#onUnreadable(error, to, base),
     });
     this.#receiver = this.#createReceiver(options);
   }
@@ -131,7 +131,7 @@ export class Snapshots {
   /** Starts writing a snapshot of the current state. Must not be called while `isBusy`. */
   take(): void {
     const { applier } = this.#options;
-    this.#appliedAtStart = applier.appliedSinceSnapshot;
+    this.#appliedSizeAtStart = applier.appliedSinceSnapshot;
     this.#localSnapshots.take(applier.freeze());
   }
 
@@ -149,7 +149,7 @@ export class Snapshots {
     const { clock, post, emit, applier } = this.#options;
     this.#snapshotBytes = bytes;
     this.#onNewSnapshot(snapshot.base);
-    applier.onSnapshotStored(this.#appliedAtStart);
+    applier.onSnapshotStored(this.#appliedSizeAtStart);
     post({ type: 'snapshotTaken', snapshot, atMs: clock.monotonicMs() });
     emit({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
   }
@@ -172,7 +172,7 @@ export class Snapshots {
     if (this.#isDamaged) return;
     this.#isDamaged = true;
     if (this.#cancelReplacement === undefined) this.#scheduleReplacement(0);
-    const text = `${unreadableText(base, cause)}. A new snapshot will replace it`;
+    const text = `${unreadableSnapshotMessage(base, cause)}. A new snapshot will replace it`;
     const error = new RaftError('RAFT_STORE_DAMAGED', 'notDone', text, { cause });
     emit({ type: 'snapshotFailed', during: 'sending', error });
   }
@@ -190,7 +190,7 @@ export class Snapshots {
       try {
         if (!this.isBusy) this.take();
       } catch (error) {
-        this.#options.failed(asError(error));
+        this.#options.onFailed(asError(error));
       }
     });
   }
@@ -237,9 +237,9 @@ export class Snapshots {
     const now = () => clock.monotonicMs();
     return new SnapshotReceiver({
       store,
-      chunkStored: (base, offset) => post({ type: 'chunkStored', base, offset, atMs: now() }),
-      snapshotStored: (snapshot) => post({ type: 'snapshotStored', snapshot, atMs: now() }),
-      failed: (base, error) => {
+      onChunkStored: (base, offset) => post({ type: 'chunkStored', base, offset, atMs: now() }),
+      onSnapshotStored: (snapshot) => post({ type: 'snapshotStored', snapshot, atMs: now() }),
+      onFailed: (base, error) => {
         emit({ type: 'snapshotFailed', during: 'receiving', error });
         post({ type: 'snapshotFailed', base, atMs: now() });
       },
@@ -265,7 +265,7 @@ export class Snapshots {
 
   /** Restores a received snapshot, after any restore that is already in progress. */
   restore(base: LogBase): void {
-    this.#options.covered(base.index);
+    this.#options.onEntriesReplaced(base.index);
     this.#onNewSnapshot(base);
     const wasRestoring = this.isRestoring;
     this.#restoreTarget = base;
@@ -273,22 +273,22 @@ export class Snapshots {
   }
 
   #restoreNewest(base: LogBase): void {
-    const { failed, applier, emit } = this.#options;
+    const { onFailed: failed, applier, emit } = this.#options;
     this.#loadSnapshot(base, (error, restored) => {
       if (this.#isStopped) return;
-      const newest = this.#restoreTarget!;
-      const isSuperseded = newest.index > base.index;
+      const newestBase = this.#restoreTarget!;
+      const isSuperseded = newestBase.index > base.index;
       // Ignore the error for a superseded snapshot, which the store may already have deleted.
       if (error !== undefined && !isSuperseded) return failed(error);
       if (restored !== undefined) {
         this.#snapshotBytes = restored.bytes;
-        this.#appliedAtStart = { entries: 0, bytes: 0 };
+        this.#appliedSizeAtStart = { entries: 0, bytes: 0 };
         applier.adoptSnapshot(restored.head);
       }
-      if (isSuperseded) return this.#restoreNewest(newest);
+      if (isSuperseded) return this.#restoreNewest(newestBase);
       this.#restoreTarget = undefined;
       emit({ type: 'snapshotInstalled', index: base.index, bytes: this.#snapshotBytes });
-      this.#options.restored();
+      this.#options.onRestored();
     });
   }
 
@@ -318,11 +318,11 @@ export class Snapshots {
   }
 }
 
-function unreadableText(base: LogBase, { message }: Error): string {
+function unreadableSnapshotMessage(base: LogBase, { message }: Error): string {
   return `the snapshot of entry ${base.index} in the store cannot be read: ${message}`;
 }
 
 function storedSnapshotError(base: LogBase, damage: SnapshotDamaged): RaftError {
-  const text = `${unreadableText(base, damage)}. ${folderRemedy}`;
+  const text = `${unreadableSnapshotMessage(base, damage)}. ${folderRemedy}`;
   return new RaftError('RAFT_STORE_DAMAGED', 'notDone', text);
 }

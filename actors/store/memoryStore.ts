@@ -118,11 +118,11 @@ class MemoryStore implements LogStore {
 
   compact(index: number): void {
     const lastDroppableIndex = Math.min(index, this.#snapshots.newest?.index ?? 0);
-    const lastDropped = this.#entries
+    const lastDroppedEntry = this.#entries
       .splice(0, Math.max(0, lastDroppableIndex - this.#base.index))
       .at(-1);
-    if (lastDropped !== undefined) {
-      const { index, term, stampMs } = lastDropped;
+    if (lastDroppedEntry !== undefined) {
+      const { index, term, stampMs } = lastDroppedEntry;
       this.#base = { index, term, stampMs };
     }
     this.#snapshots.dropAllButNewest();
@@ -222,8 +222,9 @@ class MemoryStoreSnapshots {
 
   open({ index, term }: LogBase, done: Done<SnapshotReader>): void {
     this.#defer(() => {
-      const isWanted = ({ base }: Snapshot): boolean => base.index === index && base.term === term;
-      const bytes = this.#committedSnapshots.find(isWanted)?.bytes;
+      const isRequested = ({ base }: Snapshot): boolean =>
+        base.index === index && base.term === term;
+      const bytes = this.#committedSnapshots.find(isRequested)?.bytes;
       if (bytes !== undefined) return done(undefined, this.#createReader(bytes));
       done(new Error(`there is no snapshot up to entry ${index} of term ${term}`), noReader);
     });
@@ -240,10 +241,12 @@ class MemoryStoreSnapshots {
 
   #add(snapshot: Snapshot): void {
     const { index, term } = snapshot.base;
-    const others = this.#committedSnapshots.filter(
+    const otherSnapshots = this.#committedSnapshots.filter(
       ({ base }) => base.index !== index || base.term !== term,
     );
-    this.#committedSnapshots = [...others, snapshot].sort((a, b) => b.base.index - a.base.index);
+    this.#committedSnapshots = [...otherSnapshots, snapshot].sort(
+      (a, b) => b.base.index - a.base.index,
+    );
   }
 }
 

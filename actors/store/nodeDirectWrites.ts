@@ -55,27 +55,27 @@ export class DirectWrites {
   #windowStart = 0;
   #windowEnd = 0;
   /** Offset from which the file is known to contain only zeros. */
-  #blankFrom: number;
+  #zerosStartOffset: number;
   /** Set after a direct read or write has failed. All later writes use buffered I/O. */
   #isDisabled = false;
 
   constructor(descriptor: number, size: number, isBlank: boolean) {
     this.#descriptor = descriptor;
     this.#alignedSize = size - (size % blockBytes);
-    this.#blankFrom = isBlank ? 0 : size;
+    this.#zerosStartOffset = isBlank ? 0 : size;
   }
 
   /** Writes `bytes` durably. If direct I/O cannot be used, `fallback` does the whole write. */
   write(offset: number, bytes: Uint8Array, done: fs.NoParamCallback, fallback: () => void): void {
     const start = offset - (offset % blockBytes);
     const end = Math.ceil((offset + bytes.length) / blockBytes) * blockBytes;
-    const blankFrom = this.#blankFrom;
-    this.#blankFrom = Math.max(blankFrom, end);
+    const zerosStartOffset = this.#zerosStartOffset;
+    this.#zerosStartOffset = Math.max(zerosStartOffset, end);
     if (this.#isDisabled || end > this.#alignedSize || end - start > windowBytesMax) {
       this.#windowEnd = this.#windowStart;
       return fallback();
     }
-    this.#moveWindow(start, end, blankFrom, (isLoaded) => {
+    this.#moveWindow(start, end, zerosStartOffset, (isLoaded) => {
       if (!isLoaded) return this.#disable(fallback);
       const window = this.#window;
       window.set(bytes, offset - this.#windowStart);
@@ -105,7 +105,7 @@ export class DirectWrites {
   #moveWindow(
     start: number,
     end: number,
-    blankFrom: number,
+    zerosStartOffset: number,
     done: (isLoaded: boolean) => void,
   ): void {
     const window = this.#window;
@@ -115,7 +115,7 @@ export class DirectWrites {
     if (startsInWindow)
       window.copyWithin(0, start - this.#windowStart, this.#windowEnd - this.#windowStart);
     this.#windowStart = start;
-    if (start + keptBytes >= blankFrom) {
+    if (start + keptBytes >= zerosStartOffset) {
       this.#windowEnd = end;
       window.fill(0, keptBytes, end - start);
       return done(true);

@@ -166,8 +166,8 @@ class NodeDisk implements Disk {
   #open(name: string, isBlank: boolean, done: Done<DiskFile>): void {
     fs.open(this.#path(name), writeThroughFlags, (error, descriptor) => {
       if (error) return done(nodeDiskError(error, `open ${name}`, this.place), noFile);
-      openDirectWrites(this.#path(name), isBlank, (direct) =>
-        done(undefined, new NodeDiskFile(this.place, name, descriptor, direct)),
+      openDirectWrites(this.#path(name), isBlank, (directWrites) =>
+        done(undefined, new NodeDiskFile(this.place, name, descriptor, directWrites)),
       );
     });
   }

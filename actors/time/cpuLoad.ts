@@ -44,10 +44,10 @@ export function createCpuLoadSampler(nowMs: () => number, source = systemSource(
       .read('/proc/thread-self/schedstat')
       .split(' ')
       .map(Number);
-    const ranNs = runNs - previousSample.runNs;
-    const ownLoad = ranNs > 0 ? 1 + (waitNs - previousSample.waitNs) / ranNs : 0;
+    const runDeltaNs = runNs - previousSample.runNs;
+    const threadLoad = runDeltaNs > 0 ? 1 + (waitNs - previousSample.waitNs) / runDeltaNs : 0;
     previousSample = { runNs, waitNs };
-    load = Math.min(runnableTasks / source.processors, ownLoad);
+    load = Math.min(runnableTasks / source.processors, threadLoad);
     return load;
   };
 }

@@ -15,7 +15,7 @@ export interface MeasuredDelays {
 }
 
 /** Delays below this many ms count as zero, since every disk and process has them occasionally. */
-const negligibleMs = 10;
+const negligibleDelayMs = 10;
 /** Fraction by which a recorded peak delay decays per sample. A new peak takes effect at once. */
 const decayRate = 1 / 8;
 /** A longer pause counts as this many ms, because one long pause does not predict another. */
@@ -51,7 +51,7 @@ export class DelayMeter {
   /** Records that a write took `ms` to become durable. */
   recordSync(ms: number): void {
     this.#syncMs = Math.max(ms, this.#syncMs * (1 - decayRate));
-    if (this.#syncMs >= negligibleMs || this.#lastReported.syncMs > 0) this.#reportIfChanged();
+    if (this.#syncMs >= negligibleDelayMs || this.#lastReported.syncMs > 0) this.#reportIfChanged();
   }
 
   /** Records that a timer fired `lateMs` late, and samples the CPU load. */
@@ -60,7 +60,7 @@ export class DelayMeter {
     this.#pauseMs = Math.max(Math.min(pauseMsMax, lateMs), decayedMs);
     if (this.#loadSamples.push(this.#sampleCpuLoad()) > loadSampleCount) this.#loadSamples.shift();
     const { pauseMs, crowdMs } = this.#lastReported;
-    if (Math.max(this.#pauseMs, this.#contentionMs) >= negligibleMs || pauseMs + crowdMs > 0)
+    if (Math.max(this.#pauseMs, this.#contentionMs) >= negligibleDelayMs || pauseMs + crowdMs > 0)
       this.#reportIfChanged();
   }
 
@@ -84,7 +84,7 @@ export class DelayMeter {
 }
 
 function roundDelay(ms: number): number {
-  return ms < negligibleMs ? 0 : Math.round(ms);
+  return ms < negligibleDelayMs ? 0 : Math.round(ms);
 }
 
 function hasChanged(ms: number, reportedMs: number): boolean {

@@ -21,9 +21,9 @@ function startTimers(drawn = 0) {
   const overdue: number[] = [];
   const timers = new Timers(clock, random, {
     fire: (name) => fired.push(`${name} at ${clock.monotonicMs()}`),
-    woke: (lateMs) => woke.push(lateMs),
-    late: (ms) => late.push(ms),
-    overdue: () => overdue.push(clock.monotonicMs()),
+    onWake: (lateMs) => woke.push(lateMs),
+    onStall: (ms) => late.push(ms),
+    onHeartbeatOverdue: () => overdue.push(clock.monotonicMs()),
   });
   const set = (timer: TimerName, minMs: number, maxMs = minMs) =>
     timers.set({ type: 'setTimer', timer, minMs, maxMs });
@@ -106,7 +106,7 @@ describe('a timer', () => {
       fired.push(clock.monotonicMs());
       timers.set({ type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 });
     };
-    const listener = { fire, woke: () => {}, late: () => {}, overdue: () => {} };
+    const listener = { fire, onWake: () => {}, onStall: () => {}, onHeartbeatOverdue: () => {} };
     const timers: Timers = new Timers(clock, { integer: () => 0 }, listener);
     timers.set({ type: 'setTimer', timer: 'heartbeat', minMs: 50, maxMs: 50 });
     clock.advance(200);

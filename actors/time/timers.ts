@@ -31,11 +31,11 @@ const stallMsMin = 50;
 export interface TimersListener {
   fire(timer: TimerName): void;
   /** Called when a heartbeat is over half a period late and its timer has still not fired. */
-  overdue(): void;
+  onHeartbeatOverdue(): void;
   /** Called whenever a timer wakes up, with how late it is, in ms. */
-  woke(lateMs: number): void;
+  onWake(lateMs: number): void;
   /** Called when a timer was so late (by `ms`) that the process must have stalled. */
-  late(ms: number): void;
+  onStall(ms: number): void;
 }
 
 export class Timers {
@@ -80,7 +80,7 @@ export class Timers {
     const { deadlineMs, periodMs } = this.#timers.heartbeat;
     if (nowMs <= Math.max(deadlineMs + periodMs / 2, this.#lastOverdueMs + periodMs)) return false;
     this.#lastOverdueMs = nowMs;
-    this.#listener.overdue();
+    this.#listener.onHeartbeatOverdue();
     return true;
   }
 
@@ -97,7 +97,7 @@ export class Timers {
         const { deadlineMs, periodMs } = this.#timers[name];
         if (deadlineMs === Number.POSITIVE_INFINITY) continue;
         this.set({ type: 'setTimer', timer: name, minMs: periodMs, maxMs: periodMs });
-        if (name === 'heartbeat') this.#listener.overdue();
+        if (name === 'heartbeat') this.#listener.onHeartbeatOverdue();
       }
     };
   }
@@ -120,12 +120,12 @@ export class Timers {
 
   #onWake(name: TimerName, timer: Timer): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#listener.woke(nowMs - timer.wakeMs);
+    this.#listener.onWake(nowMs - timer.wakeMs);
     timer.wakeMs = Number.POSITIVE_INFINITY;
     const lateMs = nowMs - timer.deadlineMs;
     const isVeryLate = lateMs > timer.periodMs / 2;
     if (lateMs <= 0 || (name === 'heartbeat' && !isVeryLate)) return this.#fireIfDue(name, timer);
-    if (isVeryLate && lateMs >= stallMsMin) this.#listener.late(lateMs);
+    if (isVeryLate && lateMs >= stallMsMin) this.#listener.onStall(lateMs);
     this.checkOverdue(nowMs);
     this.#clock.defer(() => this.#fireIfDue(name, timer));
   }

@@ -8,7 +8,7 @@
  */
 
 /** A frame is copied if its underlying buffer is more than this many times the frame's size. */
-const pinnedRatioMax = 4;
+const bufferToFrameRatioMax = 4;
 
 const slabBytes = 16 * 1024;
 
@@ -20,8 +20,8 @@ export class BufferRetainer {
   /** Returns `body`, or a copy if `body` is a small part of its underlying buffer. */
   retain(body: Uint8Array): Uint8Array {
     const { length } = body;
-    if (body.buffer.byteLength <= pinnedRatioMax * length) return body;
-    if (length * pinnedRatioMax > slabBytes) return body.slice();
+    if (body.buffer.byteLength <= bufferToFrameRatioMax * length) return body;
+    if (length * bufferToFrameRatioMax > slabBytes) return body.slice();
     if (this.#slabOffset + length > this.#slab.length) {
       this.#slab = new Uint8Array(slabBytes);
       this.#slabOffset = 0;

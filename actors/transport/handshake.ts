@@ -39,7 +39,10 @@ export const newerCommandLevel = 2;
 export const creationTrackingLevel = 4;
 
 /** This release's fixed handshake fields. `recoveryEpoch` (manual recoveries) is always 0. */
-export const releaseFields = { recoveryEpoch: 0, featureLevel: creationTrackingLevel } as const;
+export const fixedHandshakeFields = {
+  recoveryEpoch: 0,
+  featureLevel: creationTrackingLevel,
+} as const;
 
 const addressRemedy = 'check the addresses of the servers';
 
@@ -88,7 +91,7 @@ export class Handshake {
       serverId,
       storeId,
       receiverId,
-      ...releaseFields,
+      ...fixedHandshakeFields,
       token: '',
       founding: this.knownServers.founding,
       ...this.knownServers.ownAddress,
@@ -117,7 +120,7 @@ export class Handshake {
       this.#notify({ type: 'toldTime', serverId: hello.serverId, wallMs: hello.wallMs });
     const { serverId, storeId } = this.#options;
     const version = Math.min(hello.highestVersion, wireVersions.highest);
-    return { type: 'accepted', version, serverId, storeId, ...releaseFields };
+    return { type: 'accepted', version, serverId, storeId, ...fixedHandshakeFields };
   }
 
   /** Returns the steps of a handshake on a connection that this server opens to `receiverId`. */
@@ -164,13 +167,13 @@ export class Handshake {
   }
 
   #validateVersion(hello: Hello): string | undefined {
-    const local = quoted(this.#options.serverId);
-    const remote = hello.kind === 'client' ? 'the client' : quoted(hello.serverId);
+    const localName = quoted(this.#options.serverId);
+    const remoteName = hello.kind === 'client' ? 'the client' : quoted(hello.serverId);
     const { lowest, highest } = wireVersions;
     if (hello.highestVersion >= lowest && hello.lowestVersion <= highest) return undefined;
     return (
-      `no common wire version: ${remote} speaks ${hello.lowestVersion} to ` +
-      `${hello.highestVersion}, ${local} ${lowest} to ${highest}; upgrade the older one`
+      `no common wire version: ${remoteName} speaks ${hello.lowestVersion} to ` +
+      `${hello.highestVersion}, ${localName} ${lowest} to ${highest}; upgrade the older one`
     );
   }
 
@@ -191,36 +194,36 @@ export class Handshake {
         : 'the client token is wrong';
     const { clusterId, serverId } = this.#options;
     if (hello.clusterId === clusterId) return undefined;
-    const requested = quoted(hello.clusterId);
-    return `${quoted(serverId)} belongs to cluster ${quoted(clusterId)}, not to ${requested}`;
+    const helloCluster = quoted(hello.clusterId);
+    return `${quoted(serverId)} belongs to cluster ${quoted(clusterId)}, not to ${helloCluster}`;
   }
 
   #validateCluster(hello: Hello, peerIdentity: PeerIdentity): string | undefined {
     const { clusterId, serverId } = this.#options;
-    const remote = quoted(hello.serverId);
+    const remoteName = quoted(hello.serverId);
     const reason = validateServerIdentity(peerIdentity, clusterId, hello.serverId);
     if (reason !== undefined) return reason;
     if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);
     return (
       `${quoted(serverId)} belongs to cluster ${quoted(clusterId)}, ` +
-      `${remote} to ${quoted(hello.clusterId)}; ${addressRemedy}`
+      `${remoteName} to ${quoted(hello.clusterId)}; ${addressRemedy}`
     );
   }
 
   /** Whether this server dialed itself. A leader does that to check its own new address. */
   #isOwnProbe({ kind, serverId, receiverId, storeId }: Hello): boolean {
-    const own = this.#options;
-    const isOwnId = serverId === own.serverId && receiverId === own.serverId;
-    return kind === 'forward' && isOwnId && storeId === own.storeId;
+    const ownOptions = this.#options;
+    const isOwnId = serverId === ownOptions.serverId && receiverId === ownOptions.serverId;
+    return kind === 'forward' && isOwnId && storeId === ownOptions.storeId;
   }
 
   #validateServer(hello: Hello): string | undefined {
     const { serverId } = this.#options;
-    const local = quoted(serverId);
+    const localName = quoted(serverId);
     if (hello.receiverId !== serverId)
-      return `this is ${local}, not ${quoted(hello.receiverId)}; ${addressRemedy}`;
+      return `this is ${localName}, not ${quoted(hello.receiverId)}; ${addressRemedy}`;
     if (hello.serverId === serverId)
-      return `two servers call themselves ${local}; give each an id of its own`;
+      return `two servers call themselves ${localName}; give each an id of its own`;
     return this.knownServers.validatePeer(hello.serverId, hello);
   }
 
@@ -233,11 +236,11 @@ export class Handshake {
     const { serverId } = this.#options;
     const { founding } = this.knownServers;
     if (founding === '' || hello.founding === '' || founding === hello.founding) return undefined;
-    const local = `${quoted(serverId)} was bootstrapped with ${quoted(founding)}`;
-    const remote = `${quoted(hello.serverId)} was bootstrapped with ${quoted(hello.founding)}`;
+    const localName = `${quoted(serverId)} was bootstrapped with ${quoted(founding)}`;
+    const remoteName = `${quoted(hello.serverId)} was bootstrapped with ${quoted(hello.founding)}`;
     return (
-      `${[local, remote].sort().join(', ')}: these are two clusters; start each with its own ` +
-      'servers, or bootstrap one for all of them in new folders, and copy the keys there'
+      `${[localName, remoteName].sort().join(', ')}: these are two clusters; start each with ` +
+      'its own servers, or bootstrap one for all of them in new folders, and copy the keys there'
     );
   }
 
@@ -289,7 +292,7 @@ export class ClientHandshake implements DialerHandshake {
       serverId: '',
       storeId: '',
       receiverId: '',
-      ...releaseFields,
+      ...fixedHandshakeFields,
       token: this.#token,
       founding: '',
       address: '',

@@ -39,7 +39,7 @@ export class KnownServers {
   readonly #startupAddresses: ReadonlyMap<ServerId, string>;
   #membership: Pick<Reach, 'founding' | 'level' | 'index'>;
   #addresses: ReadonlyMap<ServerId, string>;
-  #retired: ReadonlySet<ServerId> = new Set();
+  #retiredIds: ReadonlySet<ServerId> = new Set();
   #isJoining: boolean;
   readonly #listensAtOwnAddress: boolean;
   /** The addresses in the log, if every server was started at a different one. Never dialed. */
@@ -77,9 +77,9 @@ export class KnownServers {
   setMembership(membership: Reach): void {
     this.#membership = { ...membership, founding: membership.founding || this.founding };
     this.#addresses = new Map(Object.entries(membership.servers));
-    this.#abandonedAddresses ??= this.#isStartedElsewhere() ? this.#addresses : new Map();
+    this.#abandonedAddresses ??= this.#haveAllAddressesChanged() ? this.#addresses : new Map();
     for (const [id, storeId] of Object.entries(membership.stores)) this.#storeIds.set(id, storeId);
-    this.#retired = new Set(membership.retired);
+    this.#retiredIds = new Set(membership.retired);
     this.#isJoining = false;
   }
 
@@ -87,14 +87,14 @@ export class KnownServers {
    * Whether every member's startup address differs from its address in the log. Either all servers
    * have moved, or they run on copied data and the originals may still be at the old addresses.
    */
-  #isStartedElsewhere(): boolean {
+  #haveAllAddressesChanged(): boolean {
     const hasMoved = ([id, address]: [ServerId, string]) =>
       (this.#startupAddresses.get(id) ?? address) !== address;
     return this.#listensAtOwnAddress && [...this.#addresses].every(hasMoved);
   }
 
   isRetired(id: ServerId): boolean {
-    return this.#retired.has(id);
+    return this.#retiredIds.has(id);
   }
 
   /**
@@ -103,7 +103,7 @@ export class KnownServers {
    * dialed. The list is empty for unknown and removed servers.
    */
   addressesOf(id: ServerId): readonly string[] {
-    if (this.#retired.has(id)) return [];
+    if (this.#retiredIds.has(id)) return [];
     const configuredAddress = this.#addresses.get(id);
     const info = this.#peerInfo.get(id);
     const prefersAnnouncedAddress =
@@ -118,7 +118,7 @@ export class KnownServers {
 
   /** Whether connections with the server `id` may be kept or opened. */
   isAllowed(id: ServerId): boolean {
-    if (this.#retired.has(id)) return false;
+    if (this.#retiredIds.has(id)) return false;
     const info = this.#peerInfo.get(id);
     return info === undefined ? this.#addresses.has(id) : this.validatePeer(id, info) === undefined;
   }

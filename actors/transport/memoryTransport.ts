@@ -115,17 +115,17 @@ class MemoryTransport implements Transport {
   readonly clients$ = new Subject<Forwarded>();
   readonly serverId: ServerId;
   readonly #network: Network;
-  readonly #links = new Map<ServerId, Peer>();
+  readonly #peers = new Map<ServerId, Peer>();
   readonly #streams = new Set<MemoryForwardStream>();
   /** The peers that were disconnected. Messages from them that are still in flight are dropped. */
   readonly #disconnectedPeers = new Set<ServerId>();
-  readonly #operators: Links | undefined;
+  readonly #linkOperators: Links | undefined;
   #handshake: Handshake | undefined;
 
   constructor(network: Network, serverId: ServerId) {
     this.#network = network;
     this.serverId = serverId;
-    this.#operators = network.linksFrom(serverId, (to, message) => this.#deliver(to, message));
+    this.#linkOperators = network.linksFrom(serverId, (to, message) => this.#deliver(to, message));
   }
 
   get isOpen(): boolean {
@@ -143,8 +143,8 @@ class MemoryTransport implements Transport {
     this.#handshake = new Handshake(options, (notice) => this.#emitNotice(notice));
     try {
       for (const peer of transports.values()) {
-        this.#operators?.open(peer.serverId);
-        peer.#operators?.open(this.serverId);
+        this.#linkOperators?.open(peer.serverId);
+        peer.#linkOperators?.open(this.serverId);
       }
     } catch (error) {
       return queue.run(() => done(asError(error)));
@@ -156,8 +156,8 @@ class MemoryTransport implements Transport {
   send(to: ServerId, group: number, message: Message): void {
     if (group !== 0)
       return this.#reportRejection(to, `only group 0 is supported, not group ${group}`);
-    if (this.#operators === undefined) this.#deliver(to, message);
-    else this.#operators.send(to, message);
+    if (this.#linkOperators === undefined) this.#deliver(to, message);
+    else this.#linkOperators.send(to, message);
   }
 
   #deliver(to: ServerId, message: Message): void {
@@ -190,19 +190,19 @@ class MemoryTransport implements Transport {
     const isReachable = this.isOpen && peer !== undefined;
     if (!isReachable || this.#network.isCut(this.serverId, serverId))
       return queue.run(() => done(new Error('it does not answer; start it first')));
-    let joiningInfo: Newcomer | undefined;
+    let joiningServer: Newcomer | undefined;
     const dialer = this.#handshake!.joinHandshake(serverId, (info) => {
-      joiningInfo = info;
+      joiningServer = info;
     });
     const rejection = dialer.validateReply(peer.#replyTo(dialer.hello()), plainTextIdentity);
     queue.run(() =>
-      rejection === undefined ? done(undefined, joiningInfo) : done(new Error(rejection)),
+      rejection === undefined ? done(undefined, joiningServer) : done(new Error(rejection)),
     );
   }
 
   close(done: () => void): void {
     if (this.isOpen) this.#network.transports.delete(this.serverId);
-    this.#operators?.close();
+    this.#linkOperators?.close();
     for (const stream of this.#streams) stream.close();
     this.#network.queue.run(done);
   }
@@ -231,11 +231,11 @@ class MemoryTransport implements Transport {
   /** Returns the transport for `to`, shaking hands if necessary; undefined if it is unreachable. */
   #resolvePeer(to: ServerId): MemoryTransport | undefined {
     if (!this.isOpen || this.#network.isCut(this.serverId, to)) return undefined;
-    let link = this.#links.get(to);
+    let link = this.#peers.get(to);
     if (link === undefined || !link.to.isOpen) {
       link = this.#shakeHands(to);
       if (link === undefined) return undefined;
-      this.#links.set(to, link);
+      this.#peers.set(to, link);
     }
     return link.isAccepted ? link.to : undefined;
   }
@@ -261,15 +261,15 @@ class MemoryTransport implements Transport {
   /** Drops the links and streams with `peer`. Further traffic needs a new handshake. */
   #disconnect(peer: MemoryTransport): void {
     this.#disconnectedPeers.add(peer.serverId);
-    this.#links.delete(peer.serverId);
-    peer.#links.delete(this.serverId);
+    this.#peers.delete(peer.serverId);
+    peer.#peers.delete(this.serverId);
     this.endStreamsWith(peer.serverId);
   }
 
   /** Forgets rejected handshakes with `peer`, since they may succeed under the new membership. */
   #forgetRejections(peer: MemoryTransport): void {
-    if (this.#links.get(peer.serverId)?.isAccepted === false) this.#links.delete(peer.serverId);
-    if (peer.#links.get(this.serverId)?.isAccepted === false) peer.#links.delete(this.serverId);
+    if (this.#peers.get(peer.serverId)?.isAccepted === false) this.#peers.delete(peer.serverId);
+    if (peer.#peers.get(this.serverId)?.isAccepted === false) peer.#peers.delete(this.serverId);
   }
 
   #reportRejection(serverId: ServerId, reason: string): void {

@@ -5,7 +5,7 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
-import { membersLevel } from '../../machines/membershipChange.js';
+import { membershipFeatureLevel } from '../../machines/membershipChange.js';
 import { creationTrackingLevel, newerCommandLevel } from './handshake.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
@@ -15,8 +15,8 @@ const backupLevel = 4;
 const levelByKind: Partial<Record<string, number>> = {
   newerCommand: newerCommandLevel,
   level4Command: creationTrackingLevel,
-  members: membersLevel,
-  changeMembers: membersLevel,
+  members: membershipFeatureLevel,
+  changeMembers: membershipFeatureLevel,
   backup: backupLevel,
   pause: backupLevel,
 } satisfies Partial<Record<ForwardRequest['kind'], number>>;

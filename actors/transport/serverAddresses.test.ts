@@ -19,7 +19,7 @@ describe('a client', () => {
   it('cycles through its seeds from a random start', () => {
     expect(failDials(new ServerAddresses(addressesOf('abc'), 0), 7)).toBe('abcabca');
     expect(failDials(new ServerAddresses(addressesOf('abc'), 0.5), 4)).toBe('bcab');
-    expect(new ServerAddresses(addressesOf('a'), 0).isSingle).toBe(true);
+    expect(new ServerAddresses(addressesOf('a'), 0).hasSingleAddress).toBe(true);
   });
 
   it('moves to the next server after losing the current one', () => {
@@ -61,6 +61,6 @@ describe('a client', () => {
     expect(addresses.isUnverified(addressOf('x'))).toBe(true);
     // An unverified address that failed is not dialed again.
     expect(failDials(addresses, 8)).toBe('bxyababa');
-    expect(addresses.isSingle).toBe(false);
+    expect(addresses.hasSingleAddress).toBe(false);
   });
 });

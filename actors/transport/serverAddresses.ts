@@ -13,9 +13,9 @@ import type { Address } from './address.js';
 export class ServerAddresses {
   readonly #seeds: readonly Address[];
   /** A random starting point in [0, 1) for the address lists, to spread clients over servers. */
-  readonly #rotation: number;
+  readonly #startFraction: number;
   #advertisedAddresses: readonly Address[] = [];
-  #isAdvertisedVerified = false;
+  #isMemberListVerified = false;
   /** Addresses dialed since the last response from a server. */
   readonly #triedAddresses = new Set<string>();
   readonly #lastDialNumbers = new Map<string, number>();
@@ -23,11 +23,11 @@ export class ServerAddresses {
 
   constructor(seeds: readonly Address[], rotation: number) {
     this.#seeds = rotateAddresses(seeds, rotation);
-    this.#rotation = rotation;
+    this.#startFraction = rotation;
   }
 
   /** Whether exactly one server address is known, so that there is no other server to switch to. */
-  get isSingle(): boolean {
+  get hasSingleAddress(): boolean {
     return this.addressesByPriority().flat().length === 1;
   }
 
@@ -45,7 +45,7 @@ export class ServerAddresses {
 
   /** Whether the address was only advertised by a server, and so may be unreachable from here. */
   isUnverified(address: Address): boolean {
-    return !this.#isAdvertisedVerified && !includesAddress(this.#seeds, address);
+    return !this.#isMemberListVerified && !includesAddress(this.#seeds, address);
   }
 
   /** Records that a server responded at `address`. */
@@ -65,9 +65,9 @@ export class ServerAddresses {
     // A server that is being removed no longer lists itself, so also look for its address in the
     // previous list.
     const wasVerified =
-      this.#isAdvertisedVerified && includesAddress(this.#advertisedAddresses, from);
-    this.#isAdvertisedVerified = wasVerified || includesAddress(addresses, from);
-    this.#advertisedAddresses = rotateAddresses(addresses, this.#rotation);
+      this.#isMemberListVerified && includesAddress(this.#advertisedAddresses, from);
+    this.#isMemberListVerified = wasVerified || includesAddress(addresses, from);
+    this.#advertisedAddresses = rotateAddresses(addresses, this.#startFraction);
   }
 
   #nextUntried(): Address | undefined {
@@ -86,7 +86,7 @@ export class ServerAddresses {
 
   addressesByPriority(): readonly (readonly Address[])[] {
     const [seeds, advertised] = [this.#seeds, this.#advertisedAddresses];
-    return this.#isAdvertisedVerified
+    return this.#isMemberListVerified
       ? [advertised, excludeAddresses(seeds, advertised)]
       : [seeds, excludeAddresses(advertised, seeds)];
   }

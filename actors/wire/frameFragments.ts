@@ -30,7 +30,7 @@ export class MemoryBudget {
 export class FragmentAssembler {
   readonly #messageBytesMax: number;
   readonly #budget: MemoryBudget | undefined;
-  readonly #received = new ByteAccumulator();
+  readonly #receivedBytes = new ByteAccumulator();
   /** The first bytes of the message, from which its total length is predicted. */
   readonly #prefix = new Uint8Array(entryMessageBytesMin);
   /** The predicted total length of the message, or 0 if it is unknown. */
@@ -47,19 +47,19 @@ export class FragmentAssembler {
    */
   add(fragment: Uint8Array): void {
     if (fragment.length === 0) throw new WireError('empty fragment');
-    if (this.#received.length + fragment.length > this.#messageBytesMax)
+    if (this.#receivedBytes.length + fragment.length > this.#messageBytesMax)
       throw new WireError(
         `a fragmented message of more than the ${this.#messageBytesMax} bytes allowed`,
       );
     const budget = this.#budget;
     if (budget?.tryReserve(fragment.length) === false)
       throw new WireError(`unfinished messages need more than the ${budget.bytesMax} bytes left`);
-    if (this.#received.length < entryMessageBytesMin) this.#readPrefix(fragment);
-    this.#received.add(fragment, this.#predictedBytes);
+    if (this.#receivedBytes.length < entryMessageBytesMin) this.#readPrefix(fragment);
+    this.#receivedBytes.add(fragment, this.#predictedBytes);
   }
 
   #readPrefix(fragment: Uint8Array): void {
-    const offset = this.#received.length;
+    const offset = this.#receivedBytes.length;
     this.#prefix.set(fragment.subarray(0, entryMessageBytesMin - offset), offset);
     const isPrefixComplete = offset + fragment.length >= entryMessageBytesMin;
     const predictedBytes = isPrefixComplete ? predictMessageBytes(this.#prefix) : 0;
@@ -69,14 +69,14 @@ export class FragmentAssembler {
   /** Adds the last fragment and returns the message. Throws like `add`. */
   end(fragment: Uint8Array): Uint8Array {
     this.add(fragment);
-    this.#budget?.release(this.#received.length);
-    return this.#received.take();
+    this.#budget?.release(this.#receivedBytes.length);
+    return this.#receivedBytes.take();
   }
 
   /** Discards the partial message and releases its share of the budget. */
   drop(): void {
-    this.#budget?.release(this.#received.length);
-    this.#received.clear();
+    this.#budget?.release(this.#receivedBytes.length);
+    this.#receivedBytes.clear();
   }
 }
 

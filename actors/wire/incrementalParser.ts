@@ -50,11 +50,11 @@ export class ByteFeed<T> {
 
   #completeRead(requestedBytes: number, lastPart: Uint8Array): Uint8Array {
     if (this.#partialRead === undefined) return lastPart;
-    const completed = this.#partialRead;
+    const completedRead = this.#partialRead;
     this.#accumulate(requestedBytes, lastPart);
     this.#partialRead = undefined;
     this.#partialLength = 0;
-    return completed;
+    return completedRead;
   }
 
   #accumulate(requestedBytes: number, bytes: Uint8Array): void {

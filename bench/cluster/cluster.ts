@@ -42,7 +42,7 @@ const targets: readonly RatioTarget[] = [
 const idleMs = 3000;
 const idleMegabytesMax = 120;
 /** If other processes use more cores than this, the comparison of the two systems is unreliable. */
-const otherCoresMax = 0.3;
+const backgroundCoresMax = 0.3;
 
 /** Returns whether all targets were met. Throws if a system is not durable or a request fails. */
 export async function run(print: Print): Promise<boolean> {
@@ -82,12 +82,12 @@ async function compareContenders(
       otherCores = Math.max(otherCores, subjectResult!.otherCores, baselineResult!.otherCores);
     }
     printRatios(subject, baseline, comparisons, print);
-    if (otherCores > otherCoresMax) {
+    if (otherCores > backgroundCoresMax) {
       print(`Other processes used ${formatNumber(otherCores)} cores: repeat on a quiet machine.`);
     }
-    const missed = comparisons.flatMap((ratio) => ratio.missed ?? []);
-    if (maxOf(idleMegabytes) < idleMegabytesMax) return missed;
-    return [`missed: an idle server takes ${idleMegabytesMax} MB or more`, ...missed];
+    const missedMessages = comparisons.flatMap((ratio) => ratio.missedTargetMessage ?? []);
+    if (maxOf(idleMegabytes) < idleMegabytesMax) return missedMessages;
+    return [`missed: an idle server takes ${idleMegabytesMax} MB or more`, ...missedMessages];
   } finally {
     for (const contender of contenders) await contender.cluster.killAll();
   }
@@ -118,11 +118,13 @@ function printRatios(
   comparisons: readonly Comparison[],
   print: Print,
 ): void {
-  const rows = comparisons.map(({ target, throughputRatio, cpuEfficiencyRatio, missed }) => [
-    workloadLabel(target),
-    ...[throughputRatio, cpuEfficiencyRatio, target.ratioMin].map((ratio) => ratio.toFixed(2)),
-    missed === undefined ? 'met' : 'missed',
-  ]);
+  const rows = comparisons.map(
+    ({ target, throughputRatio, cpuEfficiencyRatio, missedTargetMessage: missedMessages }) => [
+      workloadLabel(target),
+      ...[throughputRatio, cpuEfficiencyRatio, target.ratioMin].map((ratio) => ratio.toFixed(2)),
+      missedMessages === undefined ? 'met' : 'missed',
+    ],
+  );
   const header = ['', 'operations/s', 'per server-CPU-s', 'at least', ''];
   print('');
   print(`${subject.name} as a multiple of ${baseline.name}`);

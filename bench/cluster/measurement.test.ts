@@ -23,23 +23,27 @@ function measurementOf(
 describe('a target', () => {
   it('is met if both ratios reach it', () => {
     const ratio = compareWithTarget(target, measurementOf(2000, 3000), measurementOf(1000, 1000));
-    expect(ratio).toMatchObject({ throughputRatio: 2, cpuEfficiencyRatio: 3, missed: undefined });
+    expect(ratio).toMatchObject({
+      throughputRatio: 2,
+      cpuEfficiencyRatio: 3,
+      missedTargetMessage: undefined,
+    });
   });
 
   it('is missed if either ratio falls short, and the message gives both', () => {
     const bySpeed = compareWithTarget(target, measurementOf(1999, 3000), measurementOf(1000, 1000));
-    expect(bySpeed.missed).toContain('SET, 1 connection, 64 outstanding');
+    expect(bySpeed.missedTargetMessage).toContain('SET, 1 connection, 64 outstanding');
     const byProcessor = compareWithTarget(
       target,
       measurementOf(3000, 1500),
       measurementOf(1000, 1000),
     );
-    expect(byProcessor.missed).toContain('1.50 times those per server-CPU-s');
+    expect(byProcessor.missedTargetMessage).toContain('1.50 times those per server-CPU-s');
   });
 
   it('is missed if no operation completed', () => {
-    expect(compareWithTarget(target, measurementOf(0, 0), measurementOf(0, 0)).missed).toContain(
-      'NaN',
-    );
+    expect(
+      compareWithTarget(target, measurementOf(0, 0), measurementOf(0, 0)).missedTargetMessage,
+    ).toContain('NaN');
   });
 });

@@ -110,11 +110,12 @@ async function measureRound(contender: Contender, workload: Workload): Promise<M
   const load = await contender.generator(connections).open(port, kind, outstanding);
   try {
     await load.run({ ms: warmUpMs });
-    const machineBefore = machineCpuSeconds();
-    const serversBefore = processCpuSeconds(contender.cluster.pids);
+    const machineSecondsBefore = machineCpuSeconds();
+    const serverSecondsBefore = processCpuSeconds(contender.cluster.pids);
     const result = await load.run({ ms: measureMs });
-    const serverSeconds = processCpuSeconds(contender.cluster.pids) - serversBefore;
-    const otherSeconds = machineCpuSeconds() - machineBefore - serverSeconds - result.cpuSeconds;
+    const serverSeconds = processCpuSeconds(contender.cluster.pids) - serverSecondsBefore;
+    const otherSeconds =
+      machineCpuSeconds() - machineSecondsBefore - serverSeconds - result.cpuSeconds;
     return {
       operationsPerSecond: result.operations / result.seconds,
       p50Ms: result.p50Ms,
@@ -152,7 +153,7 @@ export interface Comparison {
   /** Operations per CPU second of the system under test, divided by those of the baseline. */
   readonly cpuEfficiencyRatio: number;
   /** An error message, set if either ratio is below the target. */
-  readonly missed: string | undefined;
+  readonly missedTargetMessage: string | undefined;
 }
 
 export function compareWithTarget(
@@ -167,7 +168,12 @@ export function compareWithTarget(
     `missed: ${workloadLabel(target)}: ${throughputRatio.toFixed(2)} times the operations/s and ` +
     `${cpuEfficiencyRatio.toFixed(2)} times those per server-CPU-s; both must be at least ` +
     `${target.ratioMin}`;
-  return { target, throughputRatio, cpuEfficiencyRatio, missed: isMet ? undefined : message };
+  return {
+    target,
+    throughputRatio,
+    cpuEfficiencyRatio,
+    missedTargetMessage: isMet ? undefined : message,
+  };
 }
 
 /**

@@ -69,7 +69,7 @@ export interface RespOperation {
   readonly name: string;
   encode(key: string): Uint8Array;
   /** Number of commands in a request; only the last reply is checked. Default: 1. */
-  readonly commands?: number;
+  readonly commandCount?: number;
   readonly replyBytes: number;
 }
 
@@ -144,7 +144,7 @@ class RespProtocol implements LoadProtocol {
 
   receive(chunk: Uint8Array, onResponse: (beganMs: number) => void): undefined {
     this.#scanner.scan(chunk, (bytes, start, end) => {
-      const { name, replyBytes, commands = 1 } = this.#operation;
+      const { name, replyBytes, commandCount: commands = 1 } = this.#operation;
       if (++this.#replyCount % commands !== 0) return;
       if (end - start !== replyBytes || bytes[start] === errorMarker) {
         const reply = replyAt(bytes, start, end);

@@ -45,9 +45,9 @@ export function wallClockOffsetMs(): number {
 }
 
 function offsetAtNextTick(): number {
-  const before = Date.now();
-  let now = before;
-  while (now === before) now = Date.now();
+  const startMs = Date.now();
+  let now = startMs;
+  while (now === startMs) now = Date.now();
   return now - performance.now();
 }
 

@@ -1,7 +1,7 @@
 /** Defines the XState machine of the `instances` benchmark, and the closed-loop load for it. */
 import type * as XState from 'xstate';
 
-export const inFlight = 256;
+export const eventsInFlight = 256;
 const instanceCount = 1_024;
 const burstLength = 2_048;
 
@@ -29,20 +29,20 @@ export function createTurnstile({ assign, createMachine }: typeof XState): XStat
 }
 
 /** Calls `step` in concurrent loops until time is up. `step` returns how many events it sent. */
-export async function repeat(
-  loops: number,
-  forMs: number,
+export async function runConcurrentLoops(
+  loopCount: number,
+  durationMs: number,
   step: () => Promise<number> | number,
 ): Promise<LoadResult> {
   const startMs = performance.now();
   let events = 0;
   const loop = async () => {
-    while (performance.now() - startMs < forMs) {
+    while (performance.now() - startMs < durationMs) {
       const count = await step();
       events += count;
     }
   };
-  await Promise.all(Array.from({ length: loops }, loop));
+  await Promise.all(Array.from({ length: loopCount }, loop));
   return { events, ms: performance.now() - startMs };
 }
 
@@ -57,14 +57,14 @@ export function roundRobin<T>(create: (key: string) => T): () => T {
 export async function sendBursts(
   { createActor, waitFor }: typeof XState,
   logic: XState.AnyActorLogic,
-  forMs: number,
+  durationMs: number,
 ): Promise<LoadResult> {
   const actor = createActor(logic).start();
-  let sent = 0;
-  const result = await repeat(1, forMs, async () => {
+  let sentCount = 0;
+  const result = await runConcurrentLoops(1, durationMs, async () => {
     for (let count = 0; count < burstLength; count++) actor.send({ type: 'turn' });
-    sent += burstLength;
-    await waitFor(actor, ({ context }) => context.turns === sent);
+    sentCount += burstLength;
+    await waitFor(actor, ({ context }) => context.turns === sentCount);
     return burstLength;
   });
   actor.stop();

@@ -16,7 +16,7 @@ import { nodeOptions } from '../../services/kv/nodeProcessFlags.js';
 import { processCpuSeconds } from '../cpuTime.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { inFlight, type LoadKind } from './eventLoad.js';
+import { eventsInFlight, type LoadKind } from './eventLoad.js';
 import type { ProcessMethods, ProcessOptions } from './instancesProcess.js';
 import { installSqlite } from './sqlite.js';
 
@@ -30,7 +30,7 @@ const targets = { overBaseline: 2, overSqlite: 5, burstShare: 0.5, idleBytes: 2_
 
 const sources = ['leader', 'client'] as const;
 const loadNames: Readonly<Record<LoadKind, string>> = {
-  concurrent: `execute, ${inFlight} in flight`,
+  concurrent: `execute, ${eventsInFlight} in flight`,
   bursts: 'bursts of send',
   sequential: 'execute, one at a time',
 };
@@ -81,17 +81,17 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
     rates: await measureRates(cluster, ['concurrent', 'bursts', 'sequential']),
   }));
   const baseline = baselineCheckout
-    ? await withCluster(resolve(baselineCheckout), (one) => measureRates(one, ['concurrent']))
+    ? await withCluster(resolve(baselineCheckout), (item) => measureRates(item, ['concurrent']))
     : undefined;
 
-  const rowOf = (what: string, from: string, { perSecond, cpuMicros }: Rate) => [
-    what,
+  const rowOf = (loadName: string, from: string, { perSecond, cpuMicros }: Rate) => [
+    loadName,
     from,
     formatNumber(perSecond),
     formatNumber(cpuMicros),
   ];
-  const rowsOf = (prefix: string, measured: Rates = new Map()) =>
-    Array.from(measured, ([name, rate]) => {
+  const rowsOf = (prefix: string, measuredRates: Rates = new Map()) =>
+    Array.from(measuredRates, ([name, rate]) => {
       const [from, kind] = name.split(' ');
       return rowOf(prefix + loadNames[kind as LoadKind], from!, rate);
     });
@@ -108,10 +108,10 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
     const burstShare = rates.get(`${from} bursts`)!.perSecond / perSecond;
     const before = baseline?.get(`${from} concurrent`)!.perSecond;
     return [
-      atLeast(`${from}, times SQLite`, perSecond / sqlite.perSecond, targets.overSqlite),
-      atLeast(`${from}, send over execute`, burstShare, targets.burstShare),
+      checkMinimum(`${from}, times SQLite`, perSecond / sqlite.perSecond, targets.overSqlite),
+      checkMinimum(`${from}, send over execute`, burstShare, targets.burstShare),
       ...(before
-        ? [atLeast(`${from}, times 0.2.0`, perSecond / before, targets.overBaseline)]
+        ? [checkMinimum(`${from}, times 0.2.0`, perSecond / before, targets.overBaseline)]
         : []),
     ];
   });
@@ -127,7 +127,7 @@ export async function run(print: Print, idleInstances = defaultIdleInstances): P
   return checks.every(({ isMet }) => isMet);
 }
 
-function atLeast(name: string, value: number, min: number) {
+function checkMinimum(name: string, value: number, min: number) {
   return { row: [name, formatNumber(value), `≥${min}`], isMet: value >= min };
 }
 
@@ -146,7 +146,7 @@ async function measureSqlite(print: Print): Promise<Rate> {
 interface BenchCluster {
   readonly leader: BenchProcess;
   readonly client: BenchProcess;
-  readonly all: readonly BenchProcess[];
+  readonly processes: readonly BenchProcess[];
 }
 
 async function withCluster<T>(checkout: string, use: (cluster: BenchCluster) => Promise<T>) {
@@ -155,16 +155,16 @@ async function withCluster<T>(checkout: string, use: (cluster: BenchCluster) => 
   const servers = Object.fromEntries(ports.map((port, n) => [`s${n + 1}`, `127.0.0.1:${port}`]));
   const start = (role: string) => new BenchProcess({ role, checkout, folder, servers });
   const [members, client] = [Object.keys(servers).map(start), start('client')];
-  const all = [...members, client];
+  const processes = [...members, client];
   try {
-    await Promise.all(all.map(({ ready }) => ready));
+    await Promise.all(processes.map(({ ready }) => ready));
     const leader = await waitFor('a leader', 30_000, async () => {
-      const leads = await Promise.all(members.map((member) => member.call('isLeader')));
-      return members[leads.indexOf(true)];
+      const leaderFlags = await Promise.all(members.map((member) => member.call('isLeader')));
+      return members[leaderFlags.indexOf(true)];
     });
-    return await use({ leader, client, all });
+    return await use({ leader, client, processes });
   } finally {
-    await Promise.all(all.map((one) => one.process.kill()));
+    await Promise.all(processes.map((item) => item.process.kill()));
   }
 }
 
@@ -172,7 +172,7 @@ async function measureRates(cluster: BenchCluster, kinds: readonly LoadKind[]): 
   const rates: Rates = new Map();
   for (const from of sources) {
     for (const kind of kinds)
-      rates.set(`${from} ${kind}`, await measureRate(cluster[from], kind, cluster.all));
+      rates.set(`${from} ${kind}`, await measureRate(cluster[from], kind, cluster.processes));
   }
   return rates;
 }
@@ -180,9 +180,9 @@ async function measureRates(cluster: BenchCluster, kinds: readonly LoadKind[]): 
 async function measureRate(
   source: BenchProcess,
   kind: LoadKind,
-  all: readonly BenchProcess[],
+  processes: readonly BenchProcess[],
 ): Promise<Rate> {
-  const cpuSeconds = () => processCpuSeconds(all.map((one) => one.process.pid!));
+  const cpuSeconds = () => processCpuSeconds(processes.map((item) => item.process.pid!));
   await source.call('load', kind, kind === 'concurrent' ? warmUpMs : warmUpMs / 4);
   const secondsBefore = cpuSeconds();
   const { events, ms } = await source.call('load', kind, measureMs);

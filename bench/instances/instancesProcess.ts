@@ -10,11 +10,11 @@ import type * as XState from 'xstate';
 import { liveBytes } from '../size/eventLoopPauses.js';
 import {
   createTurnstile,
-  inFlight,
+  eventsInFlight,
   type LoadKind,
   type LoadResult,
-  repeat,
   roundRobin,
+  runConcurrentLoops,
   sendBursts,
 } from './eventLoad.js';
 import { openDatabase } from './sqlite.js';
@@ -28,7 +28,7 @@ export interface ProcessOptions {
 }
 
 export interface ProcessMethods {
-  load(kind: LoadKind, forMs: number): Promise<LoadResult>;
+  load(kind: LoadKind, durationMs: number): Promise<LoadResult>;
   /** Creates `count` instances that stay idle. */
   create?(count: number): Promise<void>;
   isLeader?(): boolean;
@@ -39,7 +39,7 @@ export interface ProcessMethods {
 const options = JSON.parse(process.argv[2]!) as ProcessOptions;
 const xstate = createRequire(join(options.checkout, 'package.json'))('xstate') as typeof XState;
 const turnstile = createTurnstile(xstate);
-const turn = { type: 'turn' };
+const turnEvent = { type: 'turn' };
 
 function startSqlite({ folder }: ProcessOptions): ProcessMethods {
   const database = openDatabase(folder);
@@ -52,10 +52,10 @@ function startSqlite({ folder }: ProcessOptions): ProcessMethods {
     return actor;
   });
   const step = () => {
-    nextActor().send(turn);
+    nextActor().send(turnEvent);
     return 1;
   };
-  return { load: (_, forMs) => repeat(1, forMs, step) };
+  return { load: (_, durationMs) => runConcurrentLoops(1, durationMs, step) };
 }
 
 async function startRaftchart(settings: ProcessOptions): Promise<ProcessMethods> {
@@ -80,25 +80,25 @@ async function startRaftchart(settings: ProcessOptions): Promise<ProcessMethods>
   const logicOf = (key: string) => machines.actor(connection, 'turnstile', key);
   const nextLogic = roundRobin(logicOf);
   const execute = async () => {
-    await nextLogic().execute(turn);
+    await nextLogic().execute(turnEvent);
     return 1;
   };
-  let burstActors = 0;
+  let burstActorCount = 0;
   return {
-    load: (kind, forMs) =>
+    load: (kind, durationMs) =>
       kind === 'bursts'
-        ? sendBursts(xstate, logicOf(`burst ${id} ${burstActors++}`), forMs)
-        : repeat(kind === 'concurrent' ? inFlight : 1, forMs, execute),
+        ? sendBursts(xstate, logicOf(`burst ${id} ${burstActorCount++}`), durationMs)
+        : runConcurrentLoops(kind === 'concurrent' ? eventsInFlight : 1, durationMs, execute),
     async create(count) {
-      let created = 0;
+      let createdCount = 0;
       const loop = async () => {
-        while (created < count) await logicOf(`idle${created++}`).execute(turn);
+        while (createdCount < count) await logicOf(`idle${createdCount++}`).execute(turnEvent);
       };
-      await Promise.all(Array.from({ length: inFlight }, loop));
+      await Promise.all(Array.from({ length: eventsInFlight }, loop));
     },
     isLeader: () => connection.status().role === 'leader',
     async liveBytes() {
-      await logicOf('gate0').execute(turn);
+      await logicOf('gate0').execute(turnEvent);
       return liveBytes();
     },
   };

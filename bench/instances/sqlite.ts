@@ -15,7 +15,7 @@ export interface Database {
 /** The package to install. It is pinned to version 12, because version 13 needs Node 22. */
 const sqlitePackage = 'better-sqlite3@12';
 
-function requireIn(folder: string): NodeJS.Require {
+function createRequireFor(folder: string): NodeJS.Require {
   return createRequire(join(folder, 'package.json'));
 }
 
@@ -23,7 +23,7 @@ function requireIn(folder: string): NodeJS.Require {
 export function installSqlite(folder: string, print: Print): void {
   if (isBuiltin('node:sqlite')) return;
   try {
-    requireIn(folder).resolve('better-sqlite3');
+    createRequireFor(folder).resolve('better-sqlite3');
   } catch {
     print(`Node ${process.versions.node} lacks node:sqlite; installing ${sqlitePackage}`);
     const options = ['--prefix', folder, '--no-audit', '--no-fund'];
@@ -32,7 +32,7 @@ export function installSqlite(folder: string, print: Print): void {
 }
 
 export function openDatabase(folder: string): Database {
-  const load = requireIn(folder);
+  const load = createRequireFor(folder);
   const Sqlite: new (path: string) => Database = isBuiltin('node:sqlite')
     ? load('node:sqlite').DatabaseSync
     : load('better-sqlite3');

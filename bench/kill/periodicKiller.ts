@@ -13,7 +13,7 @@ export class PeriodicKiller {
   readonly #seed: number;
   readonly #loop: Promise<void>;
   #isStopped = false;
-  kills = 0;
+  killCount = 0;
 
   constructor(cluster: ProcessCluster, seed: number) {
     this.#cluster = cluster;
@@ -30,9 +30,9 @@ export class PeriodicKiller {
   async #killRepeatedly(): Promise<void> {
     while (await this.#waitForNextKill()) {
       const { running } = this.#cluster;
-      const random = draw(this.#seed, randomStreams.victim, this.kills, 0);
+      const random = draw(this.#seed, randomStreams.victim, this.killCount, 0);
       await this.#cluster.restart(running[random % running.length]!);
-      this.kills++;
+      this.killCount++;
     }
   }
 

@@ -32,15 +32,15 @@ export function killRows(acknowledgedMs: readonly number[], gaps: readonly Round
   return kills.map(
     ({
       round: { number: killNumber, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter },
-      longest,
+      longestGap: longest,
     }) => ({
       number: killNumber,
       counts: countsPerBin(acknowledgedMs, beganMs - beforeMs, binMs, binCount(endedMs - beganMs)),
       gap: {
-        fromMs: roundToSteps(longest.fromMs - beganMs),
-        toMs: roundToSteps(longest.toMs - beganMs),
+        fromMs: roundPixels(longest.fromMs - beganMs),
+        toMs: roundPixels(longest.toMs - beganMs),
       },
-      wholeMs: roundToSteps(recoveredMs - beganMs),
+      wholeMs: roundPixels(recoveredMs - beganMs),
       leaders: [leaderIdOf(leaderBefore), leaderIdOf(leaderAfter)],
     }),
   );
@@ -119,21 +119,21 @@ function altTextOf({ number: killNumber, gap }: KillRow): string {
 
 function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
   const { number: killNumber, counts, gap, wholeMs, leaders } = kill;
-  const [gapStartX, gapEndX] = [xOf(gap.fromMs), xOf(gap.toMs)];
+  const [gapStartX, gapEndX] = [timeToX(gap.fromMs), timeToX(gap.toMs)];
   const scale =
-    `scale(${roundToSteps(binMs * pixelsPerMs, 1_000)} ` +
-    `${roundToSteps(-curveHeight / countMax, 10_000)})`;
+    `scale(${roundPixels(binMs * pixelsPerMs, 1_000)} ` +
+    `${roundPixels(-curveHeight / countMax, 10_000)})`;
   return [
-    `<rect class="gap" x="${roundToSteps(gapStartX)}" y="${baselineY - curveHeight}" ` +
-      `width="${roundToSteps(gapEndX - gapStartX)}" height="${curveHeight}"/>`,
+    `<rect class="gap" x="${roundPixels(gapStartX)}" y="${baselineY - curveHeight}" ` +
+      `width="${roundPixels(gapEndX - gapStartX)}" height="${curveHeight}"/>`,
     `<path class="ink" transform="translate(${marginLeft} ${baselineY}) ${scale}" ` +
       `d="${histogramPath(counts, countMax)}"/>`,
     `<path class="rule" d="M${marginLeft} ${baselineY}H${width - marginRight}"/>`,
     `<text class="label end" x="${marginLeft - 14}" y="${baselineY - 6}">kill ${killNumber}</text>`,
-    `<text class="gapText" x="${roundToSteps((gapStartX + gapEndX) / 2)}" y="${baselineY - 6}">` +
+    `<text class="gapText" x="${roundPixels((gapStartX + gapEndX) / 2)}" y="${baselineY - 6}">` +
       `${gapMs(gap).toFixed(0)} ms</text>`,
     ...(wholeMs <= afterMs
-      ? [`<circle class="whole" cx="${roundToSteps(xOf(wholeMs))}" cy="${baselineY}" r="3"/>`]
+      ? [`<circle class="whole" cx="${roundPixels(timeToX(wholeMs))}" cy="${baselineY}" r="3"/>`]
       : []),
     `<text class="label" x="${width - marginRight + 14}" ` +
       `y="${baselineY - 6}">${leaders.join(' → ')}</text>`,
@@ -158,14 +158,14 @@ function histogramPath(counts: readonly number[], countMax: number): string {
 
 function drawAxis(baselineY: number, countMax: number): string[] {
   const tickTimesMs = [500, 1_000, 1_500];
-  const killX = roundToSteps(xOf(0));
+  const killX = roundPixels(timeToX(0));
   return [
     `<path class="kill" d="M${killX} ${marginTop - 6}V${baselineY}"/>`,
     `<text class="killText" x="${killX}" y="${marginTop - 12}">kill -9</text>`,
     `<text class="label" x="${width - marginRight + 14}" y="${marginTop - 12}">leaders</text>`,
     ...tickTimesMs.map(
       (ms) =>
-        `<text class="label middle" x="${roundToSteps(xOf(ms))}" y="${baselineY + 20}">` +
+        `<text class="label middle" x="${roundPixels(timeToX(ms))}" y="${baselineY + 20}">` +
         `+${ms / 1_000} s</text>`,
     ),
     `<circle class="whole" cx="${marginLeft + 3}" cy="${baselineY + 38}" r="3"/>`,
@@ -175,13 +175,13 @@ function drawAxis(baselineY: number, countMax: number): string[] {
   ];
 }
 
-function xOf(ms: number): number {
+function timeToX(ms: number): number {
   const clampedMs = Math.min(Math.max(ms, -beforeMs), afterMs);
   return marginLeft + (clampedMs + beforeMs) * pixelsPerMs;
 }
 
 /** Rounds to a multiple of `1 / steps`. */
-function roundToSteps(value: number, steps = 10): number {
+function roundPixels(value: number, steps = 10): number {
   return Math.round(value * steps) / steps;
 }
 

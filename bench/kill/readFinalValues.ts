@@ -4,7 +4,7 @@
  */
 import { Redis } from 'ioredis';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
-import type { Reading } from './verify.js';
+import type { ValuesReading } from './verify.js';
 
 /** Maximum number of leader kills. After each kill, either of the other two servers may win. */
 const leaderKillsMax = 20;
@@ -13,8 +13,8 @@ const leaderKillsMax = 20;
 export async function takeReadings(
   cluster: ProcessCluster,
   keys: readonly string[],
-): Promise<readonly Reading[]> {
-  const readings: Reading[] = [];
+): Promise<readonly ValuesReading[]> {
+  const readings: ValuesReading[] = [];
   const addReading = async (server: ServerIndex, leader: string): Promise<void> => {
     const source = `s${server + 1} while ${leader} led`;
     readings.push({ source, values: await readValues(cluster.clientPorts[server]!, keys) });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
+  gapMsMax,
   gapsOfRounds,
-  longestMsMax,
   medianGapMs,
   type ProcessFault,
   plannedRounds,
@@ -54,10 +54,10 @@ describe('the gaps of the rounds', () => {
     const rounds = [round('kill leader', 1_000, 3_000), round('stop follower', 3_000, 5_000)];
     const acknowledged = acknowledgements(5_000, [1_000, 1_300], [2_000, 2_150], [3_500, 3_560]);
     const [first, second] = gapsOfRounds(rounds, acknowledged);
-    expect(first!.longest).toEqual({ fromMs: 1_000, toMs: 1_300 });
-    expect(first!.reported).toEqual([first!.longest, { fromMs: 2_000, toMs: 2_150 }]);
-    expect(second!.longest).toEqual({ fromMs: 3_500, toMs: 3_560 });
-    expect(second!.reported).toEqual([]);
+    expect(first!.longestGap).toEqual({ fromMs: 1_000, toMs: 1_300 });
+    expect(first!.reportedGaps).toEqual([first!.longestGap, { fromMs: 2_000, toMs: 2_150 }]);
+    expect(second!.longestGap).toEqual({ fromMs: 3_500, toMs: 3_560 });
+    expect(second!.reportedGaps).toEqual([]);
   });
 
   it('pass within the limits', () => {
@@ -76,7 +76,7 @@ describe('the gaps of the rounds', () => {
   });
 
   it('fail if one is too long, and the message includes the stall of the load', () => {
-    const acknowledged = acknowledgements(9_000, [1_000, 1_000 + longestMsMax + 10]);
+    const acknowledged = acknowledgements(9_000, [1_000, 1_000 + gapMsMax + 10]);
     const gaps = gapsOfRounds([round('stop follower', 1_000, 9_000)], acknowledged);
     expect(verifyGaps(gaps)).toEqual([
       'stop follower 1: a gap of 1010 ms; 1000 are allowed (the load itself stalled for 12)',

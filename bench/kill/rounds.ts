@@ -93,17 +93,17 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
 }
 
 /** Shortest pause in acknowledgements to report, in ms. A round's longest is always reported. */
-export const reportedMsMin = 100;
+export const reportedGapMsMin = 100;
 /** Limit for the median gap in acknowledgements, over rounds that kill or suspend the leader. */
-export const medianMsMax = 500;
+export const medianGapMsMax = 500;
 /** Limit for one gap in acknowledgements: twice the maximum election timeout, plus a margin. */
-export const longestMsMax = 2 * defaultSettings.electionTimeoutMaxMs + 200;
+export const gapMsMax = 2 * defaultSettings.electionTimeoutMaxMs + 200;
 
 export interface RoundGaps {
   readonly round: Round;
-  readonly longest: Gap;
+  readonly longestGap: Gap;
   /** The round's gaps in acknowledgements that are long enough to report, in order. */
-  readonly reported: readonly Gap[];
+  readonly reportedGaps: readonly Gap[];
 }
 
 /** The faults that hit only the leader. A majority stays up, so their downtime has a limit. */
@@ -117,8 +117,8 @@ export function gapsOfRounds(
 ): readonly RoundGaps[] {
   return rounds.map((round) => ({
     round,
-    longest: longestGap(acknowledgedMs, round.beganMs, round.endedMs),
-    reported: gapsWithin(acknowledgedMs, round.beganMs, round.endedMs, reportedMsMin),
+    longestGap: longestGap(acknowledgedMs, round.beganMs, round.endedMs),
+    reportedGaps: gapsWithin(acknowledgedMs, round.beganMs, round.endedMs, reportedGapMsMin),
   }));
 }
 
@@ -126,7 +126,7 @@ export function gapsOfRounds(
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const gapsMs = gaps
     .filter(({ round }) => leaderFaults.has(round.fault))
-    .map(({ longest }) => gapMs(longest));
+    .map(({ longestGap: longest }) => gapMs(longest));
   return gapsMs.length === 0 ? undefined : median(gapsMs);
 }
 
@@ -134,17 +134,17 @@ export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
 export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   const medianMs = medianGapMs(gaps) ?? 0;
   const roundsOverLimit = gaps.filter(
-    ({ round, longest }) => boundedFaults.has(round.fault) && gapMs(longest) > longestMsMax,
+    ({ round, longestGap: longest }) => boundedFaults.has(round.fault) && gapMs(longest) > gapMsMax,
   );
   const medianLine =
     `the median gap without a leader is ${medianMs.toFixed(0)} ms; it must be below ` +
-    `${medianMsMax}`;
+    `${medianGapMsMax}`;
   return [
-    ...(medianMs < medianMsMax ? [] : [medianLine]),
+    ...(medianMs < medianGapMsMax ? [] : [medianLine]),
     ...roundsOverLimit.map(
-      ({ round, longest }) =>
+      ({ round, longestGap: longest }) =>
         `${round.fault} ${round.number}: a gap of ${gapMs(longest).toFixed(0)} ms; ` +
-        `${longestMsMax} are allowed (the load itself stalled for ${round.stallMs.toFixed(0)})`,
+        `${gapMsMax} are allowed (the load itself stalled for ${round.stallMs.toFixed(0)})`,
     ),
   ];
 }

@@ -20,8 +20,8 @@ function gaps(
   const others = extraGapsMs.map((otherMs) => ({ fromMs: 2_000, toMs: 2_000 + otherMs }));
   return {
     round: { ...plan, ...observations, beganMs: 1_000, endedMs: 3_000 },
-    longest,
-    reported: [longest, ...others],
+    longestGap: longest,
+    reportedGaps: [longest, ...others],
   };
 }
 

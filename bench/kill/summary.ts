@@ -5,13 +5,19 @@ import { tableLines } from '../table.js';
 import { type Gap, gapMs } from './availabilityGaps.js';
 import type { AppendHistory } from './history.js';
 import type { Round } from './rounds.js';
-import { longestMsMax, medianGapMs, medianMsMax, type RoundGaps, reportedMsMin } from './rounds.js';
+import {
+  gapMsMax,
+  medianGapMs,
+  medianGapMsMax,
+  type RoundGaps,
+  reportedGapMsMin,
+} from './rounds.js';
 
 /** Maps the prefix of a worker's name to the client that it uses. */
 export const clientNames = { r: 'ioredis', c: 'Clerk' } as const;
 
 /** Formats a completed round, in which `count` appends were acknowledged. */
-export function roundLine({ round, longest }: RoundGaps, count: number): string {
+export function roundLine({ round, longestGap: longest }: RoundGaps, count: number): string {
   const { fault, number, leaderBefore, leaderAfter, beganMs, recoveredMs, endedMs, stallMs } =
     round;
   const perSecond = formatCount(Math.round((count / (endedMs - beganMs)) * 1_000));
@@ -28,7 +34,7 @@ export function roundLine({ round, longest }: RoundGaps, count: number): string 
 export function summaryLines(history: AppendHistory, gaps: readonly RoundGaps[]): string[] {
   const medianMs = medianGapMs(gaps);
   const stallMs = maxOf([0, ...gaps.map(({ round }) => round.stallMs)]);
-  const limits = `median below ${medianMsMax}, none above ${longestMsMax}`;
+  const limits = `median below ${medianGapMsMax}, none above ${gapMsMax}`;
   return [
     ...outcomeLines(history),
     '',
@@ -80,13 +86,13 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
   const faults = [...new Set(gaps.map(({ round }) => round.fault))];
   return faults.map((fault) => {
     const faultRounds = gaps.filter(({ round }) => round.fault === fault);
-    const sortedRounds = faultRounds.toSorted((a, b) => gapMs(a.longest) - gapMs(b.longest));
+    const sortedRounds = faultRounds.toSorted((a, b) => gapMs(a.longestGap) - gapMs(b.longestGap));
     const longest = sortedRounds.at(-1)!;
     return [
       fault,
       String(sortedRounds.length),
-      gapMs(sortedRounds[(sortedRounds.length - 1) >> 1]!.longest).toFixed(0),
-      gapMs(longest.longest).toFixed(0),
+      gapMs(sortedRounds[(sortedRounds.length - 1) >> 1]!.longestGap).toFixed(0),
+      gapMs(longest.longestGap).toFixed(0),
       String(longest.round.number),
     ];
   });
@@ -95,12 +101,13 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
 /** Returns a line for each round in which acknowledgements paused noticeably more than once. */
 function multipleGapLines(gaps: readonly RoundGaps[]): string[] {
   const lines = gaps
-    .filter(({ reported }) => reported.length > 1)
+    .filter(({ reportedGaps: reported }) => reported.length > 1)
     .map(
-      ({ round, reported }) => `  ${round.fault} ${round.number}: ${formatGaps(reported, round)}`,
+      ({ round, reportedGaps: reported }) =>
+        `  ${round.fault} ${round.number}: ${formatGaps(reported, round)}`,
     );
   if (lines.length === 0) return [];
-  return ['', `Rounds with several gaps of ${reportedMsMin} ms and more:`, ...lines];
+  return ['', `Rounds with several gaps of ${reportedGapMsMin} ms and more:`, ...lines];
 }
 
 function formatGaps(reported: readonly Gap[], { beganMs }: Round): string {

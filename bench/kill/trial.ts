@@ -134,7 +134,7 @@ async function killTemporarily(
 }
 
 /** A round whose fault is over, but whose end time is not known yet. */
-type OpenRound = Omit<Round, 'endedMs' | 'stallMs'>;
+type UnfinishedRound = Omit<Round, 'endedMs' | 'stallMs'>;
 
 /** How long the load continues after the last round. */
 const cooldownMs = 500;
@@ -151,18 +151,18 @@ export interface RoundContext {
 async function runRounds(context: RoundContext, options: TrialOptions): Promise<Round[]> {
   const stallMonitor = new StallMonitor();
   const rounds: Round[] = [];
-  let openRound: OpenRound | undefined;
+  let unfinishedRound: UnfinishedRound | undefined;
   const finishRound = (endedMs: number): void => {
     const stallMs = stallMonitor.takeLongestMs();
-    if (openRound === undefined) return;
-    const round = { ...openRound, endedMs, stallMs };
+    if (unfinishedRound === undefined) return;
+    const round = { ...unfinishedRound, endedMs, stallMs };
     rounds.push(round);
     context.onRound(round);
   };
   try {
     for (const plannedRound of plannedRounds(options)) {
       await sleep(plannedRound.quietMs);
-      openRound = await runRound(context, plannedRound, options, finishRound);
+      unfinishedRound = await runRound(context, plannedRound, options, finishRound);
     }
     await sleep(cooldownMs);
     finishRound(context.nowMs());
@@ -178,7 +178,7 @@ async function runRound(
   plannedRound: PlannedRound,
   { seconds }: TrialOptions,
   finishPreviousRound: (endedMs: number) => void,
-): Promise<OpenRound> {
+): Promise<UnfinishedRound> {
   const statusBefore = await cluster.waitUntilCaughtUp();
   const leader = serverIndexOf(statusBefore.id);
   const follower = cluster.otherMembers(leader)[plannedRound.follower]!;

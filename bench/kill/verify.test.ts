@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { AppendOutcome } from './appending/appender.js';
 import type { SentTag } from './history.js';
-import { graceMs, type Reading, verifyOutages, verifyReadings, verifyTags } from './verify.js';
+import {
+  graceMs,
+  type ValuesReading,
+  verifyOutages,
+  verifyReadings,
+  verifyTags,
+} from './verify.js';
 
 const outage = { fromMs: 1_000, toMs: 4_000 };
 
@@ -44,7 +50,7 @@ function tagWith(name: string, outcome: AppendOutcome) {
 
 const acknowledgedTag = tagWith('a.1;', { type: 'done' });
 const lateTag = tagWith('b.1;', { type: 'unknown', reason: 'hung up' });
-const reading = (source: string, value: string): Reading => ({
+const reading = (source: string, value: string): ValuesReading => ({
   source,
   values: new Map([['k', value]]),
 });

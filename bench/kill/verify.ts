@@ -101,10 +101,10 @@ function checkRealTimeOrder(appendsInValue: readonly SentTag[]): string[] {
   for (const append of appendsInValue.toReversed()) {
     if (earliestAcknowledged !== undefined && earliestAcknowledged.settledMs < append.sentMs) {
       const sent = formatSeconds(append.sentMs);
-      const settled = formatSeconds(earliestAcknowledged.settledMs);
+      const settledTimeText = formatSeconds(earliestAcknowledged.settledMs);
       examples.push(
         `${append.tag} in ${append.key}, sent at ${sent}, ` +
-          `before ${earliestAcknowledged.tag}, settled at ${settled}`,
+          `before ${earliestAcknowledged.tag}, settled at ${settledTimeText}`,
       );
     }
     const isDone = append.outcome.type === 'done';
@@ -157,7 +157,7 @@ function isAcknowledgedDuring({ sentMs, settledMs, outcome }: SentTag, { fromMs,
 }
 
 /** The values of all keys, as read through one server. */
-export interface Reading {
+export interface ValuesReading {
   /** Describes which server was read from, and which server was the leader at the time. */
   readonly source: string;
   readonly values: ReadonlyMap<string, string>;
@@ -168,7 +168,10 @@ export interface Reading {
  * differ from an earlier one only by being longer. That happens when an append with unknown outcome
  * commits late.
  */
-export function verifyReadings(sent: readonly SentTag[], readings: readonly Reading[]): string[] {
+export function verifyReadings(
+  sent: readonly SentTag[],
+  readings: readonly ValuesReading[],
+): string[] {
   return readings.flatMap((reading, index) => {
     const previous = readings[index - 1];
     const isSame = previous !== undefined && differingKeys(previous, reading, equals).length === 0;
@@ -188,8 +191,12 @@ type ValuePredicate = (before: string, after: string) => boolean;
 const equals: ValuePredicate = (before, after) => before === after;
 const isPrefix: ValuePredicate = (before, after) => after.startsWith(before);
 
-function differingKeys(before: Reading, after: Reading, compare: ValuePredicate): string[] {
+function differingKeys(
+  before: ValuesReading,
+  after: ValuesReading,
+  compare: ValuePredicate,
+): string[] {
   const keys = new Set([...before.values.keys(), ...after.values.keys()]);
-  const valueOf = ({ values }: Reading, key: string) => values.get(key) ?? '';
+  const valueOf = ({ values }: ValuesReading, key: string) => values.get(key) ?? '';
   return [...keys].filter((key) => !compare(valueOf(before, key), valueOf(after, key)));
 }

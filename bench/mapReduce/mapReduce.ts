@@ -45,10 +45,10 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   const bestBaseline = minOf(baselines);
   const baselineRatios = [bestBaseline / twoWorkers!, bestBaseline / naiveTwoWorkers!];
   const target = speedUpMin(megabytes);
-  const timesAsFast = (ratios: number[]) =>
+  const formatRatios = (ratios: number[]) =>
     `${ratios.map(formatNumber).join(' and ')} times as fast`;
-  print(`  a second worker makes them ${timesAsFast(speedUps)} (target: ${target})`);
-  print(`  against the better of the others: ${timesAsFast(baselineRatios)}`);
+  print(`  a second worker makes them ${formatRatios(speedUps)} (target: ${target})`);
+  print(`  against the better of the others: ${formatRatios(baselineRatios)}`);
   return (
     speedUps.every((speedUp) => speedUp >= target) &&
     baselineRatios.every((ratio) => ratio > 1) &&

@@ -44,14 +44,14 @@ export async function run(print: Print, megabytesMax = Infinity) {
     for (const [app, title] of apps) {
       const jobMemory = await measureJob(app, path, megabytes, folder);
       resultsByApp.get(title)!.push(jobMemory);
-      const worker = formatNumber(jobMemory.worker);
+      const worker = formatNumber(jobMemory.workerMb);
       print(`  ${title}, ${formatNumber(megabytes)} MB: ${worker} MB per worker`);
     }
   }
   const rows = sizes.map((megabytes, index) => [
     formatNumber(megabytes),
     ...[...resultsByApp.values()].flatMap((points) => {
-      const { worker, coordinatorMb } = points[index]!;
+      const { workerMb: worker, coordinatorMb } = points[index]!;
       return [formatNumber(worker), formatNumber(coordinatorMb)];
     }),
   ]);
@@ -63,7 +63,9 @@ export async function run(print: Print, megabytesMax = Infinity) {
     writeFileSync(picturePath, plotMemory(series, limitMb));
     print(`  ${picturePath} was drawn`);
   }
-  const peakMb = maxOf(series.flatMap(({ points }) => points.map(({ worker }) => worker)));
+  const peakMb = maxOf(
+    series.flatMap(({ points }) => points.map(({ workerMb: worker }) => worker)),
+  );
   print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
   return peakMb <= limitMb;
 }
@@ -90,7 +92,7 @@ async function measureJob(app: string, inputPath: string, megabytes: number, fol
   const { processBytes, childBytes } = memoryMonitor.stop();
   if (code !== 0) throw new Error(`the job exited with ${code}:\n${child.output()}`);
   rmSync(outputFolder, { recursive: true });
-  return { megabytes, worker: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
+  return { megabytes, workerMb: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
 }
 
 /** Sample often, because the kernel forgets a process's peak memory when the process exits. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { plotMemory } from './plotMemory.js';
 
-const points = [1, 10, 2_000].map((megabytes) => ({ megabytes, worker: 100 + megabytes / 100 }));
+const points = [1, 10, 2_000].map((megabytes) => ({ megabytes, workerMb: 100 + megabytes / 100 }));
 const series = ['one app', 'other'].map((title) => ({ title, points }));
 const text = plotMemory(series, 200);
 

@@ -5,7 +5,7 @@ export interface MemoryPoint {
   /** The size of the job's input, in MB. */
   readonly megabytes: number;
   /** The highest peak memory of any worker, in MB. */
-  readonly worker: number;
+  readonly workerMb: number;
 }
 
 /** The measurements of one app. */
@@ -56,7 +56,7 @@ function logScale(from: number, to: number): Scale {
     roundToTenths(left + ((right - left) * Math.log(value / from)) / Math.log(to / from));
 }
 
-function yOf(megabytes: number): number {
+function toY(megabytes: number): number {
   return roundToTenths(
     plotArea.bottom - ((plotArea.bottom - plotArea.top) * megabytes) / memoryAxisMaxMb,
   );
@@ -66,8 +66,8 @@ function drawGrid(sizes: readonly number[], x: Scale): string[] {
   const { left, right, bottom } = plotArea;
   return [
     ...memoryTicksMb.flatMap((mark) => [
-      `<path class="rule" d="M${left} ${yOf(mark)}H${right}"/>`,
-      `<text class="label end" x="${left - 12}" y="${yOf(mark) + 4}">${mark} MB</text>`,
+      `<path class="rule" d="M${left} ${toY(mark)}H${right}"/>`,
+      `<text class="label end" x="${left - 12}" y="${toY(mark) + 4}">${mark} MB</text>`,
     ]),
     ...sizes.map(
       (mark) =>
@@ -82,28 +82,31 @@ function drawInputCurve(sizes: readonly number[], x: Scale): string {
   const [from, steps] = [sizes[0]!, 40];
   const path = Array.from({ length: steps + 1 }, (_, step) => {
     const megabytes = from * (memoryAxisMaxMb / from) ** (step / steps);
-    return `${step === 0 ? 'M' : 'L'}${x(megabytes)} ${yOf(megabytes)}`;
+    return `${step === 0 ? 'M' : 'L'}${x(megabytes)} ${toY(megabytes)}`;
   }).join('');
   const labelMb = 45;
   return (
     `<path class="input" d="${path}"/>` +
-    `<text class="label" x="${x(labelMb) + 12}" y="${yOf(labelMb) + 12}">the input itself</text>`
+    `<text class="label" x="${x(labelMb) + 12}" y="${toY(labelMb) + 12}">the input itself</text>`
   );
 }
 
 function drawLimit(limitMb: number): string[] {
   const { left, right } = plotArea;
   return [
-    `<path class="bound" d="M${left} ${yOf(limitMb)}H${right}"/>`,
-    `<text class="boundText" x="${left + 8}" y="${yOf(limitMb) - 8}">` +
+    `<path class="bound" d="M${left} ${toY(limitMb)}H${right}"/>`,
+    `<text class="boundText" x="${left + 8}" y="${toY(limitMb) - 8}">` +
       `the bound: 64 MiB of pairs, and 160 MB for all else</text>`,
   ];
 }
 
 function drawCurve(points: readonly MemoryPoint[], index: number, x: Scale): string {
-  const path = points.map(({ megabytes, worker }) => `${x(megabytes)} ${yOf(worker)}`).join('L');
+  const path = points
+    .map(({ megabytes, workerMb: worker }) => `${x(megabytes)} ${toY(worker)}`)
+    .join('L');
   const dots = points.map(
-    ({ megabytes, worker }) => `<circle cx="${x(megabytes)}" cy="${yOf(worker)}" r="3.5"/>`,
+    ({ megabytes, workerMb: worker }) =>
+      `<circle cx="${x(megabytes)}" cy="${toY(worker)}" r="3.5"/>`,
   );
   return `<g class="series s${index}"><path d="M${path}"/>${dots.join('')}</g>`;
 }
@@ -111,11 +114,11 @@ function drawCurve(points: readonly MemoryPoint[], index: number, x: Scale): str
 /** Places a label at the end of each curve, without overlaps. */
 function drawLabels(series: readonly MemorySeries[]): string[] {
   const curveEnds = series
-    .map(({ title, points }, index) => ({ title, index, worker: points.at(-1)!.worker }))
+    .map(({ title, points }, index) => ({ title, index, worker: points.at(-1)!.workerMb }))
     .sort((a, b) => b.worker - a.worker);
   let labelY = -Infinity;
   return curveEnds.map(({ title, index, worker }) => {
-    labelY = Math.max(yOf(worker) + 4, labelY + labelHeight);
+    labelY = Math.max(toY(worker) + 4, labelY + labelHeight);
     const label = `${title}: ${Math.round(worker)} MB`;
     return `<text class="name s${index}" x="${plotArea.right + 16}" y="${labelY}">${label}</text>`;
   });
@@ -123,7 +126,7 @@ function drawLabels(series: readonly MemorySeries[]): string[] {
 
 function altTextOf({ title, points }: MemorySeries): string {
   const descriptions = points.map(
-    ({ megabytes, worker }) => `${Math.round(worker)} MB for ${formatSize(megabytes)}`,
+    ({ megabytes, workerMb: worker }) => `${Math.round(worker)} MB for ${formatSize(megabytes)}`,
   );
   return `${title}: ${descriptions.join(', ')}.`;
 }

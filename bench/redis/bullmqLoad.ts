@@ -13,9 +13,11 @@ export async function runJobs(port: number, count: number): Promise<number> {
   try {
     await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
     const startMs = performance.now();
-    for (let added = 0; added < count; added += jobsPerBulk) {
-      const length = Math.min(jobsPerBulk, count - added);
-      await queue.addBulk(Array.from({ length }, (_, i) => ({ name: 'job', data: added + i })));
+    for (let addedCount = 0; addedCount < count; addedCount += jobsPerBulk) {
+      const length = Math.min(jobsPerBulk, count - addedCount);
+      await queue.addBulk(
+        Array.from({ length }, (_, i) => ({ name: 'job', data: addedCount + i })),
+      );
     }
     await new Promise<void>((resolve, reject) => {
       let completedCount = 0;

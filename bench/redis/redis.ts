@@ -121,13 +121,23 @@ async function compare(systems: readonly System[], scale: number, print: Print):
   const rows: string[][] = [];
   let ownSetPerSecond: number | undefined;
   for (const load of loads) {
-    const [ours, theirs] = await measure(systems, load, Math.ceil(load.count * scale));
-    ownSetPerSecond ??= ours!.perSecond;
+    const [raftchartRound, redisRound] = await measure(
+      systems,
+      load,
+      Math.ceil(load.count * scale),
+    );
+    ownSetPerSecond ??= raftchartRound!.perSecond;
     const [ratioMin, baseline] = load.target;
-    const ratio = ours!.perSecond / (baseline === 'Redis' ? theirs!.perSecond : ownSetPerSecond);
+    const ratio =
+      raftchartRound!.perSecond / (baseline === 'Redis' ? redisRound!.perSecond : ownSetPerSecond);
     rows.push([
       load.label,
-      ...[ours!.perSecond, theirs!.perSecond, ours!.cpuUs, theirs!.cpuUs].map(formatNumber),
+      ...[
+        raftchartRound!.perSecond,
+        redisRound!.perSecond,
+        raftchartRound!.cpuUs,
+        redisRound!.cpuUs,
+      ].map(formatNumber),
       ratio.toFixed(2),
       baseline,
       ratioMin.toFixed(2),
@@ -162,5 +172,7 @@ async function measure(systems: readonly System[], load: Load, count: number): P
       rounds[index]!.push({ perSecond, cpuUs });
     }
   }
-  return rounds.map((own) => own.toSorted((a, b) => a.perSecond - b.perSecond)[roundCount >> 1]!);
+  return rounds.map(
+    (systemRounds) => systemRounds.toSorted((a, b) => a.perSecond - b.perSecond)[roundCount >> 1]!,
+  );
 }

@@ -90,24 +90,32 @@ export async function run(print: Print, size = defaultSize): Promise<boolean> {
 }
 
 async function measure(workload: Workload, size: number) {
-  const small = load(workload, smallSize);
-  updateMicros(small, workload, smallSize); // Warms up the compiler.
-  const smallMicros = updateMicros(small, workload, smallSize);
-  const before = liveBytes();
-  const large = load(workload, size);
-  const [usedBytes, countedBytes] = [liveBytes() - before, large.heldBytes()];
-  const largeMicros = updateMicros(large, workload, size);
+  const smallMachine = createFilledMachine(workload, smallSize);
+  updateMicros(smallMachine, workload, smallSize); // Warms up the compiler.
+  const smallMicros = updateMicros(smallMachine, workload, smallSize);
+  const bytesBefore = liveBytes();
+  const largeMachine = createFilledMachine(workload, size);
+  const [usedBytes, countedBytes] = [liveBytes() - bytesBefore, largeMachine.heldBytes()];
+  const largeMicros = updateMicros(largeMachine, workload, size);
   const slices: Uint8Array[] = [];
-  const snapshot = await readSnapshot(large, slices);
-  const restoring = shardableKvStateMachine().beginRestore();
-  const restoreMs = await longestStep(slices, (slice) => restoring.push(slice));
-  restoring.finish();
+  const snapshot = await readSnapshot(largeMachine, slices);
+  const restorer = shardableKvStateMachine().beginRestore();
+  const restoreMs = await measureLongestTickMs(slices, (slice) => restorer.push(slice));
+  restorer.finish();
   const chunks: Uint8Array[] = [];
-  const exportMs = await longestStep(chunksOf(large), (chunk) => chunks.push(chunk));
-  const importMs = await longestStep(
+  const exportMs = await measureLongestTickMs(chunksOf(largeMachine), (chunk) =>
+    chunks.push(chunk),
+  );
+  const importMs = await measureLongestTickMs(
     shardableKvStateMachine().shardSlicing!.prepareTake(chunks, 1, 1),
   );
-  const longestPauses = [snapshot.freezeMs, snapshot.pauses.longest, restoreMs, exportMs, importMs];
+  const longestPauses = [
+    snapshot.freezeMs,
+    snapshot.pauses.longestMs,
+    restoreMs,
+    exportMs,
+    importMs,
+  ];
   return { smallMicros, largeMicros, usedBytes, countedBytes, longestPauses };
 }
 
@@ -124,7 +132,7 @@ function apply(machine: Machine, command: Uint8Array): void {
   if (reply[0] === replyType.error) throw new Error(latin1(reply, 1));
 }
 
-function load({ add }: Workload, size: number): Machine {
+function createFilledMachine({ add }: Workload, size: number): Machine {
   const machine = shardableKvStateMachine();
   for (let n = 0; n < size; n++) apply(machine, encode(add(n)));
   return machine;
@@ -151,11 +159,14 @@ function* chunksOf(machine: Machine): Generator<Uint8Array> {
 }
 
 /** Consumes one item per event-loop tick, and returns the duration of the longest tick in ms. */
-async function longestStep<T>(items: Iterable<T>, use?: (item: T) => void): Promise<number> {
+async function measureLongestTickMs<T>(
+  items: Iterable<T>,
+  use?: (item: T) => void,
+): Promise<number> {
   const pauses = new LoopPauses();
   for (const item of items) {
     use?.(item);
     await pauses.endStep();
   }
-  return pauses.longest;
+  return pauses.longestMs;
 }

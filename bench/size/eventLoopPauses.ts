@@ -20,12 +20,12 @@ export class LoopPauses {
     return this.#stepsMs.reduce((sum, ms) => sum + ms, 0);
   }
 
-  get longest(): number {
+  get longestMs(): number {
     return this.#stepsMs.reduce((longest, ms) => Math.max(longest, ms), 0);
   }
 
   /** The 99th percentile of the step durations, in ms. */
-  get p99(): number {
+  get p99Ms(): number {
     return percentile(Float64Array.from(this.#stepsMs).sort(), 99);
   }
 }

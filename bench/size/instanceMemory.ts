@@ -23,7 +23,7 @@ const slowdownMax = 1.5;
  * Limit for the memory that an open copy-on-write snapshot holds after 1 % of the instances have
  * changed. It is a fraction of the memory of all instances.
  */
-const viewShareMax = 0.35;
+const snapshotMemoryShareMax = 0.35;
 const pauseMsMax = 100;
 
 const turnstile = setup({
@@ -60,7 +60,7 @@ export async function run(print: Print, count = defaultInstances) {
     ['snapshot, size', `${formatNumber(snapshot.bytes / 1e6)} MB`],
     ['snapshot, view taken in', `${formatNumber(freezeMs)} ms`],
     ['snapshot, all slices', `${formatNumber(pauses.totalMs)} ms`],
-    ['snapshot, longest slice', `${formatNumber(pauses.longest)} ms`],
+    ['snapshot, longest slice', `${formatNumber(pauses.longestMs)} ms`],
     ['open view after 1 % of the instances changed', `${formatNumber(100 * view)} % of all`],
   ];
   for (const line of tableLines(['what', 'figure'], rows)) print(`  ${line}`);
@@ -68,8 +68,9 @@ export async function run(print: Print, count = defaultInstances) {
     bytes > instanceBytesMax && `an instance costs more than ${instanceBytesMax} bytes`,
     fullEventMs / smallEventMs > slowdownMax &&
       `events take ${formatNumber(fullEventMs / smallEventMs)} times as long with all instances`,
-    pauses.longest > pauseMsMax && `a slice takes more than ${pauseMsMax} ms`,
-    view > viewShareMax && `an open view grows beyond ${viewShareMax} of all instances`,
+    pauses.longestMs > pauseMsMax && `a slice takes more than ${pauseMsMax} ms`,
+    view > snapshotMemoryShareMax &&
+      `an open view grows beyond ${snapshotMemoryShareMax} of all instances`,
   ].filter((missed) => missed !== false);
   for (const missed of missedTargets) print(`  MISSED: ${missed}`);
   return missedTargets.length === 0;
@@ -83,7 +84,7 @@ async function measureInstances(count: number) {
     stateMachines.push(instances as unknown as Instances);
     return instances;
   };
-  const before = liveBytes();
+  const bytesBefore = liveBytes();
   const cluster = await createCluster({ servers: serverCount, stateMachine: recordingFactory });
   try {
     const send = (index: number, type: string) =>
@@ -98,9 +99,9 @@ async function measureInstances(count: number) {
     await waitFor('all servers to have the same state', 30_000, () =>
       new Set(stateMachines.map((machine) => machine.digest())).size === 1 ? true : undefined,
     );
-    const bytes = (liveBytes() - before) / count / serverCount;
+    const bytes = (liveBytes() - bytesBefore) / count / serverCount;
     const createdPerSecond = (count * 1_000) / (firstCreations.ms + remainingCreations.ms);
-    const view = measureViewShare(stateMachines[0]!, count);
+    const view = measureSnapshotMemoryShare(stateMachines[0]!, count);
     const snapshot = await readSnapshot(stateMachines[0]!);
     const [smallEventMs, fullEventMs] = [smallEvents.averageMs, fullEvents.averageMs];
     return { smallCount, bytes, createdPerSecond, smallEventMs, fullEventMs, view, snapshot };
@@ -128,18 +129,18 @@ async function timeOperations(count: number, operation: (index: number) => Promi
  * Returns the memory that an open copy-on-write snapshot holds after 1 % of the instances have
  * changed. The result is a fraction of the memory of all instances.
  */
-function measureViewShare(instances: Instances, count: number): number {
+function measureSnapshotMemoryShare(instances: Instances, count: number): number {
   const bytesBeforeRestore = liveBytes();
   const restored = replicate({ turnstile })('copy') as unknown as Instances;
   restored.restore(instances.snapshot());
   const allInstancesBytes = liveBytes() - bytesBeforeRestore;
   const view = restored.snapshot();
-  const before = liveBytes();
+  const bytesBefore = liveBytes();
   for (let index = 0; index < count; index += 100) {
     const command = { machine: 'turnstile', key: `gate${index}`, event: { type: 'push' } };
     restored.apply(command, { index: index + 1, term: 1, at: 1, random: () => 0 });
   }
-  const growthBytes = liveBytes() - before;
+  const growthBytes = liveBytes() - bytesBefore;
   let sliceCount = 0;
   for (const _ of view) sliceCount++;
   return sliceCount > 0 ? growthBytes / allInstancesBytes : Number.NaN;

@@ -20,13 +20,13 @@ export async function run(print: Print, keys = defaultKeyCount): Promise<boolean
   print(
     `Key-value store: ${formatNumber(keys)} keys of 16 bytes, values of ${valueBytes}, one core`,
   );
-  const before = liveBytes();
+  const bytesBefore = liveBytes();
   const store = new LoadedStore();
   const loadPauses = await store.insertNewKeys(keys);
-  const bytesPerKey = (liveBytes() - before) / keys;
+  const bytesPerKey = (liveBytes() - bytesBefore) / keys;
   const writePauses = await store.write(keys, false);
   const snapshotWritePauses = await store.write(keys, true);
-  const bytesPerKeyAfterWrites = (liveBytes() - before) / store.keys;
+  const bytesPerKeyAfterWrites = (liveBytes() - bytesBefore) / store.keys;
   const slices: Uint8Array[] = [];
   const snapshot = await readSnapshot(store.machine, slices);
   const restore = await restoreFrom(slices);
@@ -46,7 +46,7 @@ export async function run(print: Print, keys = defaultKeyCount): Promise<boolean
     ['slices alone', snapshot.pauses],
     ['restore', restore],
   ];
-  const pauses = phases.map(([name, { p99, longest }]) => [
+  const pauses = phases.map(([name, { p99Ms: p99, longestMs: longest }]) => [
     name,
     ...[p99, longest].map(formatNumber),
   ]);
@@ -54,7 +54,7 @@ export async function run(print: Print, keys = defaultKeyCount): Promise<boolean
     print(`  ${line}`);
   }
   // The `stackSize` and `restart` benchmarks cover snapshot installation and restarts.
-  const isMet = phases.every(([, { longest }]) => longest < pauseMsMax);
+  const isMet = phases.every(([, { longestMs: longest }]) => longest < pauseMsMax);
   print(`  target: every tick below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
   return isMet;
 }
@@ -112,14 +112,14 @@ class LoadedStore {
 
 async function restoreFrom(slices: readonly Uint8Array[]): Promise<LoopPauses> {
   const pauses = new LoopPauses();
-  const restoring = kvStateMachine().beginRestore();
+  const restorer = kvStateMachine().beginRestore();
   for (const slice of slices) {
     for (let from = 0; from < slice.length; from += chunkBytes) {
-      restoring.push(slice.subarray(from, from + chunkBytes));
+      restorer.push(slice.subarray(from, from + chunkBytes));
       await pauses.endStep();
     }
   }
-  restoring.finish();
+  restorer.finish();
   await pauses.endStep();
   return pauses;
 }

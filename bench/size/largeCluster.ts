@@ -15,15 +15,15 @@ import { formatNumber, type Print, tableLines } from '../table.js';
 import { createMonitoredServers, findLeader, type MonitoredServer } from './monitoredServer.js';
 import {
   caughtUpMs,
-  firstTimeWhen,
-  ledThroughout,
+  firstMatchingReportMs,
   loopDelaysWithin,
   peakMemoryWithin,
+  wasLeaderThroughout,
 } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
 
 const defaultKeyCount = 1_000_000;
-const fillOutstanding = 512;
+const fillWritesInFlight = 512;
 const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
 
 /** Runs and prints the benchmark. Returns false after a long event-loop pause or an election. */
@@ -53,10 +53,10 @@ async function fillServers(servers: readonly MonitoredServer[], keys: number, pr
   for (const server of runningServers) server.start();
   const leader = await findLeader(runningServers);
   let key = 0;
-  const load = await openSetLoad(leader.redisPort, fillOutstanding, () => key++);
+  const load = await openSetLoad(leader.redisPort, fillWritesInFlight, () => key++);
   const { operations, seconds } = await runAndClose(load, { operations: keys });
   const rate = formatNumber(operations / seconds);
-  print(`  filled, ${fillOutstanding} outstanding: ${rate} SETs per second`);
+  print(`  filled, ${fillWritesInFlight} outstanding: ${rate} SETs per second`);
   for (const server of runningServers) await server.compact(keys);
   for (const server of runningServers) await server.kill();
 }
@@ -164,16 +164,16 @@ export class JoinTrial {
   async join(print: Print): Promise<string[]> {
     const baseline = await writeDuring(this.#load, sleep(baselineMs));
     const startMs = epochMs();
-    const joining = this.#startJoiner();
-    const statsDuring = await writeDuring(this.#load, joining);
-    const caughtUpAtMs = await joining;
+    const joinPromise = this.#startJoiner();
+    const statsUnderTest = await writeDuring(this.#load, joinPromise);
+    const caughtUpAtMs = await joinPromise;
     const reports = this.#joiner.reports();
-    const installedMs = firstTimeWhen(reports, ({ snapshotIndex }) => snapshotIndex > 0)!;
+    const installedMs = firstMatchingReportMs(reports, ({ snapshotIndex }) => snapshotIndex > 0)!;
     print(`  A server joins, ${faultTexts[this.#fault]}:`);
     print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
     print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
-    this.#printWrites(print, baseline, statsDuring);
-    return this.#printPauses(print, [this.#leader, this.#follower], statsDuring);
+    this.#printWrites(print, baseline, statsUnderTest);
+    return this.#printPauses(print, [this.#leader, this.#follower], statsUnderTest);
   }
 
   /** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
@@ -181,11 +181,11 @@ export class JoinTrial {
     const baseline = await writeDuring(this.#load, sleep(baselineMs));
     const startMs = epochMs();
     const snapshots = Promise.all(this.#servers.map((server) => server.snapshot()));
-    const statsDuring = await writeDuring(this.#load, snapshots);
+    const statsUnderTest = await writeDuring(this.#load, snapshots);
     const completedAtMs = await snapshots;
     print('  All take a snapshot:');
     const rows = this.#servers.map((server, i) => {
-      const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, statsDuring.toMs);
+      const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, statsUnderTest.toMs);
       return [
         this.#roleOf(server),
         formatNumber(completedAtMs[i]! - startMs),
@@ -196,8 +196,8 @@ export class JoinTrial {
     });
     const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes per key'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
-    this.#printWrites(print, baseline, statsDuring);
-    return this.#printPauses(print, this.#servers, statsDuring);
+    this.#printWrites(print, baseline, statsUnderTest);
+    return this.#printPauses(print, this.#servers, statsUnderTest);
   }
 
   /** Starts the joining server and injects the fault. Returns the Unix ms at which it caught up. */
@@ -229,10 +229,10 @@ export class JoinTrial {
     });
   }
 
-  #printWrites(print: Print, baseline: WriteStats, statsDuring: WriteStats): void {
+  #printWrites(print: Print, baseline: WriteStats, statsUnderTest: WriteStats): void {
     const rows = [
       ['before', formatNumber(baseline.perSecond), formatNumber(baseline.p99Ms)],
-      ['during', formatNumber(statsDuring.perSecond), formatNumber(statsDuring.p99Ms)],
+      ['during', formatNumber(statsUnderTest.perSecond), formatNumber(statsUnderTest.p99Ms)],
     ];
     const header = [`SETs, ${outstanding} outstanding`, 'per second', 'p99 ms, at worst'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
@@ -241,12 +241,16 @@ export class JoinTrial {
   #printPauses(
     print: Print,
     servers: readonly MonitoredServer[],
-    statsDuring: WriteStats,
+    statsUnderTest: WriteStats,
   ): string[] {
-    const { fromMs, toMs } = statsDuring;
+    const { fromMs, toMs } = statsUnderTest;
     const missedTargets: string[] = [];
     const rows = servers.map((server) => {
-      const { p99, longest, longestOnCpu } = loopDelaysWithin(server.reports(), fromMs, toMs);
+      const {
+        p99Ms: p99,
+        longestMs: longest,
+        longestOnCpuMs: longestOnCpu,
+      } = loopDelaysWithin(server.reports(), fromMs, toMs);
       if (longest >= pauseMsMax) {
         missedTargets.push(`the ${this.#roleOf(server)} paused for ${formatNumber(longest)} ms`);
       }
@@ -254,7 +258,7 @@ export class JoinTrial {
     });
     const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
-    if (!ledThroughout(this.#leader.reports(), fromMs, toMs))
+    if (!wasLeaderThroughout(this.#leader.reports(), fromMs, toMs))
       missedTargets.push('there was an election');
     return missedTargets;
   }

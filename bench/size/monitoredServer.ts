@@ -14,7 +14,7 @@ import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
 import { withClient } from '../cluster/respLoad.js';
 import { spawnNode } from '../harness/processes.js';
-import { firstTimeWhen, parseReports, type ServerReport } from './serverReports.js';
+import { firstMatchingReportMs, parseReports, type ServerReport } from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('./reportingServerMain.js', import.meta.url));
 const waitTimeoutMs = 120_000;
@@ -65,7 +65,7 @@ export class MonitoredServer {
 
   /** Waits for a report whose status matches, and returns the time of that report. */
   waitForStatus(description: string, matches: (status: ServerReport['status']) => boolean) {
-    return this.waitForReport(description, (reports) => firstTimeWhen(reports, matches));
+    return this.waitForReport(description, (reports) => firstMatchingReportMs(reports, matches));
   }
 
   /** Returns a server with this id and these ports, but the given folder and settings. */

@@ -11,11 +11,11 @@ import { benchValue, keyName } from '../cluster/workload.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { createMonitoredServers, type MonitoredServer } from './monitoredServer.js';
-import { firstTimeWhen, loopDelaysWithin, peakMemoryWithin } from './serverReports.js';
+import { firstMatchingReportMs, loopDelaysWithin, peakMemoryWithin } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
 
 const defaultEntryCount = 1_000_000;
-const appliedMsMax = 5_000;
+const replayMsMax = 5_000;
 const outstanding = 512;
 const unlimited = Number.MAX_SAFE_INTEGER;
 
@@ -39,8 +39,8 @@ export async function run(print: Print, entries = defaultEntryCount): Promise<bo
   ];
   const header = ['ms since spawn', 'listening', 'leading', 'all applied', 'pause', 'MB'];
   for (const line of tableLines(header, rows)) print(`  ${line}`);
-  const isMet = withoutSnapshot.appliedMs < appliedMsMax;
-  print(`  target: all applied within ${appliedMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
+  const isMet = withoutSnapshot.appliedMs < replayMsMax;
+  print(`  target: all applied within ${replayMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
   return isMet;
 }
 
@@ -75,12 +75,12 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
   const appliedMs = await waitUntilApplied(server, entries);
   const reports = server.reports();
   await server.kill();
-  const leadingMs = firstTimeWhen(reports, ({ role }) => role === 'leader')!;
+  const leadingMs = firstMatchingReportMs(reports, ({ role }) => role === 'leader')!;
   return {
     listeningMs: reports[0]!.atMs - startedMs,
     leadingMs: leadingMs - startedMs,
     appliedMs: appliedMs - startedMs,
-    pauseMs: loopDelaysWithin(reports, startedMs, appliedMs).longest,
+    pauseMs: loopDelaysWithin(reports, startedMs, appliedMs).longestMs,
     megabytes: peakMemoryWithin(reports, startedMs, appliedMs) / 1e6,
   };
 }

@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import type { Status } from '../../actors/observing/status.js';
 import {
   caughtUpMs,
-  firstTimeWhen,
+  firstMatchingReportMs,
   type LoopSample,
-  ledThroughout,
   loopDelaysWithin,
   parseReports,
   peakMemoryWithin,
   reportLine,
   type ServerReport,
+  wasLeaderThroughout,
 } from './serverReports.js';
 
 function report(atMs: number, status: Partial<Status>, samples: LoopSample[] = []): ServerReport {
@@ -39,31 +39,31 @@ describe('the event-loop delay', () => {
 
   it('includes a delay that began in the interval and ended after it', () => {
     const reports = [report(0, {}, [sample(9, 4), sample(20, 5)]), report(1, {}, [sample(60, 31)])];
-    expect(loopDelaysWithin(reports, 10, 30).longest).toBe(31);
-    expect(loopDelaysWithin(reports, 10, 28).longest).toBe(5);
+    expect(loopDelaysWithin(reports, 10, 30).longestMs).toBe(31);
+    expect(loopDelaysWithin(reports, 10, 28).longestMs).toBe(5);
     expect(loopDelaysWithin(reports, 61, 70)).toEqual({
-      p99: Number.NaN,
-      longest: 0,
-      longestOnCpu: 0,
+      p99Ms: Number.NaN,
+      longestMs: 0,
+      longestOnCpuMs: 0,
     });
   });
 
   it('on CPU excludes time in which the process did not run', () => {
     const reports = [report(0, {}, [sample(10, 200, 30), sample(20, 40, 90)])];
-    expect(loopDelaysWithin(reports, 0, 30)).toMatchObject({ longest: 200, longestOnCpu: 40 });
+    expect(loopDelaysWithin(reports, 0, 30)).toMatchObject({ longestMs: 200, longestOnCpuMs: 40 });
   });
 
   it('has a 99th percentile', () => {
     const samples = Array.from({ length: 100 }, (_, i) => sample(i, i + 1));
-    expect(loopDelaysWithin([report(0, {}, samples)], 0, 200).p99).toBe(99);
+    expect(loopDelaysWithin([report(0, {}, samples)], 0, 200).p99Ms).toBe(99);
   });
 });
 
 describe('reports', () => {
   it('give the time at which a condition first held', () => {
     const reports = [report(5, { term: 1 }), report(6, { term: 2 }), report(7, { term: 2 })];
-    expect(firstTimeWhen(reports, ({ term }) => term === 2)).toBe(6);
-    expect(firstTimeWhen(reports, ({ term }) => term === 3)).toBeUndefined();
+    expect(firstMatchingReportMs(reports, ({ term }) => term === 2)).toBe(6);
+    expect(firstMatchingReportMs(reports, ({ term }) => term === 3)).toBeUndefined();
   });
 
   it('give the peak memory of an interval', () => {
@@ -100,12 +100,12 @@ describe('a server has led throughout', () => {
   ];
 
   it('if it led in one term in every report of the interval', () => {
-    expect(ledThroughout(reports, 20, 30)).toBe(true);
-    expect(ledThroughout(reports, 10, 30)).toBe(false);
-    expect(ledThroughout(reports, 20, 40)).toBe(false);
+    expect(wasLeaderThroughout(reports, 20, 30)).toBe(true);
+    expect(wasLeaderThroughout(reports, 10, 30)).toBe(false);
+    expect(wasLeaderThroughout(reports, 20, 40)).toBe(false);
   });
 
   it('not if it has no report in the interval', () => {
-    expect(ledThroughout(reports, 21, 29)).toBe(false);
+    expect(wasLeaderThroughout(reports, 21, 29)).toBe(false);
   });
 });

@@ -42,10 +42,10 @@ export function parseReports(text: string): ServerReport[] {
 
 /** Statistics of the event-loop delay, in ms. */
 export interface LoopDelays {
-  readonly p99: number;
-  readonly longest: number;
+  readonly p99Ms: number;
+  readonly longestMs: number;
   /** The longest delay, not counting time in which the process was descheduled. */
-  readonly longestOnCpu: number;
+  readonly longestOnCpuMs: number;
 }
 
 /** Returns the statistics of the delays that overlap [fromMs, toMs]. */
@@ -56,14 +56,14 @@ export function loopDelaysWithin(reports: Reports, fromMs: number, toMs: number)
   const sorted = Float64Array.from(inRange, ({ delayMs }) => delayMs).sort();
   const onCpuDelays = inRange.map(({ delayMs, cpuMs }) => Math.min(delayMs, cpuMs));
   return {
-    p99: percentile(sorted, 99),
-    longest: sorted.at(-1) ?? 0,
-    longestOnCpu: onCpuDelays.reduce((longest, ms) => Math.max(longest, ms), 0),
+    p99Ms: percentile(sorted, 99),
+    longestMs: sorted.at(-1) ?? 0,
+    longestOnCpuMs: onCpuDelays.reduce((longest, ms) => Math.max(longest, ms), 0),
   };
 }
 
 /** Returns the time of the first report whose status matches, if any. */
-export function firstTimeWhen(
+export function firstMatchingReportMs(
   reports: Reports,
   predicate: (status: Status) => boolean,
 ): number | undefined {
@@ -89,7 +89,7 @@ export function caughtUpMs(follower: Reports, leader: Reports): number | undefin
 }
 
 /** Returns whether a server was the leader throughout [fromMs, toMs], without a change of term. */
-export function ledThroughout(reports: Reports, fromMs: number, toMs: number): boolean {
+export function wasLeaderThroughout(reports: Reports, fromMs: number, toMs: number): boolean {
   const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
   const terms = new Set(inRange.map(({ status }) => status.term));
   return terms.size === 1 && inRange.every(({ status }) => status.role === 'leader');

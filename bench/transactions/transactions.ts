@@ -45,9 +45,9 @@ export async function run(print: Print): Promise<boolean> {
       await etcd.startAll();
       const groups = await settledGroups(cluster);
       const ports = { raftchart: leaderPort(cluster, groups[0]!), etcd: await etcd.leaderPort() };
-      const everyKey = { operations: benchKeyCount };
-      await runAndClose(await respGenerator(1).open(ports.raftchart, 'set', 64), everyKey);
-      await runAndClose(await grpcGenerator(1).open(ports.etcd, 'set', 64), everyKey);
+      const oncePerKey = { operations: benchKeyCount };
+      await runAndClose(await respGenerator(1).open(ports.raftchart, 'set', 64), oncePerKey);
+      await runAndClose(await grpcGenerator(1).open(ports.etcd, 'set', 64), oncePerKey);
       const missedTargets: string[] = [];
       const rows: string[][] = [];
       const keys = new CrossGroupKeys(groups);
@@ -115,7 +115,7 @@ export class CrossGroupKeys {
   }
 
   /** Returns `groups` benchmark keys, starting with `key`, that all belong to different groups. */
-  acrossGroups(key: string, groups: number): readonly string[] {
+  keysInDistinctGroups(key: string, groups: number): readonly string[] {
     if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);
     const keyByGroup = new Map<number, string>();
     for (let next = benchKeys.indexOf(key); keyByGroup.size < groups; next++) {
@@ -155,7 +155,7 @@ function twoGroupWrites(keys: CrossGroupKeys): WorkloadComparison {
       encode: (key) =>
         encodeRespCommand(
           'MSET',
-          ...keys.acrossGroups(key, 2).flatMap((name) => [name, benchValue]),
+          ...keys.keysInDistinctGroups(key, 2).flatMap((name) => [name, benchValue]),
         ),
       replyBytes: okReplyBytes,
     }),
@@ -175,7 +175,7 @@ function threeGroupReads(keys: CrossGroupKeys): WorkloadComparison {
     ratioMin: 1.3,
     open: respLoadOf({
       name: 'MGET',
-      encode: (key) => encodeRespCommand('MGET', ...keys.acrossGroups(key, 3)),
+      encode: (key) => encodeRespCommand('MGET', ...keys.keysInDistinctGroups(key, 3)),
       replyBytes: '*3\r\n'.length + 3 * valueReplyBytes,
     }),
     openBaseline: etcdLoadOf({
@@ -200,7 +200,7 @@ const singleGroupExec: WorkloadComparison = {
         respOperations.set.encode(key),
         encodeRespCommand('EXEC'),
       ]),
-    commands: 3,
+    commandCount: 3,
     replyBytes: '*1\r\n'.length + okReplyBytes,
   }),
   openBaseline: ({ raftchart }) => respLoadOf(respOperations.set)(raftchart),

@@ -38,7 +38,7 @@ async function initJoining(options: InitJoinOptions): Promise<void> {
   const { id, cluster, data } = options;
   const content = await readFolderContent(data);
   if (content.type === 'founded')
-    throw new CliError(`${alreadyHoldsText(data, content)}; choose another with --data`);
+    throw new CliError(`${alreadyInitializedMessage(data, content)}; choose another with --data`);
   const joinOptions = { ...options, address: addressText(options.address) };
   // Import lazily, because this module loads the whole server.
   const { prepareJoin } = await import('./members/join.js');
@@ -64,7 +64,9 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
     const content = await readFolderContent(folder);
     const name = groupName(cluster, groupOrdinal);
     if (content.type === 'founded' && (content.id !== id || content.cluster !== name)) {
-      throw new CliError(`${alreadyHoldsText(folder, content)}; choose another with --data`);
+      throw new CliError(
+        `${alreadyInitializedMessage(folder, content)}; choose another with --data`,
+      );
     }
     if (content.type === 'founded') continue;
     newGroups.push({
@@ -78,11 +80,11 @@ export async function bootstrapFolder(options: InitOptions): Promise<readonly st
   for (const group of newGroups.toReversed())
     await promisify(foundKvServer)(group).catch(throwAsCliError);
   if (newGroups.length > 0) return newGroups.map((group) => group.cluster);
-  const ownerText = alreadyHoldsText(data, { cluster, id });
+  const ownerText = alreadyInitializedMessage(data, { cluster, id });
   throw new CliError(`${ownerText}; start it with "serve", without --bootstrap`);
 }
 
-function alreadyHoldsText(
+function alreadyInitializedMessage(
   folder: string,
   { id, cluster }: { id: ServerId; cluster: string },
 ): string {

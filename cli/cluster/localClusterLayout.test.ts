@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { clusterPlan, planWithout, raftAddresses, replacementLines } from './localClusterLayout.js';
+import {
+  clusterPlan,
+  planWithoutServers,
+  raftAddresses,
+  replacementLines,
+} from './localClusterLayout.js';
 
 describe('the cluster of start', () => {
   const plan = clusterPlan({ cluster: 'main', data: 'data', port: 7001, servers: 3 });
@@ -22,7 +27,7 @@ describe('the cluster of start', () => {
 
   it('continues without a server that lost its data, and explains how to replace it', () => {
     expect(replacementLines(plan)).toEqual([]);
-    const reducedPlan = planWithout(plan, plan.servers.slice(1, 2));
+    const reducedPlan = planWithoutServers(plan, plan.servers.slice(1, 2));
     expect(reducedPlan.servers.map(({ id }) => id)).toEqual(['s1', 's3']);
     expect(raftAddresses(reducedPlan)).toEqual(raftAddresses(plan));
     expect(replacementLines({ ...reducedPlan, retired: ['s4'] })).toEqual([
@@ -34,7 +39,7 @@ describe('the cluster of start', () => {
   });
 
   it('gives a replacement the settings of the others, and quotes its folder', () => {
-    const reducedPlan = { ...planWithout(plan, plan.servers.slice(2)), folder: 'my data' };
+    const reducedPlan = { ...planWithoutServers(plan, plan.servers.slice(2)), folder: 'my data' };
     const lines = replacementLines(reducedPlan, { password: 'secret', redisCluster: true });
     expect(lines[1]).toMatch(/ --data 'my data\/s4' .* --redis-cluster$/u);
     expect(lines[3]).toBe('These commands need RAFTCHART_PASSWORD.');

@@ -50,12 +50,12 @@ export function clusterPlan({
   port,
   servers,
 }: PlanOptions): ClusterPlan {
-  const planned = Array.from({ length: servers }, (_, i): PlannedServer => {
+  const plannedServers = Array.from({ length: servers }, (_, i): PlannedServer => {
     const id = `s${i + 1}`;
     const redisPort = port + i;
     return { id, redisPort, raftPort: redisPort + raftPortOffset, folder: join(dataFolder, id) };
   });
-  return { cluster, folder: dataFolder, servers: planned };
+  return { cluster, folder: dataFolder, servers: plannedServers };
 }
 
 /** Assigns consecutive HTTP ports to the servers, starting at `first`. Throws if ports run out. */
@@ -79,7 +79,7 @@ export function raftAddresses({
 }
 
 /** Returns the plan with the `lost` servers, whose data is missing, moved to `absent`. */
-export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): ClusterPlan {
+export function planWithoutServers(plan: ClusterPlan, lost: readonly PlannedServer[]): ClusterPlan {
   const absent = raftAddresses({ ...plan, servers: lost });
   return { ...plan, absent, servers: plan.servers.filter((server) => !lost.includes(server)) };
 }

@@ -16,7 +16,7 @@ export type { RedisReply };
 export const defaultReplyTimeoutMs = 10_000;
 
 /** The exit code for a request whose outcome is unknown. */
-export const undecidedExitCode = 3;
+export const unknownOutcomeExitCode = 3;
 
 /** How to log in to a server, and whether to use TLS. */
 export interface RedisAccess {
@@ -106,9 +106,9 @@ export class RedisConnection {
   readonly address: Address;
   readonly #socket: Socket;
   readonly #parser = new ReplyParser();
-  readonly #pending: Pipeline[] = [];
+  readonly #pendingPipelines: Pipeline[] = [];
   #isConnected = false;
-  #errorFor: ((commands: readonly RedisCommand[]) => CliError) | undefined;
+  #createError: ((commands: readonly RedisCommand[]) => CliError) | undefined;
 
   constructor(address: Address, { user, password, tls }: RedisAccess, signal?: AbortSignal) {
     this.address = address;
@@ -120,12 +120,12 @@ export class RedisConnection {
     socket.on(tls ? 'secureConnect' : 'connect', () => {
       this.#isConnected = true;
     });
-    let isReached = false;
+    let isTcpConnected = false;
     socket.once('connect', () => {
-      isReached = true;
+      isTcpConnected = true;
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      if (isReached && !this.#isConnected) this.#end(() => handshakeError(address, error));
+      if (isTcpConnected && !this.#isConnected) this.#end(() => handshakeError(address, error));
       else this.#fail(error.code === 'ECONNREFUSED' ? 'connection refused' : error.message);
     });
     socket.on('close', () => {
@@ -142,7 +142,7 @@ export class RedisConnection {
   }
 
   get isClosed(): boolean {
-    return this.#errorFor !== undefined;
+    return this.#createError !== undefined;
   }
 
   /** Sends a pipeline. Calls may overlap. Rejects with a {@link CliError} on failure. */
@@ -150,7 +150,7 @@ export class RedisConnection {
     commands: readonly RedisCommand[],
     timeoutMs = defaultReplyTimeoutMs,
   ): Promise<readonly RedisReply[]> {
-    if (this.#errorFor !== undefined) return Promise.reject(this.#errorFor(commands));
+    if (this.#createError !== undefined) return Promise.reject(this.#createError(commands));
     if (commands.length === 0) return Promise.resolve([]);
     return new Promise((resolve, reject) => {
       const timer = setTimeout(
@@ -173,15 +173,17 @@ export class RedisConnection {
   }
 
   #write(pipeline: Pipeline): void {
-    this.#pending.push(pipeline);
+    this.#pendingPipelines.push(pipeline);
     this.#socket.write(encodeCommands(pipeline.commands));
   }
 
   #onData(chunk: Uint8Array): void {
     const parseError = this.#parser.push(chunk);
     const { replies } = this.#parser;
-    while (replies.length >= (this.#pending[0]?.commands.length ?? Number.POSITIVE_INFINITY)) {
-      const { commands, timer, resolve } = this.#pending.shift()!;
+    while (
+      replies.length >= (this.#pendingPipelines[0]?.commands.length ?? Number.POSITIVE_INFINITY)
+    ) {
+      const { commands, timer, resolve } = this.#pendingPipelines.shift()!;
       clearTimeout(timer);
       resolve(replies.splice(0, commands.length));
     }
@@ -198,12 +200,12 @@ export class RedisConnection {
     });
   }
 
-  #end(errorFor: (commands: readonly RedisCommand[]) => CliError): void {
-    this.#errorFor ??= errorFor;
+  #end(createError: (commands: readonly RedisCommand[]) => CliError): void {
+    this.#createError ??= createError;
     this.#socket.destroy();
-    for (const { commands, timer, reject } of this.#pending.splice(0)) {
+    for (const { commands, timer, reject } of this.#pendingPipelines.splice(0)) {
       clearTimeout(timer);
-      reject(this.#errorFor(commands));
+      reject(this.#createError(commands));
     }
   }
 }

@@ -39,7 +39,7 @@ const lineBytesMax = 64 * 1024;
 /** The longest string that Redis stores by default. */
 const bulkBytesMax = 512 * 1024 * 1024;
 const depthMax = 16;
-const notRedis = 'it does not speak the Redis protocol';
+const notRedisMessage = 'it does not speak the Redis protocol';
 
 /** Parses replies from a stream of chunks. The bytes in a reply are views of the chunks. */
 export class ReplyParser {
@@ -49,7 +49,7 @@ export class ReplyParser {
   #length = 0;
   #neededLength = 0;
   /** The arrays that are incomplete, outermost first. */
-  readonly #arrays: { readonly items: RedisReply[]; readonly count: number }[] = [];
+  readonly #openArrays: { readonly items: RedisReply[]; readonly count: number }[] = [];
 
   /** Parses a chunk. Returns an error message if the data is invalid. */
   push(chunk: Uint8Array): string | undefined {
@@ -73,19 +73,19 @@ export class ReplyParser {
   /** Returns the end of the item at `start`, undefined if it is incomplete, or an error message. */
   #parseItem(bytes: Buffer, start: number): number | string | undefined {
     const lineEnd = bytes.indexOf(lineFeed, start) + 1;
-    if (lineEnd === 0) return bytes.length - start > lineBytesMax ? notRedis : undefined;
+    if (lineEnd === 0) return bytes.length - start > lineBytesMax ? notRedisMessage : undefined;
     const type = String.fromCharCode(bytes[start]!);
     const text = bytes.toString('utf8', start + 1, lineEnd).trimEnd();
     if (type === '-' || type === '+' || type === ':') {
       this.#add({ type: type === '-' ? 'error' : 'text', text });
       return lineEnd;
     }
-    if ((type !== '$' && type !== '*') || !/^(?:-1|\d{1,9})$/u.test(text)) return notRedis;
+    if ((type !== '$' && type !== '*') || !/^(?:-1|\d{1,9})$/u.test(text)) return notRedisMessage;
     const count = Number(text);
     if (count < 0) this.#add({ type: 'null' });
     else if (type === '$') return this.#parseBulk(bytes, start, lineEnd, count);
     else if (count === 0) this.#add({ type: 'array', items: [] });
-    else if (this.#arrays.push({ items: [], count }) > depthMax) return notRedis;
+    else if (this.#openArrays.push({ items: [], count }) > depthMax) return notRedisMessage;
     return lineEnd;
   }
 
@@ -102,10 +102,10 @@ export class ReplyParser {
   }
 
   #add(reply: RedisReply): void {
-    const array = this.#arrays.at(-1);
+    const array = this.#openArrays.at(-1);
     if (array === undefined) this.replies.push(reply);
     else if (array.items.push(reply) === array.count)
-      this.#add({ type: 'array', items: this.#arrays.pop()!.items });
+      this.#add({ type: 'array', items: this.#openArrays.pop()!.items });
   }
 }
 

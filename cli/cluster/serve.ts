@@ -83,7 +83,7 @@ export interface ResolvedServeOptions
 export type ServeOptions = Omit<ResolvedServeOptions, 'id'> & { readonly id?: ServerId };
 
 /** The process-level services that a server uses: supervisor, HTTP port, logging and signals. */
-interface Surroundings {
+interface ProcessContext {
   readonly supervisor: Supervisor;
   readonly http: HttpPort | undefined;
   /** Logs a message about the whole process. */
@@ -97,7 +97,7 @@ export async function serve(options: ServeOptions): Promise<void> {
   let id = options.id ?? unknownId;
   const supervisor =
     options.supervised === true ? ipcSupervisor(id, group) : terminalSupervisor(options, () => id);
-  const surroundings: Surroundings = {
+  const processContext: ProcessContext = {
     supervisor,
     http: options.http && new HttpPort(),
     log(level, message, details) {
@@ -107,26 +107,28 @@ export async function serve(options: ServeOptions): Promise<void> {
     // There is nothing to shut down yet. Exit explicitly, because PID 1 ignores signals.
     onStopRequest: () => process.exit(0),
   };
-  supervisor.onStopRequest((mode) => surroundings.onStopRequest(mode));
+  supervisor.onStopRequest((mode) => processContext.onStopRequest(mode));
   try {
     const createServer = serverFactory(options);
-    await surroundings.http?.listen(options.http!);
+    await processContext.http?.listen(options.http!);
     if (options.waitForInit === true) {
-      const storedId = await waitForInit(options.data, () => announceWait(options, surroundings));
+      const storedId = await waitForInit(options.data, () =>
+        logWaitingForInit(options, processContext),
+      );
       id = options.id ?? storedId;
     }
-    await serveFolder({ ...options, id }, (groups) => createServer(id, groups), surroundings);
+    await serveFolder({ ...options, id }, (groups) => createServer(id, groups), processContext);
   } catch (error) {
     if (!(error instanceof CliError) || options.logFormat !== 'json') throw error;
-    surroundings.log('error', error.message);
+    processContext.log('error', error.message);
     process.exitCode = error.exitCode;
   } finally {
-    surroundings.http?.close();
+    processContext.http?.close();
     supervisor.close();
   }
 }
 
-function announceWait({ data }: ServeOptions, { http, log }: Surroundings): void {
+function logWaitingForInit({ data }: ServeOptions, { http, log }: ProcessContext): void {
   const activity =
     `waits for "raftchart init", because ${data} is empty: use --servers for a new cluster, ` +
     'or --join and a new --id if this server has lost its data';
@@ -137,9 +139,9 @@ function announceWait({ data }: ServeOptions, { http, log }: Surroundings): void
 async function serveFolder(
   options: ResolvedServeOptions,
   createServer: (groups: readonly KvGroupOptions[]) => KvServer,
-  surroundings: Surroundings,
+  processContext: ProcessContext,
 ): Promise<void> {
-  const { supervisor, http, log } = surroundings;
+  const { supervisor, http, log } = processContext;
   const instructions = await prepareFolder(options);
   if (isGroupRemoved(options.data)) {
     supervisor.report({ type: 'removed' });
@@ -157,7 +159,7 @@ async function serveFolder(
     const line = markGroupRemoved(name, folder);
     if (line !== undefined) log('warn', line);
   });
-  await runUntilStopped(server, surroundings, options, instructions);
+  await runUntilStopped(server, processContext, options, instructions);
 }
 
 /** Bootstraps, prepares or checks the folder. Returns the instructions for a joining server. */
@@ -220,11 +222,11 @@ function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | 
 
 async function runUntilStopped(
   server: KvServer,
-  surroundings: Surroundings,
+  processContext: ProcessContext,
   options: ResolvedServeOptions,
   instructions: readonly string[],
 ): Promise<void> {
-  const { supervisor, http, log } = surroundings;
+  const { supervisor, http, log } = processContext;
   let isStopping = false;
   let failure: Error | undefined;
   const stopped = new Promise<void>((resolve) => {
@@ -240,7 +242,7 @@ async function runUntilStopped(
       if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
       else server.stop(resolve);
     };
-    surroundings.onStopRequest = stop;
+    processContext.onStopRequest = stop;
     server.onFailure((error) => {
       failure = error;
       stop('now');
@@ -266,7 +268,7 @@ async function runUntilStopped(
 }
 
 /** Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers. */
-function forceExitAfter(timeoutMs: number, log: Surroundings['log']): void {
+function forceExitAfter(timeoutMs: number, log: ProcessContext['log']): void {
   const exit = (): never => {
     const line = `did not stop within ${timeoutMs} ms because its disk hangs: exiting immediately`;
     log('error', line, { about: 'stopping' });

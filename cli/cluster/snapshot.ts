@@ -32,7 +32,7 @@ export async function takeSnapshots(options: GroupOptions): Promise<void> {
     const message = `a snapshot up to index ${snapshotIndex} is in place`;
     console.log(`${serverLabel}: ${message}, after ${durationMs} ms`);
   }
-  const error = firstError(view.named);
+  const error = firstError(view.seedProcesses);
   if (error !== undefined) throw error;
 }
 
@@ -46,15 +46,19 @@ function* snapshotTargets(
   onlyGroup: string | undefined,
 ): Generator<{ readonly address: Address; readonly group: string | undefined }> {
   if (view.groups.length === 0) {
-    for (const { address, report } of view.named) if (report) yield { address, group: onlyGroup };
+    for (const { address, report } of view.seedProcesses)
+      if (report) yield { address, group: onlyGroup };
     return;
   }
-  const allGroups = view.groups.filter(({ hasLeft }) => !hasLeft).map(({ name }) => name);
+  const allGroups = view.groups
+    .filter(({ isRemoved: hasLeft }) => !hasLeft)
+    .map(({ name }) => name);
   for (const group of onlyGroup === undefined ? allGroups : [onlyGroup]) {
     const { servers } = respondingGroup(view, group);
     const processes = servers.flatMap(({ process, report }) => (report ? process! : []));
-    const named = processes.filter(({ isNamed }) => isNamed);
-    for (const { address } of named.length > 0 ? named : processes) yield { address, group };
+    const namedProcesses = processes.filter(({ isFromConnectOption: isNamed }) => isNamed);
+    for (const { address } of namedProcesses.length > 0 ? namedProcesses : processes)
+      yield { address, group };
   }
 }
 

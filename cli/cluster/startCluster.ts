@@ -34,7 +34,7 @@ import {
   type PlannedServer,
   type PlanOptions,
   planWithHttp,
-  planWithout,
+  planWithoutServers,
   replacementLines,
 } from './localClusterLayout.js';
 import { type RedisProtectionOptions, redisProtectionArguments } from './redisOptions.js';
@@ -88,7 +88,7 @@ export async function startCluster(options: StartOptions): Promise<void> {
   const { isNew, lost } = hasStoredPlan
     ? { isNew: false, lost: [] }
     : await bootstrapCluster(fullPlan);
-  const plan = lost.length === 0 ? fullPlan : planWithout(fullPlan, lost);
+  const plan = lost.length === 0 ? fullPlan : planWithoutServers(fullPlan, lost);
   assertCanAddGroups(plan, groups - existingGroups);
   const missingDataLines = await bootstrapGroups(plan, groups, options.groups !== undefined);
   if (isStopped) return;
@@ -99,11 +99,11 @@ export async function startCluster(options: StartOptions): Promise<void> {
   for (const line of [...missingDataLines, ...replacementLines(plan, options)])
     display.printLine(line, 'warn');
   const { password, redisCluster = false } = options;
-  const protection = redisProtectionArguments(options);
+  const securityArguments = redisProtectionArguments(options);
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
   cluster = new LocalCluster(
     { ...plan, groups },
-    { password, protection, redisCluster, maxmemory, liveView: options },
+    { password, protection: securityArguments, redisCluster, maxmemory, liveView: options },
     display,
   );
   await cluster.ended;

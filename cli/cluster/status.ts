@@ -15,7 +15,7 @@ import {
   type GroupView,
   hostedGroups,
   queryProcesses,
-  silentGroupError,
+  unresponsiveGroupError,
 } from './groups/clusterView.js';
 import {
   firstError,
@@ -39,8 +39,12 @@ export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watchStatus(options);
   const view = await fetchClusterView(options);
   for (const line of formatStatus(options, view)) console.log(line);
-  const silentGroup = view.groups.find(({ servers }) => servers.every(({ report }) => !report));
-  const error = firstError(view.named) ?? (silentGroup && silentGroupError(silentGroup));
+  const unreachableGroup = view.groups.find(({ servers }) =>
+    servers.every(({ report }) => !report),
+  );
+  const error =
+    firstError(view.seedProcesses) ??
+    (unreachableGroup && unresponsiveGroupError(unreachableGroup));
   if (error !== undefined) throw error;
 }
 
@@ -49,7 +53,7 @@ export async function showStatus(options: StatusOptions): Promise<void> {
  * round, the list of groups is refreshed in the background, because an unresponsive group slows
  * that query down.
  */
-function viewFetcher(options: StatusOptions): () => Promise<ClusterView> {
+function createViewFetcher(options: StatusOptions): () => Promise<ClusterView> {
   let directory: Directory;
   let isFirstRound = true;
   let refresh: Promise<void> | undefined;
@@ -69,7 +73,7 @@ async function watchStatus(options: StatusOptions): Promise<void> {
   const { stdout } = process;
   const liveLines = stdout.isTTY && options.json !== true ? new LinesInPlace(stdout) : undefined;
   const stopSignals = new StopSignals();
-  const fetchView = viewFetcher(options);
+  const fetchView = createViewFetcher(options);
   const stdoutClosed = new AbortController();
   stdout.once('error', () => stdoutClosed.abort());
   await repeatUntilAborted(
@@ -88,7 +92,7 @@ async function watchStatus(options: StatusOptions): Promise<void> {
 }
 
 function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
-  const { named, groups } = view;
+  const { seedProcesses: named, groups } = view;
   if (json === true) return [JSON.stringify(clusterDocument(view))];
   return groups.length === 0 ? statusTable(named) : groupsTable(view);
 }
@@ -109,7 +113,7 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'APPLIED', align: 'right', cellOf: ({ lastApplied }) => lastApplied },
   { title: 'SNAPSHOT', align: 'right', cellOf: ({ snapshotIndex }) => snapshotIndex || undefined },
   { title: 'LAG', align: 'right', cellOf: (_, follower) => follower?.lagEntries },
-  { title: 'LAG MS', align: 'right', cellOf: (_, follower) => rounded(follower?.lagMs) },
+  { title: 'LAG MS', align: 'right', cellOf: (_, follower) => roundedMs(follower?.lagMs) },
   { title: 'DISK', align: 'left', cellOf: ({ disk }) => disk },
   { title: 'KEYS', align: 'right', cellOf: ({ keys }) => keys },
   { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
@@ -128,7 +132,7 @@ export function statusTable(results: readonly ReportResult[]): string[] {
 }
 
 /** Returns a table with one line per server and group. */
-function groupsTable({ named, groups }: ClusterView): string[] {
+function groupsTable({ seedProcesses: named, groups }: ClusterView): string[] {
   const rows = groups.flatMap(({ name, servers }) => {
     const leader = leaderReport(servers);
     return servers.map(({ id, process, report }) => {
@@ -138,9 +142,11 @@ function groupsTable({ named, groups }: ClusterView): string[] {
       return [name, process === undefined ? '-' : addressText(process.address), ...cells];
     });
   });
-  const listed = new Set(groups.flatMap(({ servers }) => servers.map(({ process }) => process)));
+  const listedProcesses = new Set(
+    groups.flatMap(({ servers }) => servers.map(({ process }) => process)),
+  );
   const unlistedRows = named
-    .filter((process) => !listed.has(process))
+    .filter((process) => !listedProcesses.has(process))
     .map(({ address, report }) => ['-', addressText(address), ...cellsOf(report, undefined)]);
   const groupColumn: Column = { title: 'GROUP', align: 'left' };
   return textTable([groupColumn, addressColumn, ...statusColumns], [...rows, ...unlistedRows]);
@@ -160,7 +166,7 @@ function cellsOf(
 }
 
 /** Returns the status as JSON: that of the `--connect` processes, and of all groups, if any. */
-function clusterDocument({ named, groups }: ClusterView): object {
+function clusterDocument({ seedProcesses: named, groups }: ClusterView): object {
   if (groups.length === 0) return statusDocument(named);
   const [firstGroup] = named.flatMap(hostedGroups);
   const leader = leaderReport(groups.find(({ name }) => name === firstGroup)?.servers ?? []);
@@ -210,6 +216,6 @@ function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string |
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;
 }
 
-function rounded(ms: number | undefined): number | undefined {
+function roundedMs(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : Math.round(ms);
 }

@@ -44,27 +44,32 @@ export interface ServeLogOptions {
  */
 export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId): Supervisor {
   const { cluster, redis, logFormat: format, logLevel: level } = options;
-  const clients = `Redis clients on ${addressText(redis)}`;
+  const clientsText = `Redis clients on ${addressText(redis)}`;
   const states = new StateRecords();
   const logger = nodeLogger({
     format,
     level,
     sourceOf({ server, group, isProcessWide }) {
-      const name = `server ${server} of cluster ${cluster} (${clients})`;
+      const name = `server ${server} of cluster ${cluster} (${clientsText})`;
       return (states.hasSeveralGroups || group !== cluster) && !isProcessWide
         ? `${name}: ${group}`
         : name;
     },
     write: (line, { isState }) => (isState === true ? console.log(line) : console.error(line)),
   });
-  const own = () => ({ server: id(), group: cluster, isProcessWide: true });
+  const processLogFields = () => ({ server: id(), group: cluster, isProcessWide: true });
   return {
     report(report) {
       if (report.type === 'log') logger.log(report.record);
       else if (report.type === 'status')
         for (const record of states.changesIn(report.groups)) logger.log(record);
       else if (report.type === 'listening')
-        logger.log({ ...own(), level: 'info', message: 'up; Ctrl-C stops it', isState: true });
+        logger.log({
+          ...processLogFields(),
+          level: 'info',
+          message: 'up; Ctrl-C stops it',
+          isState: true,
+        });
     },
     onStopRequest(stop) {
       let firstSignalMs: number | undefined;
@@ -72,7 +77,7 @@ export function terminalSupervisor(options: ServeLogOptions, id: () => ServerId)
         firstSignalMs ??= performance.now();
         if (performance.now() - firstSignalMs < duplicateSignalWindowMs) return stop('handOver');
         const message = 'exiting immediately; requests in flight may still take effect';
-        logger.log({ ...own(), level: 'error', message });
+        logger.log({ ...processLogFields(), level: 'error', message });
         process.exit(1);
       };
       for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);

@@ -60,7 +60,7 @@ export async function transferLeadership(givenOptions: TransferOptions): Promise
 /** Returns the options with the name of the selected group, and the addresses of its servers. */
 async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
   const view = await fetchClusterView(options, replyTimeoutMs);
-  const [firstGroup] = view.named.flatMap(hostedGroups);
+  const [firstGroup] = view.seedProcesses.flatMap(hostedGroups);
   const { group = firstGroup, ...others } = options;
   if (group === undefined || (view.groups.length === 0 && group === firstGroup)) return others;
   return { ...others, group, connect: addressesOfGroup(respondingGroup(view, group)) };

@@ -17,10 +17,10 @@ import { moveMachine } from '../../services/shards/moves/moveMachine.js';
 import { rebalanceMachine } from '../../services/shards/moves/rebalanceMachine.js';
 import { shards } from '../../services/shards/planning/shardController.js';
 import { coordinatorMachine } from '../../services/transactions/coordinatorMachine.js';
-import type { OwnChartName } from './diagramNames.js';
+import type { BuiltInChartName } from './diagramNames.js';
 
 /** A chart that ships with the project. */
-export interface OwnChart {
+export interface BuiltInChart {
   readonly chart: Chart;
   /** The title of the picture, for screen readers. */
   readonly title: string;
@@ -33,7 +33,7 @@ export interface OwnChart {
 const serverChart = chartOf(server as AnyStateMachine);
 
 /** All built-in charts, in the order of the manual. */
-export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
+export const builtInCharts: Readonly<Record<BuiltInChartName, BuiltInChart>> = {
   overview: {
     chart: serverChart,
     title: 'A Raft server: from follower through pre-candidate and candidate to leader',
@@ -89,15 +89,15 @@ export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
   board: serviceChart(board, 'The job board, on which workers find jobs'),
 };
 
-function roleChart(name: string, title: string): OwnChart {
+function roleChart(name: string, title: string): BuiltInChart {
   return simulatedChart(partOf(serverChart, name), title);
 }
 
-function simulatedChart(chart: Chart, title: string): OwnChart {
+function simulatedChart(chart: Chart, title: string): BuiltInChart {
   return { chart, title, isSimulated: true };
 }
 
 /** Describes a chart that is not part of the Raft server, so `simulate` has no coverage for it. */
-function serviceChart(machine: AnyStateMachine, title: string): OwnChart {
+function serviceChart(machine: AnyStateMachine, title: string): BuiltInChart {
   return { chart: chartOf(machine), title, isSimulated: false };
 }

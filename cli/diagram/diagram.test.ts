@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
 import { CliError } from '../cliError.js';
-import { ownCharts } from './builtInCharts.js';
+import { builtInCharts } from './builtInCharts.js';
 import { type DiagramOptions, diagram } from './diagram.js';
 import { diagramFormats } from './diagramNames.js';
 
@@ -39,14 +39,14 @@ const importLine = `import { createMachine } from '${xstate}';\n`;
 const machine = (id: string) => `createMachine({ id: '${id}', initial: 'a', states: { a: {} } })`;
 
 describe('raftchart diagram', () => {
-  it.each(Object.keys(ownCharts))('draws %s, with and without coverage', async (name) => {
+  it.each(Object.keys(builtInCharts))('draws %s, with and without coverage', async (name) => {
     const coverage = file('none.json', '{}');
     expect(await runDiagram(name)).toContain('<svg');
     expect(await runDiagram(name, { coverage })).toContain('<svg');
   });
 
   it('ships no layouts beyond those of the built-in charts', () => {
-    const charts = Object.values(ownCharts).filter(({ isOverview }) => isOverview !== true);
+    const charts = Object.values(builtInCharts).filter(({ isOverview }) => isOverview !== true);
     expect(Object.keys(ownLayouts)).toHaveLength(2 * charts.length);
   });
 

@@ -162,9 +162,10 @@ function withInstancesFile(chart: Chart, file: string): Chart {
   const counts = parseInput(() =>
     parseJson(text, instancesSchema, inputName(file)),
   ) as InstancesByState;
-  const counted = withInstances(chart, counts);
+  const chartWithCounts = withInstances(chart, counts);
   const hasCounts = Object.values(counts.byState).some((count) => count > 0);
-  if (!hasCounts || statesOf(counted).some(({ instances = 0 }) => instances > 0)) return counted;
+  if (!hasCounts || statesOf(chartWithCounts).some(({ instances = 0 }) => instances > 0))
+    return chartWithCounts;
   throw badInput(`${inputName(file)}: no state of ${chart.id} is listed in byState`);
 }
 

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Actions } from '../actions.js';
 import type { DiagramOptions } from './diagram.js';
-import { diagramFormats, ownChartNames } from './diagramNames.js';
+import { builtInChartNames, diagramFormats } from './diagramNames.js';
 
 export function addDiagram(raftchart: Command, actions: Actions): void {
   raftchart
@@ -33,7 +33,7 @@ export function addDiagram(raftchart: Command, actions: Actions): void {
         .default('auto'),
     )
     .option('--out <file>', 'output file; default: standard output')
-    .addHelpText('after', `\nStatecharts of raftchart: ${ownChartNames.join(', ')}`)
+    .addHelpText('after', `\nStatecharts of raftchart: ${builtInChartNames.join(', ')}`)
     .action((machine: string, options: DiagramOptions) => actions.diagram(machine, options));
 }
 

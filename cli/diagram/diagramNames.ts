@@ -13,7 +13,7 @@ export const diagramFormats = [
 export type DiagramFormat = (typeof diagramFormats)[number];
 
 /** The built-in charts, in the order of the manual. */
-export const ownChartNames = [
+export const builtInChartNames = [
   'overview',
   'server',
   'follower',
@@ -37,4 +37,4 @@ export const ownChartNames = [
   'board',
 ] as const;
 
-export type OwnChartName = (typeof ownChartNames)[number];
+export type BuiltInChartName = (typeof builtInChartNames)[number];

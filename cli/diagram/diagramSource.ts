@@ -12,9 +12,9 @@ import { nearestName } from '../../diagram/nearestName.js';
 import { importModule } from '../../services/mapReduce/loading/nodeImportModule.js';
 import { describeLoadError } from '../../services/mapReduce/loading/nodeLoadError.js';
 import { CliError } from '../cliError.js';
-import { verdictCodes } from '../simulator/simulationReport.js';
-import { ownCharts } from './builtInCharts.js';
-import { type OwnChartName, ownChartNames } from './diagramNames.js';
+import { verdictExitCodes } from '../simulator/simulationReport.js';
+import { builtInCharts } from './builtInCharts.js';
+import { type BuiltInChartName, builtInChartNames } from './diagramNames.js';
 
 /** A chart to draw, and its metadata. */
 export interface DiagramSource {
@@ -35,7 +35,7 @@ export async function diagramSource(
   source: string,
   options: ChartOptions = {},
 ): Promise<DiagramSource> {
-  if (Object.hasOwn(ownCharts, source)) return ownCharts[source as OwnChartName];
+  if (Object.hasOwn(builtInCharts, source)) return builtInCharts[source as BuiltInChartName];
   const [, file = source, name] = /^(.+?)#([^#]*)$/u.exec(source) ?? [];
   if (!existsSync(file) && !modulePattern.test(file)) throw unknownNameError(source);
   const machine = selectMachine(await loadExports(file), file, name);
@@ -44,13 +44,15 @@ export async function diagramSource(
 
 /** Creates a usage error with the exit code for bad input. */
 export function badInput(message: string, cause?: unknown): CliError {
-  return new CliError(message, { exitCode: verdictCodes.badInput, cause });
+  return new CliError(message, { exitCode: verdictExitCodes.badInput, cause });
 }
 
 function unknownNameError(source: string): CliError {
-  const nearest = nearestName(source, ownChartNames);
+  const nearest = nearestName(source, builtInChartNames);
   const hint =
-    nearest === undefined ? `name one of ${ownChartNames.join(', ')}` : `did you mean ${nearest}?`;
+    nearest === undefined
+      ? `name one of ${builtInChartNames.join(', ')}`
+      : `did you mean ${nearest}?`;
   return badInput(`${source}: there is no such machine here, and no such file; ${hint}`);
 }
 

@@ -48,7 +48,7 @@ export function jobProgressLines(progress: JobProgress): string[] {
       `${sizeText(mappedBytes)} of ${sizeText(inputBytes)} mapped`,
       rateText(mappedBytes, seconds),
       `${seconds.toFixed(0)} s`,
-      ...timeLeft(progress),
+      ...timeLeftLines(progress),
       `${reissues} reassigned`,
     ].join(', '),
   ];
@@ -63,7 +63,7 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
 }
 
 /** Estimates the time left as if all tasks took equally long. Empty once the job has ended. */
-function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
+function timeLeftLines({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);
   const remaining = stages.reduce((sum, stage) => sum + stage.running + stage.waiting, 0);

@@ -12,8 +12,8 @@ import type { MapReduceWorkerOptions } from './mapReduceOptions.js';
 /** Runs tasks until a stop signal arrives. Rejects with a `CliError` on failure. */
 export async function mapReduceWorker(options: MapReduceWorkerOptions): Promise<void> {
   const connection = mapReduceClient(options);
-  const stop = new StopSignals();
-  const { signal } = stop;
+  const stopSignals = new StopSignals();
+  const { signal } = stopSignals;
   console.log(`${options.workers} workers; Ctrl-C stops them`);
   void warnIfUnreachable(connection, signal);
   const onLost = (reason: string) => console.error(`replacing a worker: ${oneLine(reason)}`);
@@ -24,7 +24,7 @@ export async function mapReduceWorker(options: MapReduceWorkerOptions): Promise<
     if (error instanceof WorkersFailed || error instanceof JobRefused) throwAsCliError(error);
     throw error;
   } finally {
-    stop.dispose();
+    stopSignals.dispose();
     await connection.stop();
   }
 }

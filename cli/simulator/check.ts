@@ -16,7 +16,7 @@ import { checkTransactions } from '../../sim/transactions/checkTransactions.js';
 import { listText, type Transaction } from '../../sim/transactions/transaction.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
 import { countText } from '../terminal/formatCount.js';
-import { verdictCodes } from './simulationReport.js';
+import { verdictExitCodes } from './simulationReport.js';
 
 const transactionLengthMax = 100;
 
@@ -85,9 +85,9 @@ type LinearizableModel = Exclude<HistoryModel, 'transactions'>;
 const models: Readonly<Record<LinearizableModel, Model<any, any, any>>> = { register, kv, sum };
 
 const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
-  linearizable: verdictCodes.held,
-  violated: verdictCodes.broken,
-  undecided: verdictCodes.undecided,
+  linearizable: verdictExitCodes.held,
+  violated: verdictExitCodes.broken,
+  undecided: verdictExitCodes.undecided,
 };
 
 /** Checks the history in `file` (`-` for stdin) and sets the exit code. Rejects bad input. */
@@ -109,7 +109,7 @@ export async function check(file: string, options: CheckOptions): Promise<void> 
 function checkTransactionHistory(history: readonly Transaction[], { json }: CheckOptions): void {
   const verdict = checkTransactions(history);
   const isSerializable = verdict.verdict === 'strictlySerializable';
-  process.exitCode = isSerializable ? verdictCodes.held : verdictCodes.broken;
+  process.exitCode = isSerializable ? verdictExitCodes.held : verdictExitCodes.broken;
   const lines = json === true ? [JSON.stringify(verdict)] : transactionReport(history, verdict);
   for (const line of lines) console.log(line);
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { manyRuns, required } from '../../properties/laws/requiredSituations.js';
+import { manyRuns, requiredSituations } from '../../properties/laws/requiredSituations.js';
 import { CliError } from '../cliError.js';
 import { merge } from './merge.js';
 import { type CampaignScope, scopeOf } from './runBatchOptions.js';
@@ -31,7 +31,7 @@ function result(
   overrides: Partial<CampaignScope> = {},
   missed: readonly string[] = [],
 ) {
-  const seen = required.map((name) => [name, missed.includes(name) ? 0 : 1]);
+  const seen = requiredSituations.map((name) => [name, missed.includes(name) ? 0 : 1]);
   return {
     ok: true,
     seed: 7,
@@ -69,7 +69,7 @@ async function mergeResults(...results: readonly CampaignResult[]): Promise<unkn
 describe('the shards of a campaign', () => {
   it('must together reach the coverage required of that many runs', async () => {
     expect(await mergeResults(result(0), result(1))).toBe(0);
-    const missed = required.slice(0, 1);
+    const missed = requiredSituations.slice(0, 1);
     expect(await mergeResults(result(0, {}, missed), result(1))).toBe(0);
     expect(errors).toEqual([]);
     expect(await mergeResults(result(0, {}, missed), result(1, {}, missed))).toBe(1);

@@ -11,8 +11,8 @@ import {
   campaignLines,
   campaignOf,
   campaignResult,
-  verdictCode,
-  verdictCodes,
+  verdictExitCode,
+  verdictExitCodes,
   violationLines,
 } from './simulationReport.js';
 
@@ -37,8 +37,8 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
       for (const line of violationLines(failure.violation)) console.log(line);
   }
   process.exitCode = checkCoverage(combined, scope)
-    ? verdictCode(Object.keys(combined.broken), combined)
-    : verdictCodes.broken;
+    ? verdictExitCode(Object.keys(combined.broken), combined)
+    : verdictExitCodes.broken;
 }
 
 /**
@@ -86,5 +86,5 @@ function differingOption(first: CampaignResult, second: CampaignResult): string 
 }
 
 function badInput(message: string): CliError {
-  return new CliError(message, { exitCode: verdictCodes.badInput });
+  return new CliError(message, { exitCode: verdictExitCodes.badInput });
 }

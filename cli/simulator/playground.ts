@@ -17,7 +17,7 @@ export interface PlaygroundOptions {
   readonly port?: number;
 }
 
-const usualPort = 7400;
+const defaultPort = 7400;
 
 export async function playground({ out, host, port }: PlaygroundOptions): Promise<void> {
   const gzipped = readFileSync(new URL('../../sim/playground/page.html.gz', import.meta.url));
@@ -40,12 +40,12 @@ export async function playground({ out, host, port }: PlaygroundOptions): Promis
 
 async function listen(server: Server, host: string, port: number | undefined): Promise<void> {
   try {
-    await once(server.listen(port ?? usualPort, host), 'listening');
+    await once(server.listen(port ?? defaultPort, host), 'listening');
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     if (code === 'EADDRINUSE' && port === undefined) return listen(server, host, 0);
     const reason = code === 'EADDRINUSE' ? 'the port is in use; pick another with --port' : message;
-    const address = addressText({ host, port: port ?? usualPort });
+    const address = addressText({ host, port: port ?? defaultPort });
     throw new CliError(`cannot listen on ${address}: ${reason}`, { cause });
   }
 }

@@ -2,7 +2,7 @@
 import { inflateRawSync } from 'node:zlib';
 import { linkErrors, parseFragment, scheduleBytesMax } from '../../sim/playground/link.js';
 import { CliError } from '../cliError.js';
-import { verdictCodes } from './simulationReport.js';
+import { verdictExitCodes } from './simulationReport.js';
 
 export function isLink(argument: string): boolean {
   return /^(?:https?|file):\/\//u.test(argument);
@@ -12,16 +12,16 @@ export function isLink(argument: string): boolean {
 export function scheduleOfLink(link: string): string {
   try {
     const { schedule, bug } = parseFragment(link.slice(link.indexOf('#') + 1));
-    const text = inflated(schedule);
+    const text = decompress(schedule);
     if (bug !== undefined) console.error('raftchart: running the real servers, without the bug');
     return text;
   } catch (cause) {
     const message = `the link cannot be read: ${(cause as Error).message}`;
-    throw new CliError(message, { exitCode: verdictCodes.badInput, cause });
+    throw new CliError(message, { exitCode: verdictExitCodes.badInput, cause });
   }
 }
 
-function inflated(encoded: string): string {
+function decompress(encoded: string): string {
   try {
     const options = { maxOutputLength: scheduleBytesMax };
     return inflateRawSync(Buffer.from(encoded, 'base64url'), options).toString();

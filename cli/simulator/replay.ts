@@ -11,9 +11,9 @@ import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
 import { writeOutputFile } from './outputFile.js';
 import { isLink } from './playgroundLink.js';
-import { runFutures } from './runForks.js';
-import { filmOf, isKvCase, readCase } from './simulatedSystem.js';
-import { runLines, runResult, verdictCode, verdictCodes } from './simulationReport.js';
+import { runForks } from './runForks.js';
+import { isKvCase, readCase, recordRun } from './simulatedSystem.js';
+import { runLines, runResult, verdictExitCode, verdictExitCodes } from './simulationReport.js';
 
 export interface ReplayOptions extends PageFilesOptions {
   /** Prints the trace as JSON lines, with the result as the last line. */
@@ -32,7 +32,7 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
     `npx raftchart replay ${isLink(file) ? `'${file}'` : file}`,
     options,
   );
-  const { run, trace, servers } = (isKvCase(testCase) ? filmOf : playForTrace)(testCase, {
+  const { run, trace, servers } = (isKvCase(testCase) ? recordRun : playForTrace)(testCase, {
     until,
     guards,
   });
@@ -43,7 +43,7 @@ export async function replay(file: string, options: ReplayOptions): Promise<void
     for (const line of spaceTime(servers, trace, { linesMax: options.lines })) console.log(line);
     for (const line of ['', ...runLines(run)]) console.log(line);
   }
-  process.exitCode = verdictCode(violatedLaws(run), run);
+  process.exitCode = verdictExitCode(violatedLaws(run), run);
 }
 
 function violatedLaws({ violations }: Run): string[] {
@@ -77,11 +77,11 @@ export async function writePageFiles(
   const { html, svg, futures: count, until } = options;
   if (count !== undefined && html === undefined) {
     const message = '--futures are shown on the page: name a file for it with --html';
-    throw new CliError(message, { exitCode: verdictCodes.badInput });
+    throw new CliError(message, { exitCode: verdictExitCodes.badInput });
   }
   if (html === undefined && svg === undefined) return;
-  const film = filmOf(testCase, { until, guards: true });
-  const futures = count === undefined ? undefined : await runFutures(film, count);
+  const film = recordRun(testCase, { until, guards: true });
+  const futures = count === undefined ? undefined : await runForks(film, count);
   if (html !== undefined) writeOutputFile(html, toHtml(film, { command, futures }));
   if (svg !== undefined) writeOutputFile(svg, toSvg(film));
 }

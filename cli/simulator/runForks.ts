@@ -13,7 +13,7 @@ const progressIntervalMs = 10_000;
  * Simulates `forkCount` alternative continuations of a run from each of 60 points in time. Returns
  * undefined if `shouldStop` ends the simulation early, because partial results would mislead.
  */
-export async function runFutures(
+export async function runForks(
   { schedule, seed, run }: Film,
   forkCount: number,
   shouldStop: () => boolean = () => false,

@@ -11,7 +11,7 @@ import {
   type Failure,
 } from '../../properties/search/campaign.js';
 import { writeReport } from '../../properties/search/nodeFailureReport.js';
-import { countedBy, play } from '../../properties/search/play.js';
+import { play, withTransitionCounter } from '../../properties/search/play.js';
 import { always, schedules } from '../../properties/search/schedules.js';
 import { TransitionCounter } from '../../properties/search/transitionCounter.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
@@ -23,18 +23,18 @@ import type { Film } from '../../sim/page/runRecording.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { spaceTime } from '../../sim/spaceTimeDiagram.js';
 import { CliError } from '../cliError.js';
-import { clockSeed } from '../optionValues.js';
+import { seedFromClock } from '../optionValues.js';
 import { LinesInPlace } from '../terminal/redrawLines.js';
 import { type CampaignShard, checkCoverage, scopeOf } from './runBatchOptions.js';
-import { runFutures } from './runForks.js';
-import { filmOf, isKvCase, readCase, validateGroupFaults } from './simulatedSystem.js';
+import { runForks } from './runForks.js';
+import { isKvCase, readCase, recordRun, validateGroupFaults } from './simulatedSystem.js';
 import {
   campaignLines,
   campaignResult,
   failureLines,
   progressLine,
-  verdictCode,
-  verdictCodes,
+  verdictExitCode,
+  verdictExitCodes,
 } from './simulationReport.js';
 
 export interface SimulateOptions {
@@ -68,9 +68,9 @@ const progressIntervalMs = 10_000;
 const kvShrinkRunsMax = 300;
 
 export async function simulate(options: SimulateOptions): Promise<void> {
-  const seed = options.seed ?? clockSeed();
+  const seed = options.seed ?? seedFromClock();
   const startedMs = performance.now();
-  const fixedSchedule = scheduleOf(options);
+  const fixedSchedule = readFixedSchedule(options);
   const scope = scopeOf(options, fixedSchedule);
   const steps = createCampaign(options, seed, fixedSchedule);
   let isInterrupted = false;
@@ -82,9 +82,9 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   const result = await runWithProgress(steps, options, { startedMs, shouldStop });
   const wallMs = performance.now() - startedMs;
   const failure = clearest(result);
-  const film = failure && filmOf(failure.case);
+  const film = failure && recordRun(failure.case);
   const { futures: forkCount = failure && isKvCase(failure.case) ? 0 : failureFutures } = options;
-  const futures = film && forkCount > 0 ? await runFutures(film, forkCount, shouldStop) : undefined;
+  const futures = film && forkCount > 0 ? await runForks(film, forkCount, shouldStop) : undefined;
   process.off('SIGINT', interrupt);
   const folder = failure && writeFailureReport(failure, film!, futures, options.out);
   if (options.json === true) console.log(JSON.stringify(campaignResult(result, wallMs, scope)));
@@ -94,8 +94,8 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   }
   if (folder instanceof Error) console.error(`raftchart: ${writeErrorText(folder)}`);
   process.exitCode = checkCoverage(result, scope)
-    ? verdictCode(Object.keys(result.broken), result)
-    : verdictCodes.broken;
+    ? verdictExitCode(Object.keys(result.broken), result)
+    : verdictExitCodes.broken;
 }
 
 function createCampaign(
@@ -106,7 +106,7 @@ function createCampaign(
   if (groups !== undefined || (fixedSchedule && isKvCase({ schedule: fixedSchedule, seed }))) {
     const error = validateGroupFaults(faults ?? []);
     if (error !== undefined)
-      throw new CliError(`--faults: ${error}`, { exitCode: verdictCodes.badInput });
+      throw new CliError(`--faults: ${error}`, { exitCode: verdictExitCodes.badInput });
     return campaign<any>({
       schedules: fixedSchedule ? always(fixedSchedule) : kvSchedules({ groups, servers, faults }),
       play: (testCase) => playKv(testCase as KvCase),
@@ -117,7 +117,7 @@ function createCampaign(
     });
   }
   const counter = new TransitionCounter();
-  const playOptions = countedBy(counter);
+  const playOptions = withTransitionCounter(counter);
   return campaign({
     schedules: fixedSchedule
       ? always(fixedSchedule)
@@ -130,7 +130,7 @@ function createCampaign(
   });
 }
 
-function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined {
+function readFixedSchedule({ schedule }: SimulateOptions): Schedule<number> | undefined {
   return schedule === undefined ? undefined : readCase(schedule).schedule;
 }
 
@@ -146,8 +146,8 @@ async function runWithProgress(
   for (;;) {
     const { value, done } = steps.next();
     const nowMs = performance.now();
-    const isOver = shouldStop() || value.virtualMs >= minutes * 60_000;
-    if (done === true || isOver) {
+    const shouldEnd = shouldStop() || value.virtualMs >= minutes * 60_000;
+    if (done === true || shouldEnd) {
       statusLine?.draw([]);
       return value;
     }

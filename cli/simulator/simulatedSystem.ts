@@ -3,7 +3,7 @@ import { validateRequest } from '../../properties/kv/kvCommands.js';
 import { filmKv, type KvCase, kvSimulation } from '../../properties/kv/playKv.js';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { runningSum } from '../../properties/search/play.js';
-import { filmCase } from '../../properties/search/recordCase.js';
+import { recordCase } from '../../properties/search/recordCase.js';
 import { groupFaultKinds } from '../../properties/shards/clusterFaults.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { BadInput } from '../../sim/format/parseJson.js';
@@ -47,11 +47,11 @@ export function validateGroupFaults(kinds: readonly FaultKind[]): string | undef
 }
 
 /** Simulates a test case, and returns the recording that the HTML page plays back. */
-export function filmOf(
+export function recordRun(
   testCase: Case<any>,
   options: { readonly until?: number | undefined; readonly guards?: boolean } = {},
 ): Film {
-  return isKvCase(testCase) ? filmKv(testCase, options) : filmCase(testCase, options);
+  return isKvCase(testCase) ? filmKv(testCase, options) : recordCase(testCase, options);
 }
 
 /** Creates the simulation of a test case, without running any event yet. */

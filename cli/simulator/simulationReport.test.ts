@@ -3,7 +3,7 @@ import { type Campaign, campaign } from '../../properties/search/campaign.js';
 import { play } from '../../properties/search/play.js';
 import { schedules } from '../../properties/search/schedules.js';
 import { unreachable } from '../../properties/search/unreachableTransitions.js';
-import { campaignLines, transitionLines, verdictCode } from './simulationReport.js';
+import { campaignLines, transitionLines, verdictExitCode } from './simulationReport.js';
 
 /** Returns a campaign of one run with one server, with `overrides` applied. */
 function campaignWith(overrides: Partial<Campaign> = {}): Campaign {
@@ -69,5 +69,5 @@ describe('the transition coverage report', () => {
 
 it('is undecided if more than a few histories were too hard to check', () => {
   const sometimes = { 'a history was too hard to check': 2 };
-  expect([10, 100].map((runs) => verdictCode([], { sometimes, runs }))).toEqual([3, 0]);
+  expect([10, 100].map((runs) => verdictExitCode([], { sometimes, runs }))).toEqual([3, 0]);
 });

@@ -7,7 +7,7 @@ import { countText } from '../terminal/formatCount.js';
 import { textTable } from '../terminal/textTable.js';
 import type { CampaignScope } from './runBatchOptions.js';
 
-export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
+export const verdictExitCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
 /** The name that is reported in place of an invariant if the linearizability check gives up. */
 const undecidedLawName = 'Linearizability (undecided)';
@@ -22,17 +22,17 @@ const uncheckedCountOf = (sometimes: Situations) =>
 const uncheckedShareMax = 0.05;
 
 /** Returns the command's exit code, given the names of the violated invariants. */
-export function verdictCode(
+export function verdictExitCode(
   violatedLaws: readonly string[],
   { sometimes = {}, runs = 1 }: { readonly sometimes?: Situations; readonly runs?: number } = {},
 ): number {
   if (violatedLaws.length === 0) {
     const isUndecided = uncheckedCountOf(sometimes) > uncheckedShareMax * runs;
-    return isUndecided ? verdictCodes.undecided : verdictCodes.held;
+    return isUndecided ? verdictExitCodes.undecided : verdictExitCodes.held;
   }
   return violatedLaws.every((law) => law === undecidedLawName)
-    ? verdictCodes.undecided
-    : verdictCodes.broken;
+    ? verdictExitCodes.undecided
+    : verdictExitCodes.broken;
 }
 
 /** The JSON result of a campaign (a batch of simulated runs). `docs/formats.md` describes it. */
@@ -74,12 +74,12 @@ export function runResult(seed: number, run: Run) {
 
 export function runLines(run: Run): string[] {
   const { ok, virtualMs, events, digest, violations, detected, sometimes } = run;
-  const held =
+  const passedText =
     uncheckedCountOf(sometimes) > 0 ? 'the history was too hard to check' : 'all invariants held';
   return [
     ...violations.slice(0, 1).flatMap(violationLines),
     ...detected.map(({ at, server, message }) => `${server} refused at ${at} ms: ${message}`),
-    `${ok ? held : 'an invariant was violated'}; ${formatNumber(virtualMs)} ` +
+    `${ok ? passedText : 'an invariant was violated'}; ${formatNumber(virtualMs)} ` +
       `virtual ms, ${formatNumber(events)} events, digest ${digest}`,
   ];
 }
@@ -91,14 +91,14 @@ export function violationLines({ law, sentence, detail, at, server }: Violation)
 
 export function progressLine(campaign: Campaign, runs: number | undefined, wallMs: number): string {
   const { events, virtualMs, faults } = campaign;
-  const fired = Object.values(faults).reduce((sum, count) => sum + count.fired, 0);
+  const faultCount = Object.values(faults).reduce((sum, count) => sum + count.fired, 0);
   const parts = [
     runs === undefined
       ? countText(campaign.runs, 'run')
       : `${formatNumber(campaign.runs)} of ${countText(runs, 'run')}`,
     `${formatNumber(events / Math.max(1e-3, wallMs / 1_000))} events/s`,
     `${formatNumber(virtualMs / 60_000, 1)} virtual min`,
-    `${formatNumber(fired)} faults`,
+    `${formatNumber(faultCount)} faults`,
   ];
   const violationCount = Object.values(campaign.broken).reduce((sum, count) => sum + count, 0);
   if (violationCount > 0) parts.push(`${formatNumber(violationCount)} BROKEN`);
@@ -132,8 +132,8 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
 function passedLine({ sometimes, runs }: Campaign): string {
   const count = uncheckedCountOf(sometimes);
   if (count === 0) return 'All invariants held.';
-  const share = `${formatNumber(count)} of ${countText(runs, 'run')}`;
-  return `No invariant was violated, but the history of ${share} was too hard to check.`;
+  const runShareText = `${formatNumber(count)} of ${countText(runs, 'run')}`;
+  return `No invariant was violated, but the history of ${runShareText} was too hard to check.`;
 }
 
 export function failureLines({ violation, run }: Failure, folder: string | Error): string[] {
@@ -161,8 +161,8 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
  * separately.
  */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
-  const seen = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
-  const rows = seen.map(([name, count]) => [name, formatNumber(count)]);
+  const seenSituations = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
+  const rows = seenSituations.map(([name, count]) => [name, formatNumber(count)]);
   return countTable(['SOMETIMES', 'TIMES'], rows);
 }
 
@@ -181,13 +181,15 @@ function formatNumber(value: number, digits = 0): string {
 /** Lists the transitions that no run took. For known unreachable ones, it adds the reason. */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
-  const unexplained = untaken.filter((transitionName) => unreachable[transitionName] === undefined);
+  const unexplainedTransitions = untaken.filter(
+    (transitionName) => unreachable[transitionName] === undefined,
+  );
   const reasons = new Set(untaken.flatMap((transitionName) => unreachable[transitionName] ?? []));
   return [
     `${taken} of ${total} transitions of the statecharts were taken`,
-    ...(unexplained.length === 0
+    ...(unexplainedTransitions.length === 0
       ? []
-      : ['Never taken, by event and position:', ...groupByChart(unexplained)]),
+      : ['Never taken, by event and position:', ...groupByChart(unexplainedTransitions)]),
     ...[...reasons].flatMap((reason) => [
       `No run can take these: ${reason}`,
       ...groupByChart(untaken.filter((transitionName) => unreachable[transitionName] === reason)),

@@ -4,12 +4,12 @@ import { historySchemas } from '../../sim/format/historySchema.js';
 import { failureFutures } from '../../sim/page/defaultForkCount.js';
 import type { Actions } from '../actions.js';
 import {
-  amountValue,
-  boundValue,
   clusterSizesValue,
   countValue,
   exploredServersValue,
   faultKindsValue,
+  nonNegativeValue,
+  positiveDecimalValue,
   seedValue,
   shardValue,
 } from '../optionValues.js';
@@ -67,7 +67,7 @@ function addReplay(raftchart: Command, actions: Actions): void {
   raftchart
     .command('replay <schedule>')
     .description('run one schedule, from a file or a link of the playground, and show its trace')
-    .option('--until <ms>', 'stop at this virtual time', amountValue)
+    .option('--until <ms>', 'stop at this virtual time', positiveDecimalValue)
     .option('--lines <number>', 'show only the last this many lines of the diagram', countValue, 60)
     .option('--html <file>', 'write an HTML page for stepping through the run')
     .option(
@@ -116,7 +116,7 @@ function addSimulate(raftchart: Command, actions: Actions): void {
     )
     .option('--servers <range>', 'cluster sizes, such as 3 or 1..7', clusterSizesValue)
     .option('--faults <kinds>', 'kinds of faults to use, such as crash,partition', faultKindsValue)
-    .option('--minutes <number>', 'stop after this many virtual minutes', amountValue)
+    .option('--minutes <number>', 'stop after this many virtual minutes', positiveDecimalValue)
     .addOption(
       new Option(
         '--schedule <file>',
@@ -129,7 +129,7 @@ function addSimulate(raftchart: Command, actions: Actions): void {
       '--futures <number>',
       'for the page of a failure: fork the run this many times at each of 60 points ' +
         `(default: ${failureFutures}; with --groups, 0)`,
-      boundValue,
+      nonNegativeValue,
     )
     .option('--json', 'print the result as one JSON document')
     .action((options: SimulateOptions) => actions.simulate(options));
@@ -142,17 +142,21 @@ function addExplore(raftchart: Command, actions: Actions): void {
     .option('--servers <number>', 'number of servers, up to 5', exploredServersValue, 3)
     .option('--prefix <file>', 'start with these actions, one per line, as printed in a trace')
     .option('--slow-disk', 'let writes complete later than other events')
-    .option('--new-terms <number>', 'limit: terms after the start', boundValue)
-    .option('--new-entries <number>', 'limit: log entries after the start', boundValue)
-    .option('--messages <number>', 'limit: messages in flight', boundValue)
-    .option('--requests <number>', 'limit: client requests', boundValue)
-    .option('--crashes <number>', 'limit: crashes', boundValue)
-    .option('--duplicates <number>', 'limit: messages delivered twice', boundValue)
-    .option('--drops <number>', 'limit: dropped messages', boundValue)
-    .option('--step-downs <number>', 'limit: leaders that step down without a quorum', boundValue)
-    .option('--depth <number>', 'limit: actions after the start', boundValue)
+    .option('--new-terms <number>', 'limit: terms after the start', nonNegativeValue)
+    .option('--new-entries <number>', 'limit: log entries after the start', nonNegativeValue)
+    .option('--messages <number>', 'limit: messages in flight', nonNegativeValue)
+    .option('--requests <number>', 'limit: client requests', nonNegativeValue)
+    .option('--crashes <number>', 'limit: crashes', nonNegativeValue)
+    .option('--duplicates <number>', 'limit: messages delivered twice', nonNegativeValue)
+    .option('--drops <number>', 'limit: dropped messages', nonNegativeValue)
+    .option(
+      '--step-downs <number>',
+      'limit: leaders that step down without a quorum',
+      nonNegativeValue,
+    )
+    .option('--depth <number>', 'limit: actions after the start', nonNegativeValue)
     .option('--states <number>', 'limit: states of the cluster', countValue)
-    .option('--seconds <number>', 'limit: running time', amountValue, 60)
+    .option('--seconds <number>', 'limit: running time', positiveDecimalValue, 60)
     .option('--json', 'print the result as one JSON document')
     .action((options: ExploreOptions) => actions.explore(options));
 }

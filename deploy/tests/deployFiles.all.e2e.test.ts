@@ -98,7 +98,7 @@ describe('the files', () => {
   it.runIf(triesAll)('match the schemas of Kubernetes', (test) => {
     // The package is large, so it is not a development dependency.
     const folder = process.env['KUBERNETES_MODELS'];
-    if (folder === undefined) test.skip('KUBERNETES_MODELS names no folder with kubernetes-models@4');
+    if (folder === undefined) test.skip('KUBERNETES_MODELS names no folder with that package');
     const require = createRequire(`${folder}/`);
     for (const object of kubernetesObjects()) {
       const models = require(`kubernetes-models/${object.apiVersion}/${object.kind}`);

@@ -21,9 +21,9 @@ export interface BesideSourceOptions {
 }
 
 /** Returns an SVG with the source on the left and the scaled picture on the right. */
-export function besideSource({ title, source, chart, svg }: BesideSourceOptions): string {
+export function drawBesideSource({ title, source, chart, svg }: BesideSourceOptions): string {
   const lines = source.trimEnd().split('\n');
-  const { inner, width, height } = parseSvg(svg);
+  const { inner: svgContent, width, height } = parseSvg(svg);
   const sourceHeight = lines.length * lineHeight;
   const scale = Math.min(1, sourceHeight / height);
   const sourceWidth = Math.ceil(maxOf(lines.map(({ length }) => length)) * letterWidth);
@@ -42,7 +42,7 @@ export function besideSource({ title, source, chart, svg }: BesideSourceOptions)
 <g font-size="${fontSize}">
 ${textElements.join('\n')}
 </g>
-<svg ${position} viewBox="0 0 ${width} ${height}">${inner}</svg>
+<svg ${position} viewBox="0 0 ${width} ${height}">${svgContent}</svg>
 </svg>
 `;
 }
@@ -51,8 +51,8 @@ ${textElements.join('\n')}
 function parseSvg(svg: string) {
   const match = /^<svg [^>]*viewBox="0 0 ([\d.]+) ([\d.]+)"[^>]*>([^]*)<\/svg>\s*$/u.exec(svg);
   if (match === null) throw new Error('not an SVG of a chart');
-  const [, width, height, inner] = match as unknown as readonly string[];
-  return { inner: inner!, width: Number(width), height: Number(height) };
+  const [, width, height, svgContent] = match as unknown as readonly string[];
+  return { inner: svgContent!, width: Number(width), height: Number(height) };
 }
 
 type ClassesByName = ReadonlyMap<string, string>;

@@ -39,7 +39,7 @@ import { type TextLine, widthOf, wrap } from './textLayout.js';
 
 const labelLengthMax = 26;
 /** The preferred ratio of width to height, and the range of acceptable ratios. */
-const aspect = { best: 1.3, min: 0.55, max: 1.9 } as const;
+const aspectRatios = { best: 1.3, min: 0.55, max: 1.9 } as const;
 /** With more children than this, a layered layout takes too long and is too narrow. */
 const layeredChildrenMax = 60;
 /** A state needs at least this many children before rows are tried in place of narrow layers. */
@@ -76,7 +76,7 @@ type Parts = ReadonlyMap<string, Shape>;
 /** Positions every state, edge and label of a chart. Rejects if `elkjs` is not installed. */
 export async function compactLayout(chart: Chart): Promise<Drawing> {
   const [best] = await new CompactLayout(chart).shapesOf(chart);
-  return hasFrame(chart) ? framed(best!) : best!;
+  return hasFrame(chart) ? withMargin(best!) : best!;
 }
 
 class CompactLayout {
@@ -111,19 +111,21 @@ class CompactLayout {
     if (state.states.length === 0) return [this.#withCard(state, card, emptyShape)];
     const options: (readonly Shape[])[] = [];
     for (const child of state.states) options.push(await this.shapesOf(child));
-    const isBare = state === this.#chart && !hasFrame(state);
-    const finish = (content: Shape) => (isBare ? content : this.#withCard(state, card, content));
+    const isFramelessRoot = state === this.#chart && !hasFrame(state);
+    const addFrame = (content: Shape) =>
+      isFramelessRoot ? content : this.#withCard(state, card, content);
     const edges = this.#edgesByParent.get(state.id)!;
     const choices = childChoices(options).map((children) => partsOf(state, children, edges));
     const shapes: Shape[] = [];
     for (const parts of state.states.length > layeredChildrenMax ? [] : choices)
-      for (const elkOptions of arrangementsOf(state))
-        shapes.push(finish(await inLayers(parts, edges, elkOptions)));
+      for (const elkOptions of elkOptionsToTry(state))
+        shapes.push(addFrame(await arrangeInLayers(parts, edges, elkOptions)));
     // Layers are easier to read than rows, so tolerate worse proportions inside nested states.
-    const isGood = state === this.#chart ? isWellProportioned : (shape: Shape) => skewOf(shape) < 1;
-    if (state.states.length >= gridChildrenMin && !shapes.some(isGood)) {
+    const isAcceptable =
+      state === this.#chart ? isWellProportioned : (shape: Shape) => aspectDeviation(shape) < 1;
+    if (state.states.length >= gridChildrenMin && !shapes.some(isAcceptable)) {
       for (const parts of choices)
-        for (const content of inGrids(parts, edges)) shapes.push(finish(content));
+        for (const content of arrangeInGrids(parts, edges)) shapes.push(addFrame(content));
     }
     const isRoot = state === this.#chart;
     const sorted = shapes.toSorted((a, b) => costOf(a, isRoot) - costOf(b, isRoot));
@@ -134,8 +136,8 @@ class CompactLayout {
   /** Assigns an edge to the innermost state that contains both of its ends. */
   #addEdge(edge: Edge): void {
     const [fromPath, toPath] = [this.#paths.get(edge.from)!, this.#paths.get(edge.to)!];
-    const common = fromPath.findLast((state, depth) => toPath[depth] === state)!;
-    const parent = edge.from === edge.to ? (fromPath.at(-2) ?? common) : common;
+    const commonAncestor = fromPath.findLast((state, depth) => toPath[depth] === state)!;
+    const parent = edge.from === edge.to ? (fromPath.at(-2) ?? commonAncestor) : commonAncestor;
     const [from, to] = [this.#childOf(parent, edge.from), this.#childOf(parent, edge.to)];
     const lines = [
       ...this.#endLabel('from', from, edge.from),
@@ -172,10 +174,10 @@ class CompactLayout {
       transition.taken === undefined &&
       transition.rules.length + notesOf(transition).length === 0 &&
       transition.targets.every((id) => parentOf(id) === parentOf(state.id));
-    const tabled = new Set(
+    const eventsInTable = new Set(
       state.transitions.filter((t) => !isSimpleTransition(t)).map((t) => t.event),
     );
-    const transitions = state.transitions.filter(({ event }) => tabled.has(event));
+    const transitions = state.transitions.filter(({ event }) => eventsInTable.has(event));
     return cardOf({ ...state, transitions }, (id) => this.#nameOf(id));
   }
 
@@ -185,7 +187,7 @@ class CompactLayout {
     const box = { x: 0, y: 0, width, height: card.height + content.height };
     const parent = this.#paths.get(state.id)!.at(-2);
     const isRegion = parent !== undefined && regionsOf(parent).includes(state);
-    const inner = moved(content, { x: (width - content.width) / 2, y: card.height });
+    const inner = translate(content, { x: (width - content.width) / 2, y: card.height });
     const placed: PlacedState = { state, kind: kindOf(state), isRegion, box, card };
     return { ...inner, width, height: box.height, states: [placed, ...inner.states] };
   }
@@ -198,15 +200,15 @@ function partsOf(
   edges: readonly EdgeToPlace[],
 ): Parts {
   const isUsed = (id: string) => edges.some(({ from, to }) => from === id || to === id);
-  const [dotId, ownId] = [initialDotId(state.id), connectorId(state)];
+  const [dotId, ownConnectorId] = [initialDotId(state.id), connectorId(state)];
   return new Map<string, Shape>([
     ...(isUsed(dotId) ? [[dotId, dotShape] as const] : []),
     ...state.states.map(({ id }, i) => [id, children[i]!] as const),
-    ...(isUsed(ownId) ? [[ownId, connectorShape(state)] as const] : []),
+    ...(isUsed(ownConnectorId) ? [[ownConnectorId, connectorShape(state)] as const] : []),
   ]);
 }
 
-async function inLayers(
+async function arrangeInLayers(
   parts: Parts,
   edges: readonly EdgeToPlace[],
   options: ElkOptions,
@@ -219,20 +221,24 @@ async function inLayers(
   };
   const layout = unpackLayout(graph, await runElk(graph));
   const placedEdges = edges.map((edge, i): PlacedEdge => ({ ...edge, ...layout.edges[i]! }));
-  return assembled(parts, { ...layout.boxes.get('')!, boxes: layout.boxes, edges: placedEdges });
+  return assembleShape(parts, {
+    ...layout.boxes.get('')!,
+    boxes: layout.boxes,
+    edges: placedEdges,
+  });
 }
 
 /** Arranges the parts in rows, once for each of several row widths. */
-function inGrids(parts: Parts, edges: readonly EdgeToPlace[]): readonly Shape[] {
+function arrangeInGrids(parts: Parts, edges: readonly EdgeToPlace[]): readonly Shape[] {
   const area = [...parts.values()].reduce((sum, { width, height }) => sum + width * height, 0);
   return [0.8, 1, 1.2, 1.5, 1.8, 2.2, 2.7, 3.3, 4, 5].map((factor) =>
-    assembled(parts, gridLayout(parts, edges, factor * Math.sqrt(area))),
+    assembleShape(parts, gridLayout(parts, edges, factor * Math.sqrt(area))),
   );
 }
 
-function assembled(parts: Parts, { width, height, boxes, edges }: Grid): Shape {
+function assembleShape(parts: Parts, { width, height, boxes, edges }: Grid): Shape {
   const placed = [...parts].map(([id, shape]) =>
-    moved(widened(shape, boxes.get(id)!), boxes.get(id)!),
+    translate(widenShape(shape, boxes.get(id)!), boxes.get(id)!),
   );
   return {
     width,
@@ -244,13 +250,17 @@ function assembled(parts: Parts, { width, height, boxes, edges }: Grid): Shape {
 }
 
 /** Stretches a state's box to `width`, and keeps a centred name in its middle. */
-function widened(shape: Shape, { width }: Size): Shape {
-  const [own, ...descendants] = shape.states;
-  if (own === undefined || width < shape.width + 1) return shape;
-  const texts = own.card.texts.map((text) =>
+function widenShape(shape: Shape, { width }: Size): Shape {
+  const [outerState, ...descendants] = shape.states;
+  if (outerState === undefined || width < shape.width + 1) return shape;
+  const texts = outerState.card.texts.map((text) =>
     text.anchor === 'middle' ? { ...text, x: width / 2 } : text,
   );
-  const stretched = { ...own, box: { ...own.box, width }, card: { ...own.card, texts } };
+  const stretched = {
+    ...outerState,
+    box: { ...outerState.box, width },
+    card: { ...outerState.card, texts },
+  };
   return { ...shape, width, states: [stretched, ...descendants] };
 }
 
@@ -282,39 +292,39 @@ function childChoices(options: readonly (readonly Shape[])[]): readonly (readonl
 }
 
 /** Returns the ELK options to try: aspect ratios for a parallel state, or else directions. */
-function arrangementsOf({ type }: ChartState): readonly ElkOptions[] {
+function elkOptionsToTry({ type }: ChartState): readonly ElkOptions[] {
   return type === 'parallel'
     ? [0.5, 0.8, 1.1, 1.5, 2.2].map((ratio) => ({ 'elk.aspectRatio': `${ratio}` }))
     : ['DOWN', 'RIGHT'].map((direction) => ({ 'elk.direction': direction }));
 }
 
 function isWellProportioned({ width, height }: Size): boolean {
-  return width / height >= aspect.min && width / height <= aspect.max;
+  return width / height >= aspectRatios.min && width / height <= aspectRatios.max;
 }
 
 /** Measures the deviation from the preferred aspect ratio: 0 for none, 1 for a factor of four. */
-function skewOf({ width, height }: Size): number {
-  const ratio = width / height / aspect.best;
+function aspectDeviation({ width, height }: Size): number {
+  const ratio = width / height / aspectRatios.best;
   return Math.sqrt(Math.max(ratio, 1 / ratio)) - 1;
 }
 
 /** Returns a shape's area plus a penalty for bad proportions, which is higher for the root. */
 function costOf(size: Size, isRoot: boolean): number {
-  const skew = skewOf(size);
+  const skew = aspectDeviation(size);
   const weight = isRoot && !isWellProportioned(size) ? 30 : 0.5;
   return size.width * size.height * (1 + weight * skew);
 }
 
-function framed(shape: Shape): Shape {
-  const inner = moved(shape, { x: margin, y: margin });
+function withMargin(shape: Shape): Shape {
+  const inner = translate(shape, { x: margin, y: margin });
   return { ...inner, width: shape.width + 2 * margin, height: shape.height + 2 * margin };
 }
 
-function moved(shape: Shape, by: Point): Shape {
+function translate(shape: Shape, offset: Point): Shape {
   const move = <T extends Point | Box>(item: T): T => ({
     ...item,
-    x: item.x + by.x,
-    y: item.y + by.y,
+    x: item.x + offset.x,
+    y: item.y + offset.y,
   });
   return {
     ...shape,

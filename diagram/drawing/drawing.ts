@@ -82,7 +82,7 @@ export const textFontSize = 11.5;
 export const lineHeight = 17;
 
 /** The distance of a history state's circle from the left and top of its box. */
-export const historyCentre = 16;
+export const historyCircleOffset = 16;
 
 /** The number of characters at which an edge label wraps. */
 export const labelLengthMax = 46;

@@ -3,7 +3,7 @@ import { type AnyStateMachine, createMachine } from 'xstate';
 import { server } from '../../machines/server.js';
 import { type Chart, type ChartTransition, chartOf } from '../chart.js';
 import { withCoverage } from '../withCoverage.js';
-import { edgesOf, isNeverTaken, labelOf, mainEdges, outerEdgesOf } from './edges.js';
+import { edgesOf, isNeverTaken, labelOf, mainEdges, topLevelEdgesOf } from './edges.js';
 
 const ends = (edges: readonly { from: string; to: string }[]) =>
   edges.map(({ from, to }) => `${from} > ${to}`);
@@ -86,7 +86,7 @@ describe('the main edges of a chart', () => {
 
 describe('the outer edges of a chart', () => {
   it('connect only top-level states', () => {
-    expect(ends(outerEdgesOf(chartOf(server)))).toEqual([
+    expect(ends(topLevelEdgesOf(chartOf(server)))).toEqual([
       'raft.follower > raft.preCandidate',
       'raft.follower > raft.candidate',
       'raft.preCandidate > raft.candidate',

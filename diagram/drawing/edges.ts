@@ -18,16 +18,16 @@ export const eventsNamedMax = 2;
 
 /** Returns one edge per pair of source and target state, in source order. */
 export function edgesOf(chart: Chart): readonly Edge[] {
-  const unmerged = statesOf(chart).flatMap((state) =>
+  const unmergedEdges = statesOf(chart).flatMap((state) =>
     externalTransitions(state).flatMap((transition) =>
       transition.targets.map((to) => ({ from: state.id, to, transitions: [transition] })),
     ),
   );
-  return mergeEdges(unmerged);
+  return mergeEdges(unmergedEdges);
 }
 
 /** Returns the edges between top-level states, without those of the root state. */
-export function outerEdgesOf(chart: Chart): readonly Edge[] {
+export function topLevelEdgesOf(chart: Chart): readonly Edge[] {
   const topLevelIdById = new Map(
     chart.states.flatMap((outer) => statesOf(outer).map(({ id }) => [id, outer.id] as const)),
   );

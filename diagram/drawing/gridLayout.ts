@@ -10,7 +10,7 @@
 import { maxOf } from '../../machines/arrays.js';
 import { type Box, lineHeight, type PlacedEdge, type Point, textFontSize } from './drawing.js';
 import { type EdgeToPlace, margin } from './layeredLayout.js';
-import { widthOfAll } from './textLayout.js';
+import { maxLineWidth } from './textLayout.js';
 
 const trackGap = 9;
 const boxGap = 22;
@@ -48,27 +48,27 @@ export function gridLayout(
   edges: readonly EdgeToPlace[],
   rowWidth: number,
 ): Grid {
-  const order = depthFirst([...sizes.keys()], edges);
-  const nextOf = new Map(order.map((id, i) => [id, order[i + 1]]));
-  const straight = new Map<string, EdgeToPlace>();
+  const order = depthFirstOrder([...sizes.keys()], edges);
+  const nextIdById = new Map(order.map((id, i) => [id, order[i + 1]]));
+  const straightEdges = new Map<string, EdgeToPlace>();
   for (const edge of edges.toReversed())
-    if (nextOf.get(edge.from) === edge.to) straight.set(edge.from, edge);
-  const gapAfter = (id: string) => boxGap + labelSize(straight.get(id)).width;
+    if (nextIdById.get(edge.from) === edge.to) straightEdges.set(edge.from, edge);
+  const gapAfter = (id: string) => boxGap + labelSize(straightEdges.get(id)).width;
   const rows: string[][] = [];
   let usedWidth = Number.POSITIVE_INFINITY;
   for (const id of order) {
     // The first box may be an initial dot, which must stay beside its state.
     if (usedWidth + sizes.get(id)!.width > rowWidth && id !== order[1]) {
-      straight.delete(rows.at(-1)?.at(-1) ?? '');
+      straightEdges.delete(rows.at(-1)?.at(-1) ?? '');
       rows.push([]);
       usedWidth = 0;
     }
     rows.at(-1)!.push(id);
     usedWidth += sizes.get(id)!.width + gapAfter(id);
   }
-  const buses = busesOf(edges.filter((edge) => straight.get(edge.from) !== edge));
-  const { boxes, channels, width, height } = placeRows(rows, sizes, buses, straight);
-  const placed = [...straight.values()].map((edge): PlacedEdge => {
+  const buses = busesOf(edges.filter((edge) => straightEdges.get(edge.from) !== edge));
+  const { boxes, channels, width, height } = placeRows(rows, sizes, buses, straightEdges);
+  const placedEdges = [...straightEdges.values()].map((edge): PlacedEdge => {
     const [from, to] = [boxes.get(edge.from)!, boxes.get(edge.to)!];
     const y = to.y + Math.min(arrowY, to.height / 2);
     const route = [
@@ -91,12 +91,16 @@ export function gridLayout(
       const { labelsY } = channels.get(stub.id)!;
       const isSameRow = channels.get(stub.id) === hubChannel;
       const detour = isSameRow ? [] : [start, end].map((path) => ({ x: sideX, y: path[1]!.y }));
-      const outward = [...start, ...detour, ...end.toReversed()];
+      const routeFromHub = [...start, ...detour, ...end.toReversed()];
       const label = { x: stub.x + 6, y: labelsY, ...labelSize(edge) };
-      placed.push({ ...edge, route: bus.isHubSource ? outward : outward.toReversed(), label });
+      placedEdges.push({
+        ...edge,
+        route: bus.isHubSource ? routeFromHub : routeFromHub.toReversed(),
+        label,
+      });
     }
   }
-  return { boxes, edges: placed, width: sideX + margin, height };
+  return { boxes, edges: placedEdges, width: sideX + margin, height };
 }
 
 /** The gap below a row. It holds the edge labels, then a horizontal track for each edge group. */
@@ -110,7 +114,7 @@ function placeRows(
   rows: readonly (readonly string[])[],
   sizes: ReadonlyMap<string, Size>,
   buses: readonly Bus[],
-  straight: ReadonlyMap<string, EdgeToPlace>,
+  straightEdges: ReadonlyMap<string, EdgeToPlace>,
 ) {
   const stubsById = new Map([...sizes.keys()].map((id) => [id, [] as [Stub, Bus, number][]]));
   for (const bus of buses) {
@@ -132,11 +136,11 @@ function placeRows(
       const top = y + Math.max(0, arrowY - size.height / 2);
       boxes.set(id, { x, y: top, width: boxWidth, height: size.height });
       width = Math.max(width, x + boxWidth);
-      x += boxWidth + boxGap + labelSize(straight.get(id)).width;
+      x += boxWidth + boxGap + labelSize(straightEdges.get(id)).width;
     }
     const stubs = row.flatMap((id) => stubsById.get(id)!);
     const heightOf = (id: string) =>
-      Math.max(sizes.get(id)!.height, arrowY + 3 + labelSize(straight.get(id)).height);
+      Math.max(sizes.get(id)!.height, arrowY + 3 + labelSize(straightEdges.get(id)).height);
     const labelsY = y + maxOf(row.map(heightOf)) + 6;
     y = labelsY + maxOf([8, ...stubs.map(([, , labelHeight]) => labelHeight)]);
     const tracks = new Map<Bus, number>();
@@ -150,13 +154,13 @@ function placeRows(
 
 /** Groups edges by a shared endpoint. Each edge is grouped by the endpoint that has more edges. */
 function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
-  const counts = new Map<string, number>();
+  const edgeCounts = new Map<string, number>();
   const keysOf = ({ from, to }: EdgeToPlace) => [`from ${from}`, `to ${to}`] as const;
-  for (const key of edges.flatMap(keysOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  for (const key of edges.flatMap(keysOf)) edgeCounts.set(key, (edgeCounts.get(key) ?? 0) + 1);
   const buses = new Map<string, Bus>();
   for (const edge of edges) {
     const [fromKey, toKey] = keysOf(edge);
-    const isHubSource = counts.get(fromKey)! > counts.get(toKey)!;
+    const isHubSource = edgeCounts.get(fromKey)! > edgeCounts.get(toKey)!;
     const [key, hubId, id] = isHubSource
       ? [fromKey, edge.from, edge.to]
       : [toKey, edge.to, edge.from];
@@ -172,7 +176,7 @@ function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
 }
 
 /** Orders the boxes depth-first, so that an edge tends to lead to the next box. */
-function depthFirst(ids: readonly string[], edges: readonly EdgeToPlace[]): readonly string[] {
+function depthFirstOrder(ids: readonly string[], edges: readonly EdgeToPlace[]): readonly string[] {
   const rank = new Map(ids.map((id, i) => [id, i]));
   const successors = new Map(ids.map((id) => [id, [] as string[]]));
   for (const { from, to } of edges) successors.get(from)!.push(to);
@@ -189,5 +193,5 @@ function depthFirst(ids: readonly string[], edges: readonly EdgeToPlace[]): read
 
 function labelSize(edge: EdgeToPlace | undefined): Size {
   const lines = edge?.lines ?? [];
-  return { width: widthOfAll(lines, textFontSize), height: lines.length * lineHeight };
+  return { width: maxLineWidth(lines, textFontSize), height: lines.length * lineHeight };
 }

@@ -20,7 +20,7 @@ import {
 import { type Edge, edgesOf, eventsNamedMax, isNeverTaken, labelOf, mainEdges } from './edges.js';
 import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packedLayout.js';
 import { cardOf } from './stateBoxLayout.js';
-import { type TextLine, widthOfAll, wrap } from './textLayout.js';
+import { maxLineWidth, type TextLine, wrap } from './textLayout.js';
 
 export const dotSize = 10;
 const dotIdPrefix = 'start of ';
@@ -274,7 +274,7 @@ export function elkEdgeOf(
 ): ElkExtendedEdge {
   const label = {
     text: ' ', // ELK skips a label without text
-    width: widthOfAll(lines, textFontSize),
+    width: maxLineWidth(lines, textFontSize),
     height: lines.length * lineHeight,
     layoutOptions: { 'elk.edgeLabels.placement': 'CENTER' },
   };

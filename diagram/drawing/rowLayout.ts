@@ -15,9 +15,9 @@ import {
   type PlacedState,
   textFontSize,
 } from './drawing.js';
-import { type Edge, isNeverTaken, labelOf, mainEdges, outerEdgesOf } from './edges.js';
+import { type Edge, isNeverTaken, labelOf, mainEdges, topLevelEdgesOf } from './edges.js';
 import { cardOf, plainCardOf } from './stateBoxLayout.js';
-import { charactersIn, type TextLine, widthOfAll, wrap } from './textLayout.js';
+import { charactersIn, maxLineWidth, type TextLine, wrap } from './textLayout.js';
 
 const margin = 14;
 const gapMin = 90;
@@ -31,7 +31,7 @@ const straightLabelLengthMax = 24;
 
 /** Positions the top-level states of a chart and the edges between them. */
 export function rowLayout(chart: Chart): Drawing {
-  const edges = outerEdgesOf(chart);
+  const edges = topLevelEdgesOf(chart);
   const straightEdges = [...mainEdges(chart, edges)];
   const loops = edges.filter(({ from, to }) => from === to);
   const laneEdges = edges.filter((edge) => !straightEdges.includes(edge) && !loops.includes(edge));
@@ -69,7 +69,7 @@ function rowOf(
 ): readonly PlacedState[] {
   const cards = chart.states.map((state) => plainCardOf(state, width));
   const height = maxOf([0, ...cards.map((card) => card.height)]);
-  const labelWidth = widthOfAll(straightEdges.flatMap(straightEdgeLabel), textFontSize);
+  const labelWidth = maxLineWidth(straightEdges.flatMap(straightEdgeLabel), textFontSize);
   const stateSpacing = width + Math.max(gapMin, labelWidth + arrowPadding);
   return chart.states.map((state, index) => {
     const box = { x: margin + index * stateSpacing, y: top, width, height };
@@ -104,7 +104,7 @@ function placeStraightEdge(edge: Edge, from: Box, to: Box): PlacedEdge {
   const [left, right] = [from.x + from.width, to.x];
   const lines = straightEdgeLabel(edge);
   const height = lines.length * lineHeight;
-  const width = widthOfAll(lines, textFontSize);
+  const width = maxLineWidth(lines, textFontSize);
   const label = { x: (left + right - width) / 2, y: y - labelGap - height, width, height };
   const route = [left, right].map((x) => ({ x, y }));
   return { ...edge, lines, label, isMain: true, isNeverTaken: isNeverTaken(edge), route };
@@ -116,7 +116,7 @@ function placeLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   const [left, right] = [middle - 22, middle + 22];
   const top = y - loopHeight;
   const lines = loopLabel(edge, stateWidth);
-  const [width, height] = [widthOfAll(lines, textFontSize), lines.length * lineHeight];
+  const [width, height] = [maxLineWidth(lines, textFontSize), lines.length * lineHeight];
   const label = { x: middle - width / 2, y: top - 3 - height, width, height };
   const route = [
     { x: left, y },
@@ -160,7 +160,7 @@ interface Lane {
  */
 function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readonly PlacedEdge[] {
   const lanes = edges.map((edge) => laneOf(edge, row)).sort((a, b) => spanOf(a) - spanOf(b));
-  const portOf = portsOf(lanes, row);
+  const attachmentX = attachmentFinder(lanes, row);
   const laneBottoms = new Map<Lane, number>();
   return lanes.map((lane, i) => {
     const overlappingBottoms = [...laneBottoms]
@@ -169,10 +169,10 @@ function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readon
     const top = maxOf([rowBottom(row), ...overlappingBottoms]) + laneGap;
     const lowerLanes = lanes.slice(i + 1);
     const crossingXs = lowerLanes.flatMap((other) => [
-      portOf(other, 'left'),
-      portOf(other, 'right'),
+      attachmentX(other, 'left'),
+      attachmentX(other, 'right'),
     ]);
-    const ends = [portOf(lane, 'left'), portOf(lane, 'right')] as const;
+    const ends = [attachmentX(lane, 'left'), attachmentX(lane, 'right')] as const;
     const placed = placeLane(lane, ends, widestGap(ends, crossingXs), top, row);
     laneBottoms.set(lane, placed.label.y + placed.label.height + laneLabelGap);
     return placed;
@@ -201,12 +201,12 @@ function rowBottom(row: readonly PlacedState[]): number {
  * Edges that run to the left attach on the state's left, and the others on its right. The lowest
  * edges attach in the middle.
  */
-function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
+function attachmentFinder(lanes: readonly Lane[], row: readonly PlacedState[]) {
   return (lane: Lane, side: 'left' | 'right'): number => {
     const stateIndex = lane[side];
-    const toLeft = lanes.filter(({ right }) => right === stateIndex);
-    const toRight = lanes.filter(({ left }) => left === stateIndex).toReversed();
-    const ends = [...toLeft, ...toRight];
+    const leftwardLanes = lanes.filter(({ right }) => right === stateIndex);
+    const rightwardLanes = lanes.filter(({ left }) => left === stateIndex).toReversed();
+    const ends = [...leftwardLanes, ...rightwardLanes];
     const { x, width } = row[stateIndex]!.box;
     return x + (width * (ends.indexOf(lane) + 1)) / (ends.length + 1);
   };
@@ -230,7 +230,7 @@ function placeLane(
 ): PlacedEdge {
   const charactersMax = charactersIn(gapEnd - gapStart - 2 * sidePadding, textFontSize);
   const lines: readonly TextLine[] = labelOf(edge).flatMap((line) => wrap(line, charactersMax));
-  const [width, height] = [widthOfAll(lines, textFontSize), lines.length * lineHeight];
+  const [width, height] = [maxLineWidth(lines, textFontSize), lines.length * lineHeight];
   const [start, laneY] = [rowBottom(row), top + height + laneLabelGap];
   const route = [
     { x: from, y: start },

@@ -4,15 +4,15 @@ import { maxOf } from '../../machines/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';
 import {
   descriptionLines,
-  kindsOf,
   notesOf,
   propertiesOf,
-  takenLengthMax,
-  takenText,
+  takenCountText,
+  takenTextLengthMax,
+  typeLabelsOf,
 } from '../descriptions.js';
 import {
   type Card,
-  historyCentre,
+  historyCircleOffset,
   lineHeight,
   nameFontSize,
   type PlacedLine,
@@ -20,11 +20,11 @@ import {
 } from './drawing.js';
 import {
   charactersWidth,
+  maxLineWidth,
   type TextLine,
   type TextSpan,
   type Tone,
   widthOf,
-  widthOfAll,
   wrap,
 } from './textLayout.js';
 
@@ -37,7 +37,7 @@ const plainPadding = 11;
 const widthMin = 96;
 const cellLengthMax = 40;
 /** The width of the table column that shows how often each transition was taken. */
-const takenWidth = charactersWidth(takenLengthMax, textFontSize);
+const countColumnWidth = charactersWidth(takenTextLengthMax, textFontSize);
 
 /** One transition in the table. */
 interface TransitionRow {
@@ -49,7 +49,7 @@ interface TransitionRow {
 
 /** Lays out a state's name, properties and transitions. `nameOf` maps a state id to its name. */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
-  const typeLabel = kindsOf(state).map((text): TextSpan => ({ text, tone: 'hint' }));
+  const typeLabel = typeLabelsOf(state).map((text): TextSpan => ({ text, tone: 'hint' }));
   const name: TextLine = [{ text: state.name, tone: 'name' }, ...typeLabel];
   const properties = propertyLines(state);
   const rows = rowsOf(state, nameOf);
@@ -57,7 +57,7 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   const width = Math.max(
     widthMin,
     widthOf(name, nameFontSize) + 2 * padding,
-    widthOfAll(properties, textFontSize) + 2 * padding,
+    maxLineWidth(properties, textFontSize) + 2 * padding,
     columns.end,
   );
   if (state.history !== undefined) return historyCardOf(state, state.history === 'deep');
@@ -83,10 +83,15 @@ function historyCardOf(state: ChartState, isDeep: boolean): Card {
     [{ text: state.name, tone: 'hint' }],
     ...propertyLines(state),
   ];
-  const symbol = centred([{ text: isDeep ? 'H*' : 'H', tone: 'name' }], historyCentre, 20.5, 13);
-  const left = 2 * historyCentre + 2;
+  const symbol = centred(
+    [{ text: isDeep ? 'H*' : 'H', tone: 'name' }],
+    historyCircleOffset,
+    20.5,
+    13,
+  );
+  const left = 2 * historyCircleOffset + 2;
   const texts = [symbol, ...lines.map((line, i) => leftAligned(line, left, 20 + i * lineHeight))];
-  const width = left + widthOfAll(lines, textFontSize) + padding;
+  const width = left + maxLineWidth(lines, textFontSize) + padding;
   return {
     width,
     height: headerHeight + (lines.length - 1) * lineHeight,
@@ -126,7 +131,7 @@ export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
   const actionLines = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));
   const textWidth = Math.max(
     widthOf(nameLine, nameFontSize),
-    widthOfAll(actionLines, plainFontSize),
+    maxLineWidth(actionLines, plainFontSize),
   );
   const cardWidth = Math.max(width, textWidth + 2 * plainPadding);
   const middle = cardWidth / 2;
@@ -171,7 +176,7 @@ function rowsOf(
     const cells = [
       taken === undefined
         ? []
-        : wrapCell([{ text: takenText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
+        : wrapCell([{ text: takenCountText(taken), tone: taken === 0 ? 'never' : 'hint' }]),
       isFirstOfEvent ? wrapCell([{ text: event, tone: 'event' }]) : [],
       guard === undefined ? [] : wrapCell([{ text: `[${guard}]`, tone: 'guard' }]),
       splitAtLineBreaks(actionSpans(transition)).flatMap(wrapCell),
@@ -225,7 +230,8 @@ function columnsOf(rows: readonly TransitionRow[]): { starts: readonly number[];
     starts.push(x);
     const lines = rows.flatMap(({ cells }) => cells[column]!);
     // The coverage column has a fixed width, so that the layout does not depend on the counts.
-    const width = column === 0 && lines.length > 0 ? takenWidth : widthOfAll(lines, textFontSize);
+    const width =
+      column === 0 && lines.length > 0 ? countColumnWidth : maxLineWidth(lines, textFontSize);
     if (width > 0) x += width + columnGap;
   }
   return { starts, end: x - columnGap + padding };

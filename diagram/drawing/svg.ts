@@ -1,13 +1,13 @@
 /** Writes a drawing as SVG. Numbers are rounded to one decimal, so the output is reproducible. */
 
 import { type Chart, statesOf } from '../chart.js';
-import { historySymbols, takenText } from '../descriptions.js';
+import { historySymbols, takenCountText } from '../descriptions.js';
 import { escapeXml as escapeText } from '../escaping.js';
 import {
   type Box,
   type Card,
   type Drawing,
-  historyCentre,
+  historyCircleOffset,
   lineHeight,
   type PlacedEdge,
   type PlacedLine,
@@ -91,7 +91,7 @@ function indexAttribute(index: number | undefined): Readonly<Record<string, numb
 /** Draws a state's instance count on its top right corner. The layout reserves no room for it. */
 function svgOfInstances({ state: { instances }, kind, box }: PlacedState): readonly string[] {
   if (instances === undefined || instances === 0 || kind === 'connector') return [];
-  const text = takenText(instances);
+  const text = takenCountText(instances);
   const width = charactersWidth(text.length, textFontSize) + 12;
   const [x, y] = [box.x + box.width - width + 6, box.y - 8];
   const position = numericAttributes({ x: x + width / 2, y: y + 13, 'font-size': textFontSize });
@@ -131,8 +131,8 @@ function svgOfState(placed: PlacedState, index: number | undefined): readonly st
 function svgOfHistory({ state: { history }, kind, box }: PlacedState): readonly string[] {
   if (history === undefined || kind !== 'end') return [];
   const circle = numericAttributes({
-    cx: box.x + historyCentre,
-    cy: box.y + historyCentre,
+    cx: box.x + historyCircleOffset,
+    cy: box.y + historyCircleOffset,
     r: 12.5,
   });
   return [`<circle class="state" ${circle} aria-label="${historySymbols[history]}"/>`];

@@ -42,7 +42,7 @@ export function widthOf(line: TextLine, fontSize: number): number {
 }
 
 /** Returns the width of the widest line, or 0 if there is none. */
-export function widthOfAll(lines: readonly TextLine[], fontSize: number): number {
+export function maxLineWidth(lines: readonly TextLine[], fontSize: number): number {
   return maxOf([0, ...lines.map((line) => widthOf(line, fontSize))]);
 }
 

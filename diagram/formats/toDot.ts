@@ -5,7 +5,7 @@
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { stateLines, titleOf, transitionTexts } from '../descriptions.js';
 import { edgesOf, isNeverTaken, mainEdges } from '../drawing/edges.js';
-import { entityStart, withoutControls } from '../escaping.js';
+import { entityStart, withoutControlChars } from '../escaping.js';
 
 const font = 'fontname="Helvetica,Arial,sans-serif"';
 const activeFill = 'fillcolor="#fff3c4", penwidth=2.6';
@@ -51,10 +51,10 @@ function linesOf(state: ChartState): readonly string[] {
   // attach to, so the state gets an invisible dot.
   const colour = state.type === 'parallel' ? 'style=invis' : 'fillcolor="#8592a6"';
   const dot = `${quoted(anchorOf(state))} [shape=point, width=0.1, label="", ${colour}]`;
-  const dashed = state.type === 'parallel' ? ['style="rounded,dashed"'] : [];
+  const dashedStyle = state.type === 'parallel' ? ['style="rounded,dashed"'] : [];
   return [
     `subgraph ${clusterOf(state)} {`,
-    ...[label, 'labeljust=l', ...dashed].map((line) => `  ${line}`),
+    ...[label, 'labeljust=l', ...dashedStyle].map((line) => `  ${line}`),
     ...(isActive ? ['  penwidth=2.6', '  color="#4338ca"'] : []),
     `  ${dot}`,
     ...state.states.flatMap(linesOf).map((line) => `  ${line}`),
@@ -134,5 +134,5 @@ function quoted(name: string): string {
 
 /** Escapes a quoted DOT string, in which only quotes and backslashes are special. */
 function escapeString(line: string): string {
-  return withoutControls(line).replace(/["\\]/g, '\\$&');
+  return withoutControlChars(line).replace(/["\\]/g, '\\$&');
 }

@@ -7,7 +7,7 @@
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame, stateLines, titleOf, transitionTexts } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
-import { safeIdentifiers, withoutControls } from '../escaping.js';
+import { safeIdentifiers, withoutControlChars } from '../escaping.js';
 
 /** Mermaid's keywords, which cannot be state ids. */
 const reservedWords = [
@@ -80,11 +80,13 @@ function childLines(state: ChartState, names: ReadonlyMap<string, string>): read
 
 /** Highlights the active leaf states. Mermaid cannot colour a state with children. */
 function activeLines(chart: Chart, names: ReadonlyMap<string, string>): readonly string[] {
-  const active = statesOf(chart).filter(({ isActive, states }) => isActive && states.length === 0);
-  if (active.length === 0) return [];
+  const activeLeaves = statesOf(chart).filter(
+    ({ isActive, states }) => isActive && states.length === 0,
+  );
+  if (activeLeaves.length === 0) return [];
   return [
     'classDef active fill:#fff3c4,stroke:#4338ca,stroke-width:3px,color:#1e2633',
-    ...active.map(({ id }) => `class ${names.get(id)} active`),
+    ...activeLeaves.map(({ id }) => `class ${names.get(id)} active`),
   ];
 }
 
@@ -100,7 +102,7 @@ function indented(line: string): string {
 function escapeText(text: string): string {
   // Mermaid treats `end note` and `direction LR` as syntax even mid-line, so escape their spaces.
   const syntax = /[#&:;"<>{}\\%]|(?<=end|direction) (?= *(?:note|TB|BT|RL|LR))/giu;
-  return withoutControls(text).replace(syntax, (character) => {
+  return withoutControlChars(text).replace(syntax, (character) => {
     return `#${character.codePointAt(0)};`;
   });
 }

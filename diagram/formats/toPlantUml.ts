@@ -6,7 +6,7 @@
 import { type Chart, type ChartState, statesOf } from '../chart.js';
 import { hasFrame, stateLines, titleOf, transitionTexts } from '../descriptions.js';
 import { edgesOf, historyDefaults } from '../drawing/edges.js';
-import { safeIdentifiers, withoutControls } from '../escaping.js';
+import { safeIdentifiers, withoutControlChars } from '../escaping.js';
 
 /** PlantUML's keywords, which cannot be state ids. */
 const reservedWords = [
@@ -61,11 +61,11 @@ function arrowsOf(chart: Chart): readonly Arrow[] {
  */
 function regionsOf(state: ChartState, region: string | undefined): [string, string | undefined][] {
   const firstRegionId = state.states.find(({ type }) => type !== 'history')?.id;
-  const inside = state.states.flatMap((child) => {
+  const nestedItems = state.states.flatMap((child) => {
     if (state.type !== 'parallel') return regionsOf(child, region);
     return regionsOf(child, child.type === 'history' ? firstRegionId : child.id);
   });
-  return [[state.id, region], ...inside];
+  return [[state.id, region], ...nestedItems];
 }
 
 function linesOf(state: ChartState, context: WriteContext): readonly string[] {
@@ -79,10 +79,10 @@ function linesOf(state: ChartState, context: WriteContext): readonly string[] {
   const declaration = `state "${escapeText(title)}" as ${id}${styleOf(state)}`;
   if (state.states.length > 0) {
     // PlantUML accepts a region's arrows only inside the region's braces.
-    const inside = [...childLines(state, context), ...arrowLines(state.id, context)];
+    const nestedItems = [...childLines(state, context), ...arrowLines(state.id, context)];
     return [
       `${declaration} {`,
-      ...inside.map((line) => `  ${line}`),
+      ...nestedItems.map((line) => `  ${line}`),
       '}',
       ...texts.map((text) => `${id} : ${text}`),
     ];
@@ -145,7 +145,7 @@ function styleOf({ history, isActive }: ChartState): string {
 
 /** Replaces the characters that are syntax in PlantUML with their code points. */
 function escapeText(text: string): string {
-  return withoutControls(text).replace(/[\\"<>~|#{}*&]|^=|([_/.-])(?=\1)/g, (character) => {
+  return withoutControlChars(text).replace(/[\\"<>~|#{}*&]|^=|([_/.-])(?=\1)/g, (character) => {
     return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;
   });
 }

@@ -86,7 +86,7 @@ export function internalRequest(requestId: number, kind: CallKind): ClientReques
 }
 
 /** Sends as many queued commands as the in-flight limit allows, if a session is open. */
-export function sendWaiting(
+export function sendQueuedCommands(
   client: ClientContext,
   atMs: number,
   effects: readonly ClientEffect[],

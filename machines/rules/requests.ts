@@ -22,8 +22,8 @@ import {
   openRequestId,
   requestFromEvent,
   sendEffects,
+  sendQueuedCommands,
   sendRequests,
-  sendWaiting,
   settleEffect,
   withNewAttempt,
   withoutInFlight,
@@ -75,7 +75,7 @@ export function sendQuery(client: ClientContext, event: ClientEventOf<'ask'>): C
 }
 
 export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
-  return sendWaiting(
+  return sendQueuedCommands(
     { ...withRequestBytes(client, event), waiting: [requestFromEvent(event)] },
     event.atMs,
     [],
@@ -89,7 +89,7 @@ export function settle(client: ClientContext, event: ClientEventOf<'answered'>):
   const outcome = event.answer as CallOutcome;
   const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
   const recentlyUsedClient = { ...remaining, usedMs: event.atMs };
-  return sendWaiting(recentlyUsedClient, event.atMs, [settleEffect(event.number, outcome)]);
+  return sendQueuedCommands(recentlyUsedClient, event.atMs, [settleEffect(event.number, outcome)]);
 }
 
 /** Schedules a retry with exponential backoff after an attempt that brought no result. */
@@ -100,7 +100,7 @@ export function restBeforeRetry(
   const request = findInFlight(client, number)!;
   const { retryMinMs, retryMaxMs } = client.settings;
   const backoffMs = Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(30, request.attempts - 1));
-  const backingOff: ClientRequest = {
+  const requestInBackoff: ClientRequest = {
     ...request,
     state: 'resting',
     dueMs: atMs + backoffMs,
@@ -108,8 +108,12 @@ export function restBeforeRetry(
     reason: 'reason' in answer ? answer.reason : request.reason,
   };
   return {
-    patch: { inFlight: client.inFlight.map((other) => (other === request ? backingOff : other)) },
-    effects: [{ type: 'wakeBy', atMs: Math.min(backingOff.dueMs, backingOff.deadlineMs) }],
+    patch: {
+      inFlight: client.inFlight.map((other) => (other === request ? requestInBackoff : other)),
+    },
+    effects: [
+      { type: 'wakeBy', atMs: Math.min(requestInBackoff.dueMs, requestInBackoff.deadlineMs) },
+    ],
   };
 }
 
@@ -119,7 +123,7 @@ export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): Cl
   const request = client.inFlight.find(isAborted) ?? client.waiting.find(isAborted);
   if (request === undefined) return noClientChange;
   const outcome = abandonedOutcome(request, 'aborted', 'aborted by its caller');
-  return sendWaiting(withoutRequests(client, [request]), event.atMs, [
+  return sendQueuedCommands(withoutRequests(client, [request]), event.atMs, [
     settleEffect(event.number, outcome),
   ]);
 }
@@ -140,7 +144,7 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
     ...inFlight.map((request) => Math.min(request.dueMs, request.deadlineMs)),
     ...remaining.waiting.map(({ deadlineMs }) => deadlineMs),
   ]);
-  return sendWaiting(updated, atMs, [
+  return sendQueuedCommands(updated, atMs, [
     ...expired.map((request) => settleEffect(request.number, timeoutOutcome(client, request))),
     ...retries.flatMap((request) => sendEffects(client, request, firstUnacknowledged(updated))),
     { type: 'wakeBy', atMs: nextWakeMs },

@@ -15,8 +15,8 @@ import {
   mayHaveEffect,
   notDoneOutcome,
   openRequestId,
+  sendQueuedCommands,
   sendRequests,
-  sendWaiting,
   settleEffect,
   withoutRequests,
 } from '../client/clientRequests.js';
@@ -59,13 +59,13 @@ export function adoptSession(
 ): ClientRuleResult {
   const sessionId = (event.answer as Extract<CallOutcome, { type: 'done' }>).index;
   const openRequests = client.inFlight.filter(({ number }) => number === openRequestId);
-  const adopted = {
+  const clientWithSession = {
     ...withoutRequests(client, openRequests),
     sessionId,
     nextSequence: 1,
     usedMs: event.atMs,
   };
-  return sendWaiting(adopted, event.atMs, []);
+  return sendQueuedCommands(clientWithSession, event.atMs, []);
 }
 
 /**
@@ -78,9 +78,9 @@ export function loseSession(
   { answer }: ClientEventOf<'answered'>,
 ): ClientRuleResult {
   const commands = client.inFlight.filter(({ kind }) => kind === 'command');
-  const uncertain = commands.filter(mayHaveEffect);
+  const uncertainCommands = commands.filter(mayHaveEffect);
   const notApplied = commands.filter((request) => !mayHaveEffect(request));
-  const remaining = withoutRequests(client, uncertain);
+  const remaining = withoutRequests(client, uncertainCommands);
   const requeued = notApplied.map((request) => ({
     ...request,
     state: 'waiting' as const,
@@ -95,7 +95,7 @@ export function loseSession(
       waiting: [...requeued, ...client.waiting],
       inFlight: remaining.inFlight.filter(({ kind }) => kind !== 'command'),
     },
-    effects: uncertain.map(({ number }) => settleEffect(number, outcome)),
+    effects: uncertainCommands.map(({ number }) => settleEffect(number, outcome)),
   };
 }
 

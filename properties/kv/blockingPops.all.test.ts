@@ -4,7 +4,7 @@ import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import { simulateGroups } from '../../sim/groups/simulatedGroups.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import { drawn } from '../search/campaign.js';
-import { hasLastingFault } from '../shards/groupSituations.js';
+import { hasPermanentFault } from '../shards/groupSituations.js';
 import { triesAll } from '../support/sampling.js';
 import { kvSchedules } from './kvSchedules.js';
 import { type KvCase, kvSimulation } from './playKv.js';
@@ -77,7 +77,7 @@ it('delivers each element to one blocked client, unless its connection closes', 
   let [checkedCount, deliveredCount] = [0, 0];
   for (let run = 0; checkedCount < runCount; run++) {
     const { schedule, seed } = drawn(kvSchedules({ groups: 1 + (run % 3) }), 1, run) as KvCase;
-    if ((schedule.losses?.length ?? 0) > 0 || hasLastingFault(schedule)) continue;
+    if ((schedule.losses?.length ?? 0) > 0 || hasPermanentFault(schedule)) continue;
     // Only the operator remains, because FLUSHALL would remove elements.
     const load = schedule.load.filter(({ command }) => command?.[0]?.startsWith('RAFTCHART PLAN'));
     const options = kvSimulation({ schedule: { ...schedule, load }, seed });

@@ -5,9 +5,9 @@ import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/gr
 import type { GroupLoadItem, GroupLoss } from '../../sim/groups/groupsSchedule.js';
 import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
 import type { Linearization } from '../../sim/page/linearization.js';
-import { NewestStates, statusView } from '../laws/shards/moveLaws.js';
-import { hasLastingFault } from '../shards/groupSituations.js';
-import { withTiedParts } from '../shards/lostData.js';
+import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
+import { hasPermanentFault } from '../shards/groupSituations.js';
+import { withCoWrittenParts } from '../shards/lostData.js';
 import { backupRequest, KvBackups } from './kvBackups.js';
 import { KvClients, type KvOperation } from './kvClients.js';
 import { isKeyAt, isWrite, keysOf, parseRequest, type Words } from './kvCommands.js';
@@ -39,7 +39,7 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #clients: KvClients;
   readonly #backups: KvBackups;
   readonly #operator: KvOperator;
-  readonly #states = new NewestStates(slotView);
+  readonly #states = new NewestShardStatuses(slotView);
   /**
    * The keys whose data may have been lost with a group, and when. From then on, clients use
    * another key of the same slot in place of each. The checks tolerate no loss for that new key.
@@ -130,7 +130,7 @@ export class KvWorkload implements Workload<Pipeline> {
       .map(({ commands }) => keysOf(commands));
     const usedKeys = this.history.flatMap(({ commands }) => keysOf(commands));
     const held = usedKeys.filter((key) => this.#states.isHeldBy(loss.group, slotOfKey(key)));
-    const lost = withTiedParts(held, keysByWrite);
+    const lost = withCoWrittenParts(held, keysByWrite);
     for (const key of lost)
       if (!this.#lostKeys.has(key)) this.#lostKeys.set(key, this.#context.clock.nowMs);
     this.#states.forget(loss);
@@ -219,7 +219,7 @@ export class KvWorkload implements Workload<Pipeline> {
       if (this.#finalReadProblem !== undefined) return this.#finalReadProblem;
       if (this.#operator.unfinished !== undefined) return this.#operator.unfinished;
       const hanging = this.history.find(({ returned }) => returned === undefined);
-      if (hanging === undefined || hasLastingFault(this.#schedule)) return undefined;
+      if (hanging === undefined || hasPermanentFault(this.#schedule)) return undefined;
       return `${hanging.input} of client ${hanging.client} has waited since ${hanging.called} ms`;
     };
     const watch: GroupsWatch = {

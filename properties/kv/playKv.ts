@@ -19,7 +19,7 @@ import { type SimulatedGroupsOptions, simulateGroups } from '../../sim/groups/si
 import { type Film, filmGroups } from '../../sim/page/runRecording.js';
 import type { Run } from '../../sim/run.js';
 import { electionSafety } from '../laws/raft/electionSafety.js';
-import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';
+import { movesFinish, oneOwner, planIsCarriedOut } from '../laws/shards/moveLaws.js';
 import {
   clusterSituations,
   largeEntrySituations,
@@ -44,7 +44,7 @@ export function kvSimulation({ schedule, seed }: KvCase): SimulatedGroupsOptions
     groupsLaws: [
       oneOwner(slotView),
       movesFinish(slotView),
-      planComesTrue(slotView),
+      planIsCarriedOut(slotView),
       clusterSituations(slotView, { ...schedule, sites: sitesOf(schedule) }),
     ],
   };

@@ -1,35 +1,35 @@
 import { describe, expect, it } from 'vitest';
-import { quietMsOf } from './quietPeriod.js';
+import { quietPeriodMs } from './quietPeriod.js';
 
 const oneByOne = { messagesInFlightMax: 1, entriesPerMessageMax: 1 };
 
 describe('the quiet period', () => {
   it('is ten of the longest election timeouts', () => {
-    expect(quietMsOf({})).toBe(4_000);
-    expect(quietMsOf({ slowDisksMs: [30] })).toBe(4_000);
-    expect(quietMsOf({ settings: oneByOne })).toBe(4_000);
+    expect(quietPeriodMs({})).toBe(4_000);
+    expect(quietPeriodMs({ slowDisksMs: [30] })).toBe(4_000);
+    expect(quietPeriodMs({ settings: oneByOne })).toBe(4_000);
   });
 
   it('is longer if entries reach a slow disk one at a time', () => {
-    expect(quietMsOf({ slowDisksMs: [0, 30], settings: oneByOne })).toBe(16_000);
+    expect(quietPeriodMs({ slowDisksMs: [0, 30], settings: oneByOne })).toBe(16_000);
     const { messagesInFlightMax } = oneByOne;
     const small = { messagesInFlightMax, bytesPerMessageMax: 1 };
-    expect(quietMsOf({ slowDisksMs: [30], settings: small })).toBe(16_000);
-    expect(quietMsOf({ slowDisksMs: [5], settings: oneByOne })).toBe(4_000);
-    expect(quietMsOf({ slowDisksMs: [30], settings: { messagesInFlightMax } })).toBe(4_000);
+    expect(quietPeriodMs({ slowDisksMs: [30], settings: small })).toBe(16_000);
+    expect(quietPeriodMs({ slowDisksMs: [5], settings: oneByOne })).toBe(4_000);
+    expect(quietPeriodMs({ slowDisksMs: [30], settings: { messagesInFlightMax } })).toBe(4_000);
   });
 
   it('is longer if votes are slow to save', () => {
-    expect(quietMsOf({ slowDisksMs: [0, 150] })).toBe(11_500);
+    expect(quietPeriodMs({ slowDisksMs: [0, 150] })).toBe(11_500);
     const settings = { electionTimeoutMinMs: 40 };
-    expect(quietMsOf({ slowDisksMs: [30], settings })).toBe(5_500);
-    expect(quietMsOf({ slowDisksMs: [5], settings })).toBe(4_000);
+    expect(quietPeriodMs({ slowDisksMs: [30], settings })).toBe(5_500);
+    expect(quietPeriodMs({ slowDisksMs: [5], settings })).toBe(4_000);
     // With one record per segment, each write takes three fsyncs.
-    expect(quietMsOf({ slowDisksMs: [5], settings, segmentRecordsMax: 1 })).toBe(4_750);
+    expect(quietPeriodMs({ slowDisksMs: [5], settings, segmentRecordsMax: 1 })).toBe(4_750);
   });
 
   it('is zero if saving a vote takes longer than any server waits', () => {
     const settings = { electionTimeoutMinMs: 40 };
-    expect(quietMsOf({ slowDisksMs: [30], settings, segmentRecordsMax: 1 })).toBe(0);
+    expect(quietPeriodMs({ slowDisksMs: [30], settings, segmentRecordsMax: 1 })).toBe(0);
   });
 });

@@ -10,7 +10,7 @@ const catchUpMs = 12_000;
 /** Extra time for slow disks, in fsyncs. An election and its first commit take about ten. */
 const extraSyncCount = 50;
 /** The duration, in ms, given to a permanent fault. It outlasts every deadline for progress. */
-export const lastingMs = 40_000;
+export const permanentFaultMs = 40_000;
 
 /** The parts of a schedule that determine the cluster's speed. */
 type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
@@ -19,7 +19,7 @@ type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimi
  * Returns the time allowed for progress after the faults, in ms. Returns 0 if the disks are too
  * slow for any progress.
  */
-export function quietMsOf(schedule: SpeedFactors): number {
+export function quietPeriodMs(schedule: SpeedFactors): number {
   const slowestMs = voteSaveMs(schedule);
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;
   // Servers extend their timeouts when votes are slow to save, but only up to a limit (§5.6).

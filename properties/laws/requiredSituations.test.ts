@@ -2,21 +2,28 @@
 import { describe, expect, it } from 'vitest';
 import { assertTried, NotTried, search } from '../search/assertLaws.js';
 import { allLaws } from './allLaws.js';
-import { manyRuns, missedIn, required, requiredOfLongCampaigns } from './requiredSituations.js';
+import {
+  manyRuns,
+  missedSituations,
+  requiredOfLongCampaigns,
+  requiredSituations,
+} from './requiredSituations.js';
 
 const counted = allLaws.flatMap((law) => Object.keys(law.watch().sometimes));
 
 describe('the required situations', () => {
   it('are exactly those that the invariants count', () => {
-    expect([...required, ...requiredOfLongCampaigns].toSorted()).toEqual(counted.toSorted());
+    expect([...requiredSituations, ...requiredOfLongCampaigns].toSorted()).toEqual(
+      counted.toSorted(),
+    );
   });
 
   it('are missed if their count is zero', () => {
-    const [first, second] = required;
-    expect(missedIn({ [first!]: 0, [second!]: 1, 'not required': 0 }, 1)).toEqual([first]);
+    const [first, second] = requiredSituations;
+    expect(missedSituations({ [first!]: 0, [second!]: 1, 'not required': 0 }, 1)).toEqual([first]);
     const [rare] = requiredOfLongCampaigns;
-    expect(missedIn({ [rare!]: 0 }, manyRuns - 1)).toEqual([]);
-    expect(missedIn({ [rare!]: 0 }, manyRuns)).toEqual([rare]);
+    expect(missedSituations({ [rare!]: 0 }, manyRuns - 1)).toEqual([]);
+    expect(missedSituations({ [rare!]: 0 }, manyRuns)).toEqual([rare]);
   });
 
   it('are reported as missed by a very short campaign', () => {

@@ -6,7 +6,7 @@
 import { requiredOfGroups } from './shards/requiredSituations.js';
 
 /** Situations that must occur at least once in any series of a few hundred simulated runs. */
-export const required: readonly string[] = [
+export const requiredSituations: readonly string[] = [
   // elections
   'a leader was elected',
   'an election was lost',
@@ -109,7 +109,11 @@ export const requiredOfLongCampaigns: readonly string[] = [
 export const manyRuns = 3_000;
 
 /** Returns the required situations that never occurred in a series of `runs` simulated runs. */
-export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
-  const situations = runs < manyRuns ? required : [...required, ...requiredOfLongCampaigns];
+export function missedSituations(
+  sometimes: Readonly<Record<string, number>>,
+  runs = 0,
+): readonly string[] {
+  const situations =
+    runs < manyRuns ? requiredSituations : [...requiredSituations, ...requiredOfLongCampaigns];
   return [...situations, ...requiredOfGroups].filter((situation) => sometimes[situation] === 0);
 }

@@ -76,16 +76,16 @@ function messageLaw(observer: PeerObserver): GroupsLaw {
     'an instance moved while a message to it was in flight': 0,
   };
   const receivedBy = (peer: Peer | undefined, from: string) => peer?.context.received[from] ?? [];
-  const inFlight = (from: string, to: string) =>
+  const inFlightCount = (from: string, to: string) =>
     (peers.get(from)?.context.sent[to] ?? 0) - receivedBy(peers.get(to), from).length;
   const check = ([peer, previous]: PeerObserver['changes'][number]) =>
     firstProblem(peers.values(), ({ key: from, group }) => {
       const numbers = receivedBy(peer, from);
       if (group !== peer.group && numbers.length > receivedBy(previous, from).length)
         sometimes['a message reached another group']++;
-      if (hasMoved(peer, previous) && inFlight(peer.key, from) > 0)
+      if (hasMoved(peer, previous) && inFlightCount(peer.key, from) > 0)
         sometimes['an instance moved while its message was in flight']++;
-      if (hasMoved(peer, previous) && inFlight(from, peer.key) > 0)
+      if (hasMoved(peer, previous) && inFlightCount(from, peer.key) > 0)
         sometimes['an instance moved while a message to it was in flight']++;
       const isInOrder = numbers.every((number, position) => number === position + 1);
       return isInOrder ? undefined : `${peer.key} has the messages ${numbers.join()} of ${from}`;
@@ -93,7 +93,9 @@ function messageLaw(observer: PeerObserver): GroupsLaw {
   const findMissing = () =>
     firstProblem(peers.values(), ({ key, context: { sent } }) =>
       firstProblem(Object.keys(sent), (to) =>
-        inFlight(key, to) === 0 ? undefined : `${to} lacks ${inFlight(key, to)} messages of ${key}`,
+        inFlightCount(key, to) === 0
+          ? undefined
+          : `${to} lacks ${inFlightCount(key, to)} messages of ${key}`,
       ),
     );
   return {
@@ -124,11 +126,11 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     'a timer moved to another group': 0,
     'an instance moved to a group with a newer version': 0,
   };
-  const count = (peer: Peer, previous: Peer) => {
+  const countSituations = (peer: Peer, previous: Peer) => {
     const isUpgraded = peer.release > previous.release;
     const isMoved = hasMoved(peer, previous);
-    const isNewerThere = (observer.releases.get(peer.group) ?? 0) > previous.release;
-    if (isMoved && isNewerThere) sometimes['an instance moved to a group with a newer version']++;
+    const isGroupNewer = (observer.releases.get(peer.group) ?? 0) > previous.release;
+    if (isMoved && isGroupNewer) sometimes['an instance moved to a group with a newer version']++;
     if (peer.timers.length === 0 || previous.timers.length === 0) return;
     if (isMoved) sometimes['a timer moved to another group']++;
     if (!isUpgraded) return;
@@ -146,7 +148,7 @@ function timerLaw(observer: PeerObserver): GroupsLaw {
     return startsMs.get(name)! + timer.delayMs;
   };
   const check = ([peer, previous = peer]: PeerObserver['changes'][number]) => {
-    count(peer, previous);
+    countSituations(peer, previous);
     const { key, release, timers, group } = peer;
     const nowMs = observer.logTimesMs.get(group)!;
     const isUpgraded = release > previous.release;
@@ -228,10 +230,10 @@ function progressLaw(observer: PeerObserver): GroupsLaw {
     if (tokens.length > (previous?.context.tokens.length ?? 0))
       sometimes['a child finished its job']++;
     const isPaying = state.actors?.some((actor) => actor.state?.value === 'paying') === true;
-    const children = tokens.length + Number(isPaying);
-    return announced === children
+    const childCount = tokens.length + Number(isPaying);
+    return announced === childCount
       ? undefined
-      : `${key} has ${announced} events of ${children} children`;
+      : `${key} has ${announced} events of ${childCount} children`;
   };
   const findUnfinished = () =>
     firstProblem(observer.peers.values(), ({ key, state, timers, activities, group }) => {

@@ -25,14 +25,14 @@ import { simulateGroups } from '../../sim/groups/simulatedGroups.js';
 import type { Workload, WorkloadContext } from '../../sim/groups/workload.js';
 import type { Run } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
-import { movesFinish, oneOwner, planComesTrue, statusView } from '../laws/shards/moveLaws.js';
+import { movesFinish, oneOwner, planIsCarriedOut, statusView } from '../laws/shards/moveLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from '../shards/clusterFaults.js';
 import { snapshotSituations } from '../shards/groupSituations.js';
 import {
   MachineWorkload,
   type MachineWorkloadOptions,
-  operator,
+  operatorClientId,
 } from '../shards/machineWorkload.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
 import { actorLaws } from './actorLaws.js';
@@ -44,14 +44,14 @@ type Requests = readonly unknown[];
 const groups = ['g1', 'g2', 'g3'];
 const clientCount = 5;
 /** The id of the client that sends the upgrade commands. */
-const deployer = 8;
+const upgradeClientId = 8;
 const joinMs = 500;
 
 export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
   const busyShards = peerKeys.map((key) => shardOf('peer', key));
   const cluster = clusterFaults({ groups, shardCount, busyShards, mayRecover: false });
   const key = fc.constantFrom(...peerKeys);
-  const work = fc.record({
+  const workRequest = fc.record({
     time: draftTime(),
     client: fc.nat(clientCount - 1),
     key,
@@ -66,19 +66,19 @@ export function actorSchedules(): fc.Arbitrary<GroupsSchedule<Requests>> {
   });
   const parts = fc.tuple(
     cluster,
-    fc.array(work, { minLength: 20, maxLength: 50, size: 'max' }),
+    fc.array(workRequest, { minLength: 20, maxLength: 50, size: 'max' }),
     fc.array(upgrade, { maxLength: 6, size: 'max' }),
   );
-  return parts.map(([{ schedule, planEvents, timeOf }, works, upgrades]) => {
+  return parts.map(([{ schedule, planEvents, timeOf }, workRequests, upgrades]) => {
     const join = { type: 'join', groups: Object.fromEntries(groups.slice(1).map((g) => [g, []])) };
     const changes = [{ at: joinMs, event: join }, ...planEvents];
     const load: GroupLoadItem<Requests>[] = [
-      ...changes.map(({ at, event }) => ({ at, client: operator, command: [event] })),
+      ...changes.map(({ at, event }) => ({ at, client: operatorClientId, command: [event] })),
       ...upgrades.map(({ time, group, release }) => {
         const command = [{ duty: 'upgrade', release, since: 0 }];
-        return { at: timeOf(time), client: deployer, group, command };
+        return { at: timeOf(time), client: upgradeClientId, group, command };
       }),
-      ...works.map(({ time, client, key: to, route, job }) => {
+      ...workRequests.map(({ time, client, key: to, route, job }) => {
         const id = `job${job}`;
         const events = [{ type: 'work', job: id, route }];
         const command: SendCommand = { duty: 'send', machine: 'peer', key: to, id, events };
@@ -112,7 +112,7 @@ export function playActors({ schedule, seed }: Case<Requests>): Run {
     },
     workload: (context) => createWorkload(options, context),
     laws: [...perGroupLaws, snapshotSituations],
-    groupsLaws: [...actorLaws(observer), oneOwner(view), movesFinish(view), planComesTrue(view)],
+    groupsLaws: [...actorLaws(observer), oneOwner(view), movesFinish(view), planIsCarriedOut(view)],
   });
 }
 
@@ -120,7 +120,12 @@ export function playActors({ schedule, seed }: Case<Requests>): Run {
 function createWorkload(options: MachineWorkloadOptions, context: WorkloadContext): Workload {
   const workload = new MachineWorkload(options, context);
   const [clock, timeoutMs] = [exactClock(context.clock), 2_000];
-  const client = new GroupClient({ client: deployer, groups: context.groups, clock, timeoutMs });
+  const client = new GroupClient({
+    client: upgradeClientId,
+    groups: context.groups,
+    clock,
+    timeoutMs,
+  });
   return {
     history: workload.history,
     laws: workload.laws,

@@ -48,8 +48,8 @@ import {
   type Failure,
 } from './campaign.js';
 import { writeReport } from './nodeFailureReport.js';
-import { countedBy, type PlayOptions, play, playOn, runningSum } from './play.js';
-import { filmCase } from './recordCase.js';
+import { type PlayOptions, play, playOn, runningSum, withTransitionCounter } from './play.js';
+import { recordCase } from './recordCase.js';
 import { type ScheduleOptions, schedules } from './schedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 
@@ -200,7 +200,7 @@ export function brokenLaw(
 function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>): Film {
   const { stateMachine, model, machine, laws = lawsFor(model) } = options;
   if (stateMachine === undefined)
-    return filmCase(testCase as never, { laws: options.laws, machine });
+    return recordCase(testCase as never, { laws: options.laws, machine });
   return film({ ...testCase, stateMachine, model, machine, laws });
 }
 
@@ -250,7 +250,8 @@ function createPlayer<C, R>(
   const { stateMachine, model, machine, onEvent } = options;
   const laws = options.laws ?? (stateMachine === undefined ? undefined : lawsFor(model));
   const playOptions: PlayOptions = { machine, onEvent, ...(laws && { laws }) };
-  const countingOptions = counter === undefined ? playOptions : countedBy(counter, playOptions);
+  const countingOptions =
+    counter === undefined ? playOptions : withTransitionCounter(counter, playOptions);
   return (testCase: Case<C>) =>
     stateMachine === undefined
       ? play(testCase as never, countingOptions)

@@ -8,7 +8,7 @@ import type { Case } from '../../sim/format/scheduleFormat.js';
 import type { Violation } from '../../sim/law.js';
 import type { FaultCount, Run } from '../../sim/run.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { missedIn } from '../laws/requiredSituations.js';
+import { missedSituations } from '../laws/requiredSituations.js';
 import { minimize } from './minimize.js';
 import { mergeCoverage, type Transitions } from './transitionCounter.js';
 
@@ -119,7 +119,7 @@ export function merged<C>(
     broken: sumCounts(parts.map(({ broken }) => broken)),
     faults: sortByKey(faults),
     sometimes,
-    missed: missedIn(
+    missed: missedSituations(
       sometimes,
       sum(({ runs }) => runs),
     ),

@@ -13,7 +13,7 @@ import {
   type TargetedResult,
 } from './coverage.js';
 import { forMsDefault } from './faultTemplates.js';
-import { countedBy, play } from './play.js';
+import { play, withTransitionCounter } from './play.js';
 import { schedules } from './schedules.js';
 import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { mergeCoverage, TransitionCounter } from './transitionCounter.js';
@@ -49,7 +49,7 @@ describe('a search', () => {
       ...[1, 2].map((line) => `storing: chunk line ${line}`),
     ];
     const counter = new TransitionCounter();
-    const playOptions = countedBy(counter, { laws: [] });
+    const playOptions = withTransitionCounter(counter, { laws: [] });
     const untaken = () => lines.filter((line) => counter.result.untaken.includes(line));
     const arbitrary = schedules();
     for (let number = 0; number < runsToCover; number++) {

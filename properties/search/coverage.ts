@@ -4,10 +4,10 @@
  */
 
 import { allLaws } from '../laws/allLaws.js';
-import { countedBy, play } from './play.js';
+import { play, withTransitionCounter } from './play.js';
 import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
-import { assertCovered, unreachableLines } from './unreachableTransitions.js';
+import { assertCovered, unreachableAreNotTaken } from './unreachableTransitions.js';
 
 /** Transitions that at most one random run in 200 takes. Each has a hand-written schedule too. */
 export const rareTransitions: readonly string[] = [
@@ -61,7 +61,9 @@ export interface TargetedResult {
 export function playTargeted(transition: string): TargetedResult {
   const schedule = targetedSchedules[transition]!;
   const counter = new TransitionCounter();
-  const playOptions = countedBy(counter, { laws: [...allLaws, unreachableLines] });
+  const playOptions = withTransitionCounter(counter, {
+    laws: [...allLaws, unreachableAreNotTaken],
+  });
   for (let seed = 1; seed <= targetedSeedCount; seed++) {
     const [violation] = play({ schedule, seed }, playOptions).violations;
     if (violation !== undefined) {

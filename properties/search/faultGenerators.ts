@@ -29,7 +29,7 @@ export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
 export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin' | 'damageSnapshot'>;
 
 /** Whether faults of this kind are built from a `FaultSketch`, rather than by another generator. */
-export function isSketched(kind: FaultKind): kind is SketchedKind {
+export function isSketchedKind(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 

@@ -6,7 +6,7 @@
 import * as fc from 'fast-check';
 import type { Deed, Fault, FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { LoadItem, Schedule } from '../../sim/schedule.js';
-import { quietMsOf } from '../laws/quietPeriod.js';
+import { quietPeriodMs } from '../laws/quietPeriod.js';
 import { targetedSchedules } from './targetedSchedules.js';
 
 /** Settings with which a leader's lease expires before its next heartbeat. */
@@ -45,17 +45,17 @@ function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: Requ
           servers: 3,
           settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0, chunkBytesMax, ...leases },
           windows: [
-            during(at, outageMs, { kind: rest.outageKind, server: follower }),
-            during(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
-            during(returnMs, 600, { kind: 'latency', meanMs }),
-            during(returnMs + leaderFaultAfterMs, leaderFaultMs, {
+            timedFault(at, outageMs, { kind: rest.outageKind, server: follower }),
+            timedFault(returnMs, 600, { kind: 'slowDisk', server: follower, extraMs: diskDelayMs }),
+            timedFault(returnMs, 600, { kind: 'latency', meanMs }),
+            timedFault(returnMs + leaderFaultAfterMs, leaderFaultMs, {
               kind: leaderFault,
               server: 'leader',
             }),
           ],
           load: [
-            ...commandsOf(at + 5, Math.max(1, Math.floor(outageMs / commands.length)), commands),
-            ...readsOf<C>(returnMs, rest.readingMs / queries.length, queries),
+            ...commandLoad(at + 5, Math.max(1, Math.floor(outageMs / commands.length)), commands),
+            ...readLoad<C>(returnMs, rest.readingMs / queries.length, queries),
           ],
         };
       },
@@ -88,15 +88,15 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
           servers: 3,
           settings: { leaseReads: true, electionTimeoutMaxMs },
           windows: [
-            during(at - beforeMs, blockedMs, blockingFault),
-            during(at, 1, { kind: 'transfer', server: 'leader' }),
-            during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
+            timedFault(at - beforeMs, blockedMs, blockingFault),
+            timedFault(at, 1, { kind: 'transfer', server: 'leader' }),
+            timedFault(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
             // Send commands just before the transfer, so that the target's log lags behind.
-            ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
-            ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
-            ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
+            ...commandLoad(at - 1, 0.25, commands.slice(0, 4)),
+            ...commandLoad(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
+            ...readLoad<C>(at + 100, Math.floor(1_200 / queries.length), queries),
           ],
         };
       },
@@ -150,7 +150,7 @@ export function scheduleFromTemplate<C>(
     ...template,
     forMs: Math.min(template.forMs ?? forMs, forMs),
     servers: isSizeAllowed ? templateServers : servers,
-    quietMs: quietMsOf(template),
+    quietMs: quietPeriodMs(template),
     windows: windows
       .filter(({ fault }) => faults?.includes(fault.kind) ?? true)
       .toSorted((a, b) => a.at - b.at)
@@ -208,12 +208,12 @@ export interface RequestGenerators<C> {
 }
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
-export function during(at: number, dur: number, fault: Fault): FaultWindow {
+export function timedFault(at: number, dur: number, fault: Fault): FaultWindow {
   return { at, dur, fault };
 }
 
 /** Builds a load in which two clients take turns sending the given commands. */
-export function commandsOf<C>(
+export function commandLoad<C>(
   startMs: number,
   everyMs: number,
   commands: readonly C[],
@@ -222,7 +222,7 @@ export function commandsOf<C>(
 }
 
 /** Spreads the queries over five clients, so that some reach a deposed leader. */
-export function readsOf<C>(
+export function readLoad<C>(
   startMs: number,
   everyMs: number,
   queries: readonly unknown[],
@@ -278,7 +278,7 @@ function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGene
         let crashAtMs = at;
         const windows = crashes.map(({ kind, when, afterMs, dur }) => {
           crashAtMs += afterMs;
-          return during(crashAtMs, dur, { kind, server: when });
+          return timedFault(crashAtMs, dur, { kind, server: when });
         });
         return {
           segmentBytes: 2_048,
@@ -286,7 +286,7 @@ function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGene
           turns,
           settings,
           windows,
-          load: commandsOf(at - 100, everyMs, commands),
+          load: commandLoad(at - 100, everyMs, commands),
         };
       },
     );
@@ -316,15 +316,15 @@ function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: RequestGen
         turns,
         settings: { snapshotAfterEntries, trailingEntriesMax },
         windows: [
-          during(at - 10, isolatedMs, { kind: 'isolate', server: 'upToDate' }),
+          timedFault(at - 10, isolatedMs, { kind: 'isolate', server: 'upToDate' }),
           ...faults.map(({ kind, server, afterMs, dur }) =>
-            during(at + afterMs, dur, { kind, server }),
+            timedFault(at + afterMs, dur, { kind, server }),
           ),
         ],
         load: [
-          ...commandsOf(at, 0.5, commands.slice(10)),
-          ...commandsOf(at + isolatedMs, 10, commands.slice(0, 10)),
-          ...readsOf<C>(at + 5, 12, queries),
+          ...commandLoad(at, 0.5, commands.slice(10)),
+          ...commandLoad(at + isolatedMs, 10, commands.slice(0, 10)),
+          ...readLoad<C>(at + 5, 12, queries),
         ],
       };
     });

@@ -56,8 +56,13 @@ export function withMemberChanges<C>(
         ...changeWindows(sketches, founders, servers),
         ...rejoins,
       ];
-      const allowed = windows.filter(({ fault: { kind } }) => faults.includes(kind));
-      return { ...schedule, servers, founders, windows: allowed.sort((a, b) => a.at - b.at) };
+      const allowedWindows = windows.filter(({ fault: { kind } }) => faults.includes(kind));
+      return {
+        ...schedule,
+        servers,
+        founders,
+        windows: allowedWindows.sort((a, b) => a.at - b.at),
+      };
     });
 }
 
@@ -96,7 +101,7 @@ function changeWindows(
     .toSorted((a, b) => a.at - b.at)
     .flatMap(({ at, dur, leaveCount, joinCount, from, isReverted }) => {
       const previousMembers = members;
-      const joining = Array.from(
+      const joiningServers = Array.from(
         { length: Math.min(joinCount, servers - nextSpare) },
         () => nextSpare++,
       );
@@ -104,10 +109,10 @@ function changeWindows(
       const leavingOrder = [...new Set(rotated)];
       members = [
         ...leavingOrder.slice(Math.min(leaveCount, leavingOrder.length - 1)),
-        ...joining,
+        ...joiningServers,
       ].sort((a, b) => a - b);
       const change: FaultWindow = { at, dur, fault: { kind: 'change', to: members } };
-      if (!isReverted || joining.length === 0) return change;
+      if (!isReverted || joiningServers.length === 0) return change;
       members = previousMembers;
       return [change, { at: at + 4, dur: 40, fault: { kind: 'change', to: previousMembers } }];
     });

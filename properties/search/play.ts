@@ -77,13 +77,13 @@ export function playForTrace(
 }
 
 /** Returns play options that report every transition taken to `counter`. */
-export function countedBy(
+export function withTransitionCounter(
   counter: TransitionCounter,
   { laws = allLaws, machine = server }: PlayOptions = {},
 ): PlayOptions {
   return {
-    machine: counter.counted(machine),
-    clientMachine: counter.counted(clientMachine),
+    machine: counter.instrument(machine),
+    clientMachine: counter.instrument(clientMachine),
     laws: [...laws, subchartCoverage(counter)],
   };
 }

@@ -5,7 +5,7 @@ import { allLaws } from '../laws/allLaws.js';
 import type { Case } from './campaign.js';
 import { type PlayOptions, runningSum } from './play.js';
 
-export interface FilmCaseOptions extends Omit<PlayOptions, 'onEvent'> {
+export interface RecordCaseOptions extends Omit<PlayOptions, 'onEvent'> {
   /** The virtual time at which to stop, in ms. */
   readonly until?: number | undefined;
   /** Whether each step records the results of its guards (default false). */
@@ -13,9 +13,9 @@ export interface FilmCaseOptions extends Omit<PlayOptions, 'onEvent'> {
 }
 
 /** Plays a case like `play`, and records what the run's HTML page needs. */
-export function filmCase(
+export function recordCase(
   testCase: Case,
-  { laws = allLaws, ...options }: FilmCaseOptions = {},
+  { laws = allLaws, ...options }: RecordCaseOptions = {},
 ): Film {
   return film({ ...testCase, stateMachine: runningSum, model: runningSumModel, laws, ...options });
 }

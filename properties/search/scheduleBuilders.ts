@@ -50,13 +50,13 @@ export function campaignsFirst(at: number, server: number, dur: number): FaultWi
 }
 
 /** Makes the first server the leader, by restarting it with the shortest election timeout. */
-export const firstLeads = [
+export const firstServerLeads = [
   campaignsFirst(0, 0, 200),
   faultFrom(0, { kind: 'kill', server: 0 }, 1),
 ] as const;
 
 /** Cuts a server off from all others. */
-export function isolated(
+export function isolateServer(
   at: number,
   server: number | 'leader' | 'follower',
   dur: number,
@@ -68,7 +68,7 @@ export function isolated(
  * Crashes a server. Prefer this to isolation if the server must grant pre-votes later. Isolation
  * lengthens the server's adaptive election timeout, during which it rejects pre-votes.
  */
-export function crashed(at: number, server: number, dur: number): FaultWindow {
+export function crashServer(at: number, server: number, dur: number): FaultWindow {
   return faultFrom(at, { kind: 'crash', server }, dur);
 }
 
@@ -89,6 +89,6 @@ export function threeServerSchedule(
   windows: readonly FaultWindow[],
   overrides: Partial<Schedule<number>> = {},
 ): Schedule<number> {
-  const inOrder = windows.toSorted((a, b) => a.at - b.at);
-  return { servers: 3, load: [], deviations: [], ...overrides, forMs, windows: inOrder };
+  const sortedWindows = windows.toSorted((a, b) => a.at - b.at);
+  return { servers: 3, load: [], deviations: [], ...overrides, forMs, windows: sortedWindows };
 }

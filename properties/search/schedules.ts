@@ -10,7 +10,7 @@ import type { Settings } from '../../machines/settings.js';
 import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
-import { lastingMs, quietMsOf } from '../laws/quietPeriod.js';
+import { permanentFaultMs, quietPeriodMs } from '../laws/quietPeriod.js';
 import { arbitraryChain, type FaultChain } from './faultChains.js';
 import {
   arbitrarySketch,
@@ -18,7 +18,7 @@ import {
   type FaultSketch,
   faultOf,
   faultWindow,
-  isSketched,
+  isSketchedKind,
   type SketchedKind,
 } from './faultGenerators.js';
 import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './faultTemplates.js';
@@ -65,7 +65,7 @@ const destructiveKinds: ReadonlySet<FaultKind> = new Set(
 const clusterSizes = [3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 6, 7] as const;
 
 /** The faults that may last forever. The cluster must make progress despite them. */
-const lastingKinds = [
+const permanentKinds = [
   ...(['deafen', 'mute', 'isolate', 'flap', 'clog', 'slowLink', 'bridge', 'ring'] as const),
   ...(['crash', 'kill', 'pause', 'impatient', 'drift', 'strobe'] as const),
   ...(['stallDisk', 'fullDisk', 'failSync', 'failWrite', 'failRead'] as const),
@@ -73,9 +73,9 @@ const lastingKinds = [
 ];
 
 /** Generates a permanent fault. */
-function lastingFault(): fc.Arbitrary<Fault> {
+function permanentFault(): fc.Arbitrary<Fault> {
   const parameters = fc.record({
-    kind: fc.constantFrom(...lastingKinds),
+    kind: fc.constantFrom(...permanentKinds),
     server: fc.constantFrom(...(['leader', 0, 1, 2] as const)),
     percent: fc.constantFrom(10, 50),
     ms: fc.constantFrom(20, 300),
@@ -93,7 +93,7 @@ const classicKinds: readonly FaultKind[] = [
  * the cluster makes too little progress to reach interesting states.
  */
 function arbitraryKinds(allowedKinds: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
-  const faults = allowedKinds.filter(isSketched);
+  const faults = allowedKinds.filter(isSketchedKind);
   if (faults.length === 0) return fc.constant([]);
   const nonDestructive = faults.filter((kind) => !destructiveKinds.has(kind));
   const allowedClassic = faults.filter((kind) => classicKinds.includes(kind));
@@ -152,7 +152,7 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
       kinds: fc.noShrink(arbitraryKinds(faults)),
       content: faultsAndLoad(options, forMs),
       settings: swarmSettings(),
-      lasting: fc.option(lastingFault(), { freq: 2 }),
+      lasting: fc.option(permanentFault(), { freq: 2 }),
       isHarsh: fc.nat(11).map((drawn) => drawn === 0),
       slowDisksMs: fc.array(fc.constantFrom(0, 0, 5, 30), { maxLength: 5 }),
       segmentBytes: fc.constantFrom(256 * 1_024, 2_048, 8_192),
@@ -170,22 +170,22 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
     .map(({ kinds, content, lasting, isHarsh, clients, stops, ...drawn }) => {
       const { fewRecords, areAllSlow, ...others } = drawn;
       const rest = { ...others, ...fewRecords, ...(areAllSlow && slowDisks(others.servers)) };
-      const isLastingAllowed =
+      const isPermanentAllowed =
         lasting !== null && rest.servers >= 3 && faults.includes(lasting.kind);
       const draft: ScheduleDraft<C> = {
         kinds,
         ...content,
-        lasting: isLastingAllowed ? lasting : null,
+        lasting: isPermanentAllowed ? lasting : null,
         isHarsh,
       };
       const finalSettings = isHarsh
-        ? { ...rest.settings, ...fastTimeouts, ...harshSettings }
+        ? { ...rest.settings, ...fastTimeouts, ...stressSettings }
         : rest.settings;
       return {
         ...rest,
         settings: finalSettings,
         forMs,
-        quietMs: quietMsOf({ ...rest, settings: finalSettings }),
+        quietMs: quietPeriodMs({ ...rest, settings: finalSettings }),
         windows: windowsOf(draft, forMs, faults).sort((a, b) => a.at - b.at),
         load: [...content.load, ...content.chains.flatMap((chain) => chain.load), ...stops].sort(
           (a, b) => a.at - b.at,
@@ -251,13 +251,13 @@ function windowsOf<C>(
   const sketches = [...windows, ...chains.flatMap(({ links }) => links)];
   return [
     ...(kinds.length === 0 ? [] : sketches.map((sketch) => faultWindow(sketch, kinds))),
-    ...(isHarsh ? harshWindows(forMs).filter(({ fault }) => faults.includes(fault.kind)) : []),
-    ...(lasting === null ? [] : [{ at: forMs, dur: lastingMs, fault: lasting }]),
+    ...(isHarsh ? stressWindows(forMs).filter(({ fault }) => faults.includes(fault.kind)) : []),
+    ...(lasting === null ? [] : [{ at: forMs, dur: permanentFaultMs, fault: lasting }]),
   ];
 }
 
 /** The faults of a stress run: constant reordering and replay, and many leadership transfers. */
-function harshWindows(forMs: number): FaultWindow[] {
+function stressWindows(forMs: number): FaultWindow[] {
   const transfers = Array.from({ length: Math.floor(forMs / 250) }, (_, n) => ({
     at: 250 * (n + 1),
     dur: 1,
@@ -271,7 +271,7 @@ function harshWindows(forMs: number): FaultWindow[] {
 }
 
 /** The settings of a stress run: followers catch up only by snapshots, in tiny chunks. */
-const harshSettings: Partial<Settings> = {
+const stressSettings: Partial<Settings> = {
   snapshotAfterEntries: 1,
   trailingEntriesMax: 0,
   chunkBytesMax: 50,

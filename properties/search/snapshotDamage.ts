@@ -6,8 +6,8 @@
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { lastingMs, quietMsOf } from '../laws/quietPeriod.js';
-import { faultFrom, isolated, snapshotsOnly } from './scheduleBuilders.js';
+import { permanentFaultMs, quietPeriodMs } from '../laws/quietPeriod.js';
+import { faultFrom, isolateServer, snapshotsOnly } from './scheduleBuilders.js';
 
 interface DamageSketch {
   /** When a follower's outage starts, as a percentage of the run's length. */
@@ -57,9 +57,9 @@ function addDamage<C>(
     : { ...faultFrom(0, { ...fault, server: 'leader' }, 1), when: 'receiver' };
   const slowTransfers = hasOutage ? {} : { messagesInFlightMax: 1, chunkBytesMax: 50 };
   const transfer = faultFrom(returnMs - 20, { kind: 'transfer', server: 'leader' }, 1);
-  const crash = faultFrom(forMs, { kind: 'crash', server: 'upToDate' }, lastingMs);
+  const crash = faultFrom(forMs, { kind: 'crash', server: 'upToDate' }, permanentFaultMs);
   const addedWindows: FaultWindow[] = [
-    isolated(at, 'follower', outageMs),
+    isolateServer(at, 'follower', outageMs),
     damage,
     ...(isTransferred ? [transfer] : []),
     ...(isFollowerNeeded ? [crash] : []),
@@ -76,7 +76,7 @@ function addDamage<C>(
   return {
     ...schedule,
     settings,
-    quietMs: quietMsOf({ ...schedule, settings }),
+    quietMs: quietPeriodMs({ ...schedule, settings }),
     windows: windows.sort((a, b) => a.at - b.at),
     load: load.sort((a, b) => a.at - b.at),
   };

@@ -15,9 +15,9 @@ import type { TransitionCounter } from './transitionCounter.js';
 
 /** Returns an observer that counts the subcharts' transitions. It never reports a violation. */
 export function subchartCoverage(counter: TransitionCounter): Law {
-  counter.expect(changeMachine);
-  counter.expect(progressMachine);
-  counter.expect(installationMachine);
+  counter.register(changeMachine);
+  counter.register(progressMachine);
+  counter.register(installationMachine);
   const step = (_server: string, { event, before, after }: ServerStep): undefined => {
     const [previous, current] = [before!.context, after.context];
     if (previous.installation !== current.installation) {

@@ -9,12 +9,12 @@ import type { Schedule } from '../../sim/schedule.js';
 import {
   campaignsFirst,
   commandsAt,
-  crashed,
+  crashServer,
   dropMessages,
   fastTimeouts,
   faultFrom,
-  firstLeads,
-  isolated,
+  firstServerLeads,
+  isolateServer,
   repeatedTransfers,
   slowLink,
   snapshotsOnly,
@@ -34,8 +34,8 @@ const replayedTransfers = threeServerSchedule(
   [
     faultFrom(0, { kind: 'replay', percent: 100, maxMs: 600 }),
     ...repeatedTransfers(150, 12, 75),
-    isolated(420, 'follower', 120),
-    isolated(820, 'follower', 120),
+    isolateServer(420, 'follower', 120),
+    isolateServer(820, 'follower', 120),
   ],
   { settings: fastTimeouts },
 );
@@ -46,7 +46,7 @@ const snapshotStorm = threeServerSchedule(
   [
     faultFrom(0, { kind: 'replay', percent: 100, maxMs: 300 }),
     faultFrom(0, { kind: 'delay', percent: 50, maxMs: 120 }),
-    ...[200, 400, 600, 800, 1_000, 1_200].map((at) => isolated(at, 'leader', 90)),
+    ...[200, 400, 600, 800, 1_000, 1_200].map((at) => isolateServer(at, 'leader', 90)),
   ],
   {
     settings: { ...fastTimeouts, ...snapshotsOnly, chunkBytesMax: 50 },
@@ -63,7 +63,7 @@ function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): S
   const slowLinkFromServer0 = slowLink(0, 0, 2, lateMs);
   const secondCampaigns = [slowLink(300, 0, 1), campaignsFirst(250, 1, 300), slowLink(450, 1, 0)];
   return threeServerSchedule(1_000, [
-    ...firstLeads,
+    ...firstServerLeads,
     slowLinkFromServer0,
     ...secondCampaigns,
     ...extraWindows,
@@ -78,7 +78,7 @@ function lateRequestOfCandidate(...extraWindows: readonly FaultWindow[]): Schedu
   const secondCampaigns = [campaignsFirst(150, 1, 300), slowLink(400, 1, 0)];
   const lostVotes = dropMessages(0, 'RequestVoteResponse', 440);
   return threeServerSchedule(700, [
-    ...firstLeads,
+    ...firstServerLeads,
     slowLink(0, 0, 2, 240),
     lostVotes,
     ...secondCampaigns,
@@ -87,7 +87,7 @@ function lateRequestOfCandidate(...extraWindows: readonly FaultWindow[]): Schedu
 }
 
 /** The third server is down until 500 ms, and then needs a snapshot. */
-const thirdServerDown = [...firstLeads, crashed(230, 2, 270)] as const;
+const thirdServerDown = [...firstServerLeads, crashServer(230, 2, 270)] as const;
 const loadDuringOutage = commandsAt(300, 350, 400);
 
 /** Delays only the second chunk of the snapshot, by `lateMs`. */
@@ -122,8 +122,8 @@ const firstCampaigns = [
  */
 function slowDiskCallbacks(chunkBytesMax: number): Schedule<number> {
   const windows = [
-    ...firstLeads,
-    isolated(230, 2, 370),
+    ...firstServerLeads,
+    isolateServer(230, 2, 370),
     faultFrom(590, { kind: 'sluggish', server: 2, extraMs: 200 }),
     ...repeatedTransfers(900, 1, 1),
   ];
@@ -143,8 +143,8 @@ function slowDiskCallbacks(chunkBytesMax: number): Schedule<number> {
  */
 function slowSnapshotCommit(chunkBytesMax: number): Schedule<number> {
   const windows = [
-    ...firstLeads,
-    isolated(230, 2, 370),
+    ...firstServerLeads,
+    isolateServer(230, 2, 370),
     faultFrom(600, { kind: 'slowDisk', server: 2, extraMs: 700 }, 80),
     ...repeatedTransfers(690, 1, 1),
   ];
@@ -171,7 +171,7 @@ function diskFullDuringSnapshot(chunkBytesMax: number): Schedule<number> {
 /** The second server wins the election, but cannot reach the first for `silenceMs`. */
 function secondIsElected(silenceMs: number): FaultWindow[] {
   return [
-    ...firstLeads,
+    ...firstServerLeads,
     campaignsFirst(150, 1, 300),
     dropMessages(0, 'RequestVoteResponse', 400),
     slowLink(400, 1, 0, untilEndMs, silenceMs),
@@ -184,7 +184,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
 
   // TimeoutNow arrives late: the successor has timed out and started a pre-vote of its own.
   'preCandidate: TimeoutNowRequest line 2': threeServerSchedule(1_000, [
-    ...firstLeads,
+    ...firstServerLeads,
     slowLink(599, 0, 1, 300),
     campaignsFirst(500, 1, 500),
     ...repeatedTransfers(600, 1, 1),
@@ -234,12 +234,12 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   ]),
   'candidate: InstallSnapshotResponse line 1': chunkedSnapshot([lateChunk(480), ...firstCampaigns]),
   'candidate: AppendEntriesResponse line 1': threeServerSchedule(1_300, [
-    ...firstLeads,
+    ...firstServerLeads,
     slowLink(500, 0, 2, 480, 60),
     ...firstCampaigns,
   ]),
   'preCandidate: AppendEntriesResponse line 1': threeServerSchedule(1_300, [
-    ...firstLeads,
+    ...firstServerLeads,
     slowLink(500, 0, 2, 460, 60),
     faultFrom(570, { kind: 'crash', server: 0 }, 150),
     ...secondCampaigns,
@@ -279,7 +279,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'leader: InstallSnapshotRequest line 1': threeServerSchedule(
     1_000,
     [
-      ...firstLeads,
+      ...firstServerLeads,
       slowLink(400, 0, 1),
       slowLink(400, 0, 2),
       campaignsFirst(250, 1, 300),
@@ -291,8 +291,8 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
 
   // An isolated leader is asked to transfer leadership to a server that responded recently.
   'transferring: timer.heartbeat line 1': threeServerSchedule(1_100, [
-    ...firstLeads,
-    isolated(500, 0, untilEndMs),
+    ...firstServerLeads,
+    isolateServer(500, 0, untilEndMs),
     ...repeatedTransfers(600, 1, 1),
   ]),
 
@@ -307,7 +307,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   ),
   'follower: AppendEntriesRequest line 3': threeServerSchedule(
     1_500,
-    [...firstLeads, faultFrom(300, { kind: 'fullDisk', server: 1 })],
+    [...firstServerLeads, faultFrom(300, { kind: 'fullDisk', server: 1 })],
     {
       segmentBytes: 2_048,
       load: commandsAt(...Array.from({ length: 60 }, (_, n) => 400 + 10 * n)),

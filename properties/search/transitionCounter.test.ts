@@ -34,7 +34,7 @@ const lines = [
 describe('a transition counter', () => {
   it('reports the transitions that were not taken', () => {
     const counter = new TransitionCounter();
-    const actor = createActor(counter.counted(door)).start();
+    const actor = createActor(counter.instrument(door)).start();
     expect(counter.result.untaken.toSorted()).toEqual(lines.toSorted());
     actor.send({ type: 'push' });
     expect(actor.getSnapshot().value).toBe('open');
@@ -49,7 +49,7 @@ describe('a transition counter', () => {
 
   it('keeps counting after provide()', () => {
     const counter = new TransitionCounter();
-    const stuck = counter.counted(door).provide({ guards: { isStuck: () => true } });
+    const stuck = counter.instrument(door).provide({ guards: { isStuck: () => true } });
     createActor(stuck).start().send({ type: 'push' });
     expect(counter.result.untaken).not.toContain('closed: push line 1');
     expect(counter.result.taken).toBe(1);
@@ -57,7 +57,7 @@ describe('a transition counter', () => {
 
   it('does not affect the original machine', () => {
     const counter = new TransitionCounter();
-    counter.counted(door);
+    counter.instrument(door);
     createActor(door).start().send({ type: 'push' });
     expect(counter.result.taken).toBe(0);
   });
@@ -90,7 +90,7 @@ describe('coverage', () => {
 
   it('lists only existing transitions as unreachable', () => {
     const counter = new TransitionCounter();
-    counter.expect(server);
+    counter.register(server);
     subchartCoverage(counter);
     for (const line of all) expect(counter.result.untaken).toContain(line);
   });
@@ -101,7 +101,7 @@ describe('an instrumented server', () => {
     const load = [600, 700].map((at) => ({ at, client: 0, command: 1 }));
     const schedule = { servers: 3, forMs: 1_000, windows: [], load, deviations: [] };
     const counter = new TransitionCounter();
-    const { digest } = play({ schedule, seed: 1 }, { machine: counter.counted(server) });
+    const { digest } = play({ schedule, seed: 1 }, { machine: counter.instrument(server) });
     expect(digest).toBe(play({ schedule, seed: 1 }).digest);
     expect(counter.result.untaken).toContain('leader: TimeoutNowRequest line 1');
     expect(counter.result.untaken).not.toContain('leader: ClientRequest line 1');
@@ -131,7 +131,7 @@ describe('the subcharts of a server', () => {
     run.steps('a', leading({ b: { ...probing, isProbed: true } }));
     run.steps('a', leading({ b: { ...probing, state: 'replicating', matchIndex: 1 } }));
     const expected = new TransitionCounter();
-    expected.expect(progressMachine);
+    expected.register(progressMachine);
     const taken = expected.result.untaken.filter((line) => !counter.result.untaken.includes(line));
     expect(taken).toEqual(['probing: sent line 1', 'probing: accepted line 1']);
   });

@@ -31,8 +31,8 @@ export class TransitionCounter {
   }
 
   /** Returns a copy of `machine` that reports each transition to this counter. */
-  counted<M extends AnyStateMachine>(machine: M): M {
-    this.expect(machine);
+  instrument<M extends AnyStateMachine>(machine: M): M {
+    this.register(machine);
     const names = transitionNames(machine.root);
     const markTaken = (taken: readonly AnyTransitionDefinition[]) => {
       for (const transition of taken) this.take(names.get(transition)!);
@@ -48,13 +48,13 @@ export class TransitionCounter {
         }
         return machine.getInitialSnapshot.call(this, scope, input);
       },
-      provide: (implementations) => this.counted(machine.provide(implementations as never)),
+      provide: (implementations) => this.instrument(machine.provide(implementations as never)),
     };
     return Object.assign(Object.create(machine), overrides);
   }
 
   /** Registers a machine's transitions without instrumenting it. Report each one with `take`. */
-  expect(machine: AnyStateMachine): void {
+  register(machine: AnyStateMachine): void {
     for (const name of transitionNames(machine.root).values()) {
       if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);
     }

@@ -1,7 +1,7 @@
 /** Tests of the invariant that checks why transitions are unreachable. */
 import { describe, expect, it } from 'vitest';
 import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
-import { unreachableLines } from './unreachableTransitions.js';
+import { unreachableAreNotTaken } from './unreachableTransitions.js';
 
 const transfer = { to: 'b', sinceMs: 0, isTold: false };
 const leading = (overrides: object = {}) => ({
@@ -14,7 +14,7 @@ const fragment = { type: 'pieceArrived', from: 'b', atMs: 0 } as const;
 const stored = { type: 'snapshotStored', snapshot: undefined as never, atMs: 0 } as const;
 
 function started(): ScriptedDiskRun {
-  const run = new ScriptedDiskRun(unreachableLines);
+  const run = new ScriptedDiskRun(unreachableAreNotTaken);
   run.starts('a', { term: 3 });
   return run;
 }

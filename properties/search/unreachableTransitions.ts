@@ -31,13 +31,13 @@ export const unreachable: Readonly<Record<string, string>> = {
 };
 
 /** The invariant that no server takes a transition that is listed as {@link unreachable}. */
-export const unreachableLines: Law = {
+export const unreachableAreNotTaken: Law = {
   name: 'Unreachable Lines',
   sentence: 'No server takes a transition that its environment rules out.',
-  watch: () => new UnreachableLinesWatch(),
+  watch: () => new UnreachableTransitionsWatch(),
 };
 
-class UnreachableLinesWatch implements Watch {
+class UnreachableTransitionsWatch implements Watch {
   readonly sometimes = { 'a server was told to stand in a term that it knew': 0 };
   /** Servers that may have lost saved state. */
   readonly #damagedServers = new Set<ServerId>();

@@ -87,9 +87,9 @@ export const partialChallenge: ShardScenario = {
     lab.sleep(labElectionTimeoutMs);
     const clerk = clerks.pinnedClerk(1);
     for (const key of ownedKeys) {
-      lab.finish(texts.checking(key, clerk));
+      lab.finish(texts.checkTask(key, clerk));
       texts.write(5, key);
-      lab.finish(texts.checking(key, clerk));
+      lab.finish(texts.checkTask(key, clerk));
     }
     clerks.history.check();
   },

@@ -18,7 +18,7 @@ export const staticShards: ShardScenario = {
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     texts.check();
     lab.crash(1);
-    const readTasks = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
+    const readTasks = texts.keys.map((key) => lab.spawn(texts.checkTask(key, clerks.clerk())));
     const finishedCount = lab.countFinished(readTasks);
     assertThat(
       finishedCount === 5,
@@ -42,7 +42,7 @@ export const rejection: ShardScenario = {
     lab.plan.settle();
     const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     const readTasks = texts.keys.map((key) =>
-      lab.spawn(texts.checking(key, clerks.pinnedClerk(0))),
+      lab.spawn(texts.checkTask(key, clerks.pinnedClerk(0))),
     );
     const finishedCount = lab.countFinished(readTasks);
     assertThat(finishedCount === 5, `a group of two has answered for ${finishedCount} of 10 keys`);
@@ -271,7 +271,7 @@ export const concurrentChanges3 = appendScenario(
 /** The plan changes while clients append over an unreliable network. */
 export const unreliableChanges2 = appendScenario(
   { row: 'S10', name: 'Unreliable2', limit: 100, unreliable: true },
-  { joined: [0], length: 5, everyMs: 40, change: changeOften },
+  { joined: [0], length: 5, everyMs: 40, change: changePlanRepeatedly },
 );
 
 /** Clients share keys on an unreliable network while the plan changes. Checks linearizability. */
@@ -284,7 +284,7 @@ export const unreliableChanges3: ShardScenario = {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
     const workload = startWorkload(lab, clerks, { count: 10, keys: evenKeys(10) });
-    changeOften(lab);
+    changePlanRepeatedly(lab);
     lab.setUnreliable(false);
     workload.end();
     lab.plan.settle();
@@ -312,7 +312,7 @@ function appendScenario(settings: ShardLabSettings, options: AppendScenarioOptio
   };
 }
 
-function changeOften(lab: ShardLab): void {
+function changePlanRepeatedly(lab: ShardLab): void {
   lab.sleep(150);
   lab.plan.join(1);
   lab.sleep(500);

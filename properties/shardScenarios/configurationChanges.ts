@@ -22,8 +22,11 @@ export const joinAndLeave: ShardScenario = {
   name: 'Basic leave/join',
   run(lab) {
     const controller = lab.newController();
-    const empty = lab.finish(controller.query());
-    assertThat(empty.number === 0 && empty.ranges.length === 0, 'there is a plan before any group');
+    const emptyPlan = lab.finish(controller.query());
+    assertThat(
+      emptyPlan.number === 0 && emptyPlan.ranges.length === 0,
+      'there is a plan before any group',
+    );
     checkAssignedTo(lab.finish(controller.join(1)), 1);
     const twoGroupPlan = lab.finish(controller.join(2));
     checkAssignedTo(twoGroupPlan, 1, 2);
@@ -218,8 +221,8 @@ function* inSequence(...calls: readonly (() => Task<unknown>)[]): Task {
 }
 
 function finishAll(lab: ShardLab, tasks: readonly Task[]): void {
-  const running = tasks.map((task) => lab.spawn(task));
-  lab.join(running, 10_000);
+  const runningTasks = tasks.map((task) => lab.spawn(task));
+  lab.join(runningTasks, 10_000);
 }
 
 /** Asserts that the plan has exactly these groups, and assigns all shards to them evenly. */
@@ -227,11 +230,11 @@ function checkAssignedTo(
   configuration: ShardConfiguration,
   ...groupNumbers: readonly number[]
 ): void {
-  const inOrder = (groups: ShardGroups) =>
+  const sortedJson = (groups: ShardGroups) =>
     JSON.stringify(Object.entries(groups).toSorted(([a], [b]) => (a < b ? -1 : 1)));
-  const actual = inOrder(configuration.groups);
+  const actual = sortedJson(configuration.groups);
   assertThat(
-    actual === inOrder(groupAddresses(...groupNumbers)),
+    actual === sortedJson(groupAddresses(...groupNumbers)),
     `these groups are there: ${actual}`,
   );
   checkEvenAssignment(configuration);
@@ -243,10 +246,13 @@ function checkEvenAssignment({ groups, ranges }: ShardConfiguration): void {
   if (names.length === 0)
     return assertThat(ranges.length === 0, 'shards are assigned without any group');
   const counts = countShardsByGroup(ranges);
-  const owned = names.map((name) => counts.get(name) ?? 0);
-  const isEven = maxOf(owned) - minOf(owned) <= 1;
+  const shardCounts = names.map((name) => counts.get(name) ?? 0);
+  const isEven = maxOf(shardCounts) - minOf(shardCounts) <= 1;
   const unknownOwners = ranges.filter(({ group }) => !names.includes(group));
-  assertThat(isEven && unknownOwners.length === 0, `${names.join()} have ${owned.join()} shards`);
+  assertThat(
+    isEven && unknownOwners.length === 0,
+    `${names.join()} have ${shardCounts.join()} shards`,
+  );
   const isContiguous = ranges.every(({ first }, i) => first === (ranges[i - 1]?.last ?? -1) + 1);
   assertThat(isContiguous, 'a shard has no owner, or two');
 }
@@ -257,17 +263,18 @@ function checkMinimalTransfer(
   controller: LabController,
   change: Task<ShardConfiguration>,
 ): number {
-  const before = lab.finish(controller.query());
-  const after = lab.finish(change);
-  checkEvenAssignment(after);
+  const oldPlan = lab.finish(controller.query());
+  const newPlan = lab.finish(change);
+  checkEvenAssignment(newPlan);
   let movedCount = 0;
-  for (const oldRange of before.ranges) {
-    for (const newRange of after.ranges) {
+  for (const oldRange of oldPlan.ranges) {
+    for (const newRange of newPlan.ranges) {
       const first = Math.max(oldRange.first, newRange.first);
       const last = Math.min(oldRange.last, newRange.last);
       const [from, to] = [oldRange.group, newRange.group];
       if (first > last || from === to) continue;
-      const isNecessary = !Object.hasOwn(before.groups, to) || !Object.hasOwn(after.groups, from);
+      const isNecessary =
+        !Object.hasOwn(oldPlan.groups, to) || !Object.hasOwn(newPlan.groups, from);
       assertThat(isNecessary, `shard ${first} moves needlessly from ${from} to ${to}`);
       movedCount += last - first + 1;
     }

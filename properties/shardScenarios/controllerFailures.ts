@@ -20,11 +20,11 @@ export const joinLeaveWhileDown: ShardScenario = {
     for (const change of [() => lab.plan.join(group), () => lab.plan.leave(group)]) {
       lab.crash(group);
       change();
-      const settling = lab.spawn(lab.plan.waitUntilSettled());
+      const settleTask = lab.spawn(lab.plan.waitUntilSettled());
       lab.sleep(2_000);
-      assertThat(!settling.isOver, `a change is over, and group ${group} is down`);
+      assertThat(!settleTask.isOver, `a change is over, and group ${group} is down`);
       lab.restart(group);
-      lab.join([settling], 2_000);
+      lab.join([settleTask], 2_000);
       texts.append(5);
     }
     lab.crash(1);
@@ -140,7 +140,7 @@ function changeWithoutLeader(lab: ShardLab): void {
   const hasJoined = Object.keys(lab.plan.latest.groups).length === 2;
   const { number: previousNumber } = lab.plan.latest;
   const leader = lab.controller.checkOneLeader();
-  const changeTask = lab.spawn(hasJoined ? lab.plan.leaving(1) : lab.plan.joining(1));
+  const changeTask = lab.spawn(hasJoined ? lab.plan.leaveTask(1) : lab.plan.joinTask(1));
   lab.sleep(lab.draw(10));
   lab.controller.disconnect(leader);
   lab.join([changeTask], 10_000);

@@ -60,8 +60,8 @@ export const joinBasic: ShardScenario = {
         (key) => lab.plan.ownerOf(slotOf(key)) !== group,
       ).length;
       lab.crash(group);
-      const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
-      const count = lab.countFinished(reading);
+      const readTasks = texts.keys.map((key) => lab.spawn(texts.checkTask(key, clerks.clerk())));
+      const count = lab.countFinished(readTasks);
       assertThat(
         0 < servedKeyCount && servedKeyCount < 60,
         `one of two groups has ${servedKeyCount} of 60 keys`,
@@ -71,7 +71,7 @@ export const joinBasic: ShardScenario = {
         `${count} keys were read, and ${servedKeyCount} are there`,
       );
       lab.restart(group);
-      lab.join(reading, 10_000);
+      lab.join(readTasks, 10_000);
     }
     clerks.history.check();
   },
@@ -91,8 +91,11 @@ export const deleteBasic: ShardScenario = {
     lab.plan.settle();
     texts.check();
     lab.sleep(labElectionTimeoutMs);
-    const after = lab.snapshotBytes;
-    assertThat(after <= before + 10_000, `snapshots had ${before} bytes, and have ${after}`);
+    const finalBytes = lab.snapshotBytes;
+    assertThat(
+      finalBytes <= before + 10_000,
+      `snapshots had ${before} bytes, and have ${finalBytes}`,
+    );
     clerks.history.check();
   },
 };
@@ -155,8 +158,8 @@ export const progressShutdown: ShardScenario = {
     lab.crash(3, 4);
     const availableKeys = texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) < 3);
     assertThat(availableKeys.length > 0, 'no key is with a group that lives');
-    const reading = availableKeys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
-    lab.join(reading, 2_000);
+    const readTasks = availableKeys.map((key) => lab.spawn(texts.checkTask(key, clerks.clerk())));
+    lab.join(readTasks, 2_000);
     clerks.history.check();
   },
 };
@@ -180,12 +183,12 @@ export const progressJoin: ShardScenario = {
       for (let index = 0; !over.isOver; index++) {
         const key = texts.keys[index % texts.keys.length]!;
         if (isUnmoved(key)) {
-          yield* texts.checking(key, clerk);
+          yield* texts.checkTask(key, clerk);
           reads.count++;
         } else yield 1;
       }
     };
-    const reading = lab.spawn(readUnmovedKeys());
+    const readTasks = lab.spawn(readUnmovedKeys());
     const untilMs = lab.nowMs + 4_000;
     let changeCount = 0;
     for (; lab.nowMs < untilMs; changeCount += 2) {
@@ -195,7 +198,7 @@ export const progressJoin: ShardScenario = {
       lab.plan.settle();
     }
     over.isOver = true;
-    lab.join([reading], 4_000);
+    lab.join([readTasks], 4_000);
     assertThat(changeCount >= 4, `there were ${changeCount} changes in four seconds`);
     assertThat(reads.count >= 100, `${reads.count} reads in four seconds`);
     clerks.history.check();

@@ -18,13 +18,13 @@ import {
 } from '../../sim/groups/simulatedGroups.js';
 import type { Model } from '../../sim/linearizability/model.js';
 import { filmGroups } from '../../sim/page/runRecording.js';
-import { movesFinish, oneOwner, planComesTrue, statusView } from '../laws/shards/moveLaws.js';
+import { movesFinish, oneOwner, planIsCarriedOut, statusView } from '../laws/shards/moveLaws.js';
 import { brokenLaw, runSearch, type Search, type SearchResult } from '../search/assertLaws.js';
 import type { Case } from '../search/campaign.js';
 import { clusterFaults, draftTime } from './clusterFaults.js';
 import { clusterSituations, snapshotSituations } from './groupSituations.js';
 import { listModel, unshardedModel } from './machineModel.js';
-import { MachineWorkload, operator } from './machineWorkload.js';
+import { MachineWorkload, operatorClientId } from './machineWorkload.js';
 import { perGroupLaws } from './runShardSchedule.js';
 
 export interface ShardSearch<C, R = unknown, Q = never, A = never>
@@ -65,7 +65,7 @@ type AnySearch = ShardSearch<unknown, unknown, unknown, unknown>;
 type Requests = readonly unknown[];
 
 /** The operator adds the groups to the plan at this time, in virtual ms. */
-const joinMs = 500;
+const joinAtMs = 500;
 const clientCount = 5;
 /** How many commands are sampled to find the shards in use. Generated moves prefer those shards. */
 const busyShardsMax = 64;
@@ -132,7 +132,7 @@ function simulationOf(
     groupsLaws: [
       oneOwner(view),
       movesFinish(view),
-      planComesTrue(view),
+      planIsCarriedOut(view),
       clusterSituations(view, schedule),
       ...laws,
     ],
@@ -168,24 +168,31 @@ function schedulesOf(search: AnySearch): fc.Arbitrary<GroupsSchedule<Requests>> 
   const listOf = (item: fc.Arbitrary<unknown>) =>
     fc
       .tuple(fc.array(item, { minLength: 3, maxLength: 3 }), fc.constantFrom(...lengths))
-      .map(([items, length]) => items.filter((one) => shardsOf(one) !== 'all').slice(0, length));
+      .map(([items, length]) =>
+        items.filter((element) => shardsOf(element) !== 'all').slice(0, length),
+      );
   const commands = fc.record({ command: listOf(command) });
   const content = query
     ? fc.oneof(commands, commands, fc.record({ query: listOf(query) }))
     : commands;
   /** Whether a request is sent at the same time and by the same client as the previous one. */
-  const followsAtOnce = fc.constantFrom(false, false, true);
+  const isSentWithPrevious = fc.constantFrom(false, false, true);
   const client = fc.nat(clientCount - 1);
-  const request = fc.record({ time: draftTime(), client, followsAtOnce, content });
+  const request = fc.record({
+    time: draftTime(),
+    client,
+    followsAtOnce: isSentWithPrevious,
+    content,
+  });
   const requests = fc.array(request, { minLength: 20, maxLength: 60, size: 'max' });
   return fc.tuple(cluster, requests).map(([{ schedule, planEvents, timeOf }, drawnRequests]) => {
     const join: ShardsEvent = {
       type: 'join',
       groups: Object.fromEntries(groups.slice(1).map((name) => [name, []])),
     };
-    const changes = [{ at: joinMs, event: join }, ...planEvents];
+    const changes = [{ at: joinAtMs, event: join }, ...planEvents];
     const load: GroupLoadItem<Requests>[] = [
-      ...changes.map(({ at, event }) => ({ at, client: operator, command: [event] })),
+      ...changes.map(({ at, event }) => ({ at, client: operatorClientId, command: [event] })),
       ...drawnRequests
         .map((drawn, n) => ({
           ...(drawn.followsAtOnce ? (drawnRequests[n - 1] ?? drawn) : drawn),

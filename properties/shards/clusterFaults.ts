@@ -12,11 +12,11 @@ import type { ShardsEvent } from '../../services/shards/planning/nextConfigurati
 import type { FaultKind } from '../../sim/faults/fault.js';
 import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import type { GroupLoss, GroupsSchedule, GroupWindow } from '../../sim/groups/groupsSchedule.js';
-import { lastingMs } from '../laws/quietPeriod.js';
+import { permanentFaultMs } from '../laws/quietPeriod.js';
 import {
   arbitrarySketch,
   faultOf,
-  isSketched,
+  isSketchedKind,
   type SketchedKind,
 } from '../search/faultGenerators.js';
 import { pickGroup, windowOf } from './shardSchedules.js';
@@ -31,7 +31,7 @@ const momentCount = 6;
 
 /** The fault kinds that a sharded cluster must survive without an operator. */
 export const groupFaultKinds: readonly SketchedKind[] = survivableKinds
-  .filter(isSketched)
+  .filter(isSketchedKind)
   .filter((kind) => faultRules[kind].destroysStateOf === undefined && kind !== 'secondProcess');
 
 const leaderFaultKinds: readonly FaultKind[] = [
@@ -39,7 +39,7 @@ const leaderFaultKinds: readonly FaultKind[] = [
 ];
 
 /** The faults of one server that may last forever. */
-const lastingKinds: readonly SketchedKind[] = [
+const permanentKinds: readonly SketchedKind[] = [
   ...(['crash', 'pause', 'isolate', 'mute', 'deafen', 'clog', 'stallDisk', 'fullDisk'] as const),
   ...(['drift', 'impatient', 'duplication'] as const),
 ];
@@ -97,7 +97,8 @@ export function clusterFaults(options: ClusterFaultOptions): fc.Arbitrary<Cluste
       dur,
       group: pickGroup(groups, group),
     }));
-    const extraWindows = losses.length === 0 ? lastingWindows(draft, options) : lagBefore(losses);
+    const extraWindows =
+      losses.length === 0 ? permanentWindows(draft, options) : isolateSurvivors(losses);
     const schedule = {
       groups,
       servers,
@@ -119,8 +120,8 @@ export function clusterFaults(options: ClusterFaultOptions): fc.Arbitrary<Cluste
 type Draft = ReturnType<typeof draftOf> extends fc.Arbitrary<infer T> ? T : never;
 
 function draftOf({ servers = [3, 3, 3, 3, 3, 3, 1, 5], faults }: ClusterFaultOptions) {
-  const allowed = groupFaultKinds.filter((kind) => faults?.includes(kind) ?? true);
-  const someOf = (kinds: readonly SketchedKind[], maxLength: number) =>
+  const allowedKinds = groupFaultKinds.filter((kind) => faults?.includes(kind) ?? true);
+  const subsetOf = (kinds: readonly SketchedKind[], maxLength: number) =>
     fc.subarray([...kinds], { maxLength: Math.min(maxLength, kinds.length) });
   const group = fc.nat(99);
   const time = draftTime();
@@ -133,18 +134,18 @@ function draftOf({ servers = [3, 3, 3, 3, 3, 3, 1, 5], faults }: ClusterFaultOpt
     moments: fc.array(fc.integer({ min: readyMs, max: faultPhaseMs - 100 }), perMoment),
     changes: fc.array(change, perMoment),
     kinds: fc.tuple(
-      someOf(
-        allowed.filter((kind) => leaderFaultKinds.includes(kind)),
+      subsetOf(
+        allowedKinds.filter((kind) => leaderFaultKinds.includes(kind)),
         3,
       ),
-      someOf(allowed, 3),
+      subsetOf(allowedKinds, 3),
     ),
     windows: fc.array(window, { maxLength: 10, size: 'max' }),
     cutOffs: fc.array(fc.record({ time, dur: fc.integer({ min: 1, max: 600 }), group }), {
       maxLength: 2,
     }),
     lasting: fc.record({
-      kind: fc.nat(3 * lastingKinds.length),
+      kind: fc.nat(3 * permanentKinds.length),
       group,
       server: fc.constantFrom('leader' as const, 0, 1, 2),
       at: fc.integer({ min: readyMs, max: faultPhaseMs }),
@@ -174,14 +175,16 @@ function arbitrarySettings(): fc.Arbitrary<Partial<Settings>> {
     .map((parts) => Object.fromEntries(parts.flatMap((part) => Object.entries(part))));
 }
 
-function lastingWindows(
+function permanentWindows(
   { lasting, servers }: Draft,
   { groups, faults }: ClusterFaultOptions,
 ): GroupWindow[] {
-  const kind = lastingKinds[lasting.kind];
+  const kind = permanentKinds[lasting.kind];
   if (kind === undefined || servers < 3 || faults?.includes(kind) === false) return [];
   const fault = faultOf(kind, { server: lasting.server, side: [0], percent: 30, ms: 8 });
-  return [{ at: lasting.at, dur: 3 * lastingMs, fault, group: pickGroup(groups, lasting.group) }];
+  return [
+    { at: lasting.at, dur: 3 * permanentFaultMs, fault, group: pickGroup(groups, lasting.group) },
+  ];
 }
 
 function lossesOf(
@@ -200,7 +203,7 @@ function lossesOf(
  * Returns faults that isolate a lost group's surviving server shortly before the loss, so that its
  * log is stale. This applies to most losses, but not all.
  */
-function lagBefore(losses: readonly GroupLoss[]): GroupWindow[] {
+function isolateSurvivors(losses: readonly GroupLoss[]): GroupWindow[] {
   return losses.flatMap(({ at, group, survivor }) => {
     if (survivor === undefined || at % 4 === 0) return [];
     const dur = 130 * (at % 4);
@@ -215,11 +218,11 @@ function planEventsOf(
 ): ClusterFaults['planEvents'] {
   if (groups.length === 1) return [];
   // At least one group must neither leave nor be lost.
-  const lasting = groups.find((name) => !losses.some(({ group }) => group === name))!;
+  const survivingGroup = groups.find((name) => !losses.some(({ group }) => group === name))!;
   return changes.map(({ type, group: index, shard, count }, moment) => {
     const [at, group] = [moments[moment]!, pickGroup(groups, index)];
     if (type === 9) return { at, event: { type: 'join', groups: { [group]: [] } } };
-    if (type === 8 && (losses.length === 0 || group !== lasting))
+    if (type === 8 && (losses.length === 0 || group !== survivingGroup))
       return { at, event: { type: 'leave', groups: [group] } };
     const first = busyShards[shard % busyShards.length]!;
     const last = Math.min(shardCount - 1, first + Math.floor((count * shardCount) / 8));

@@ -14,7 +14,7 @@ export interface Add {
 export const sumShardCount = 8;
 
 /** Blanks (filler items) expire whenever log time passes a multiple of this many ms. */
-const blankLifetimeMs = 128;
+const fillerLifetimeMs = 128;
 const itemsPerChunk = 2;
 
 /** An item with its shard and its number in that shard. A null addend is filler that expires. */
@@ -47,8 +47,8 @@ export function expiringSums(): Shardable<Add, number, Add, number> {
   const itemsOf = (shard: number) => items.filter((item) => item[0] === shard);
   const sumOf = (shard: number) => itemsOf(shard).reduce((sum, item) => sum + (item[2] ?? 0), 0);
   const tick = (atMs: number) => {
-    if (atMs - lastExpiryMs < blankLifetimeMs) return;
-    lastExpiryMs = atMs - (atMs % blankLifetimeMs);
+    if (atMs - lastExpiryMs < fillerLifetimeMs) return;
+    lastExpiryMs = atMs - (atMs % fillerLifetimeMs);
     items = items.filter((item) => item[2] !== null);
   };
   return {

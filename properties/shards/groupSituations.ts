@@ -2,8 +2,8 @@
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Law } from '../../sim/law.js';
-import { lastingMs } from '../laws/quietPeriod.js';
-import { NewestStates, type ShardView } from '../laws/shards/moveLaws.js';
+import { permanentFaultMs } from '../laws/quietPeriod.js';
+import { NewestShardStatuses, type ShardView } from '../laws/shards/moveLaws.js';
 
 /** An entry of at least this size exceeds the default limit of a message, in bytes. */
 const largeEntryBytes = 256 * 1_024;
@@ -60,7 +60,7 @@ export function clusterSituations(view: ShardView, schedule: GroupsSchedule): Gr
         'shards moved between groups whose clocks differ': 0,
         'a thrifty cluster went on under a lasting fault': 0,
       };
-      const states = new NewestStates(view);
+      const states = new NewestShardStatuses(view);
       return {
         sometimes,
         groupLost: (loss) => states.forget(loss),
@@ -78,7 +78,7 @@ export function clusterSituations(view: ShardView, schedule: GroupsSchedule): Gr
             sometimes['the planner left']++;
           if (plans.some(({ anew, lost }) => anew !== undefined && lost !== undefined))
             sometimes['a lost group was given up, and its shards got new owners']++;
-          if (schedule.settings?.thrifty === true && hasLastingFault(schedule))
+          if (schedule.settings?.thrifty === true && hasPermanentFault(schedule))
             sometimes['a thrifty cluster went on under a lasting fault']++;
           return undefined;
         },
@@ -87,6 +87,6 @@ export function clusterSituations(view: ShardView, schedule: GroupsSchedule): Gr
   };
 }
 
-export function hasLastingFault({ windows }: GroupsSchedule): boolean {
-  return windows.some(({ dur }) => dur >= lastingMs);
+export function hasPermanentFault({ windows }: GroupsSchedule): boolean {
+  return windows.some(({ dur }) => dur >= permanentFaultMs);
 }

@@ -5,10 +5,14 @@
  * transaction that involves a lost group may stay partly applied. Each element of `writes` lists
  * the keys or shards of one write.
  */
-export function withTiedParts<T>(lost: readonly T[], writes: readonly (readonly T[])[]): Set<T> {
+export function withCoWrittenParts<T>(
+  lost: readonly T[],
+  writes: readonly (readonly T[])[],
+): Set<T> {
   const parts = new Set(lost);
   // The set grows during the loop, which therefore computes the transitive closure.
   for (const part of parts)
-    for (const tied of writes.filter((write) => write.includes(part)).flat()) parts.add(tied);
+    for (const coWrittenPart of writes.filter((write) => write.includes(part)).flat())
+      parts.add(coWrittenPart);
   return parts;
 }

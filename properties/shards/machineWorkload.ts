@@ -24,13 +24,13 @@ import type { Model } from '../../sim/linearizability/model.js';
 import { type Linearization, linearizationOf } from '../../sim/page/linearization.js';
 import type { Operation } from '../../sim/run.js';
 import { exactClock } from '../../sim/time/exactClock.js';
-import { NewestStates, statusView } from '../laws/shards/moveLaws.js';
-import { withTiedParts } from './lostData.js';
+import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
+import { withCoWrittenParts } from './lostData.js';
 import type { MachineRequest } from './machineModel.js';
 import { planCommand } from './runShardSchedule.js';
 
 /** The id of the client that acts as the operator: its commands change the shard plan. */
-export const operator = 9;
+export const operatorClientId = 9;
 
 /** The timeout of a request to one group, and of a call with all its retries, in ms. */
 const [requestTimeoutMs, callTimeoutMs] = [1_000, 2_000];
@@ -55,7 +55,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   readonly laws: readonly GroupsLaw[];
   readonly #options: MachineWorkloadOptions;
   readonly #context: WorkloadContext;
-  readonly #states: NewestStates;
+  readonly #states: NewestShardStatuses;
   readonly #clients = new Map<number, Client>();
   #operator: GroupClient | undefined;
   #batchCount = 0;
@@ -66,12 +66,12 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   constructor(options: MachineWorkloadOptions, context: WorkloadContext) {
     this.#options = options;
     this.#context = context;
-    this.#states = new NewestStates(statusView(options.machine.shardCount));
+    this.#states = new NewestShardStatuses(statusView(options.machine.shardCount));
     this.laws = [this.#serializabilityLaw(), this.#decidabilityLaw()];
   }
 
   request({ client, command, query }: GroupLoadItem<readonly unknown[]>): void {
-    if (client === operator) return this.#changePlan(command![0] as ShardsEvent, false);
+    if (client === operatorClientId) return this.#changePlan(command![0] as ShardsEvent, false);
     const input = command ? { commands: command } : { queries: query as readonly unknown[] };
     const shards = this.#shardsOf(input);
     const lostCount = shards.filter((shard) => this.#lostShards.has(shard)).length;
@@ -121,12 +121,12 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     done: (settled: Settled<readonly unknown[]>) => void,
   ): void {
     const { owners, router } = this.#clientOf(client);
-    const onOne = (settled: Settled) =>
+    const onSingleResult = (settled: Settled) =>
       done('value' in settled ? { value: [settled.value] } : settled);
     owners.whenLoaded(() => {
-      if (commands?.length === 1) router.execute(commands[0], onOne);
+      if (commands?.length === 1) router.execute(commands[0], onSingleResult);
       else if (commands !== undefined) router.transaction(commands, done);
-      else if (queries!.length === 1) router.query(queries![0], onOne);
+      else if (queries!.length === 1) router.query(queries![0], onSingleResult);
       else router.read(queries!, done);
     });
   }
@@ -160,7 +160,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
         if (this.#isBatch(request)) this.#batchCount++;
         groupClient.send(group, kind === 'execute' ? 'command' : 'query', request, (outcome) => {
           if (outcome.type === 'notDone' || outcome.type === 'unknown') owners.reload();
-          done(settledOf(outcome));
+          done(toSettled(outcome));
         });
       },
     });
@@ -195,7 +195,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   #changePlan(event: ShardsEvent, isRepeated: boolean, attempt = 0): void {
     const groups = [...this.#context.groups.keys()];
     if (attempt >= groups.length && !isRepeated) return;
-    this.#operator ??= this.#connect(operator);
+    this.#operator ??= this.#connect(operatorClientId);
     this.#operator.send(
       groups[attempt % groups.length]!,
       'command',
@@ -213,10 +213,10 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   #onLoss(loss: GroupLoss): void {
     const { shardCount } = this.#options.machine;
     const shards = Array.from({ length: shardCount }, (_, shard) => shard);
-    const held = shards.filter((shard) => this.#states.isHeldBy(loss.group, shard));
+    const heldShards = shards.filter((shard) => this.#states.isHeldBy(loss.group, shard));
     const writes = this.history.filter(({ kind }) => kind === 'command');
-    for (const shard of withTiedParts(
-      held,
+    for (const shard of withCoWrittenParts(
+      heldShards,
       writes.map(({ input }) => this.#shardsOf(input!)),
     ))
       this.#lostShards.set(shard, this.#context.clock.nowMs);
@@ -259,7 +259,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
   }
 }
 
-function settledOf(outcome: CallOutcome): Settled {
+function toSettled(outcome: CallOutcome): Settled {
   if (outcome.type === 'done') return { value: jsonCodec.decode(outcome.bytes) };
   if (outcome.type === 'threw')
     return { error: new RaftError('RAFT_APPLY_THREW', 'done', outcome.message) };

@@ -11,13 +11,13 @@ import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedul
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
-import { planBecomesTrue } from '../laws/shards/planConvergence.js';
+import { planConvergence } from '../laws/shards/planConvergence.js';
 import { triesAll } from '../support/sampling.js';
 import { sumShardCount } from './expiringSums.js';
 import { playShards, shardDirections, shardedSums, shardLaws } from './runShardSchedule.js';
 
 const names = ['west', 'east', 'north'];
-const laws = [...shardLaws, planBecomesTrue];
+const laws = [...shardLaws, planConvergence];
 
 /** A load item that sends a plan event to a group. */
 const planEventAt = (at: number, event: ShardsEvent, group = 'west'): GroupLoadItem<any> => ({

@@ -19,7 +19,7 @@ import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
 import { equalState } from '../laws/raft/replicasAgree.js';
 import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
 import type { ShardView } from '../laws/shards/moveLaws.js';
-import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';
+import { movesFinish, oneOwner, planIsCarriedOut } from '../laws/shards/moveLaws.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
 /** A schedule with its seed. */
@@ -85,7 +85,7 @@ export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, sna
 export const shardLaws: readonly GroupsLaw[] = [
   oneOwner(shardView),
   movesFinish(shardView),
-  planComesTrue(shardView),
+  planIsCarriedOut(shardView),
   ...linearizability(sumsModel),
 ];
 

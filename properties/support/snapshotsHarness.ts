@@ -39,9 +39,9 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
     send: () => {},
     post: (event) => posted.push(event),
     emit: (event) => told.push(event),
-    covered: (index) => happened.push(`covered ${index}`),
-    restored: () => happened.push(`restored ${applier.lastApplied}`),
-    failed: ({ message }) => happened.push(`failed: ${message}`),
+    onEntriesReplaced: (index) => happened.push(`covered ${index}`),
+    onRestored: () => happened.push(`restored ${applier.lastApplied}`),
+    onFailed: ({ message }) => happened.push(`failed: ${message}`),
   });
   let log = Log.empty();
   /** Appends and applies these commands one by one, as a server does. */

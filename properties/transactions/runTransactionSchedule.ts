@@ -40,7 +40,7 @@ export function transactionsRun(
     return instrument(sharded(shardedLists(), options), server);
   };
   const requests = load.filter((item) => stepsOf(item) !== undefined);
-  const view = transactionViewOf(requests, () => clients.waiting > 0);
+  const view = transactionViewOf(requests, () => clients.pendingCount > 0);
   const lastAppliedByGroup = new Map<string, AppliedInGroup>();
   const groupsLaws: readonly GroupsLaw[] = [
     observerLaw(

@@ -42,9 +42,9 @@ const { transactions: codec } = jsonShardCodec;
 export class TransactionClients {
   readonly history: Transaction[] = [];
   /** The number of pending requests, not counting those of clients that are set to crash. */
-  waiting = 0;
+  pendingCount = 0;
   /** The number of transaction protocol commands sent so far. */
-  orders = 0;
+  sentCommandCount = 0;
   /** Coverage counters: how often each of these situations has occurred in the run. */
   readonly sometimes = {
     'several transactions were carried out as one': 0,
@@ -86,9 +86,9 @@ export class TransactionClients {
   /** Reads without locks, and falls back to locking if the shards keep changing. */
   #read(client: number, request: TransactionRequest): void {
     const calledMs = this.#groups.nowMs;
-    this.waiting++;
+    this.pendingCount++;
     this.#reads.read(client, request.steps, (result) => {
-      this.waiting--;
+      this.pendingCount--;
       if (result.type === 'changing') return this.#transact(client, request, calledMs);
       if (result.type === 'silent') return;
       const { whole: output, isRepeated } = result;
@@ -112,9 +112,9 @@ export class TransactionClients {
     const calledMs = this.#groups.nowMs;
     const index = history.length;
     history.push({ client, input: { steps: [step] }, called: calledMs, outcome: 'unknown' });
-    this.waiting++;
+    this.pendingCount++;
     this.#groups.request({ client, command: step }, ({ outcome, output }) => {
-      this.waiting--;
+      this.pendingCount--;
       history[index] = { ...history[index]!, returned: this.#groups.nowMs, outcome };
       if (outcome === 'done') history[index] = { ...history[index], output: [output as Output] };
     });
@@ -129,9 +129,9 @@ export class TransactionClients {
     const { history } = this;
     const invocation = { client, input: { steps }, called: calledMs };
     const index = history.push({ ...invocation, outcome: 'unknown' }) - 1;
-    if (diesAfter === undefined) this.waiting++;
+    if (diesAfter === undefined) this.pendingCount++;
     const done = (outcome: TransactionOutcome<unknown>) => {
-      if (diesAfter === undefined) this.waiting--;
+      if (diesAfter === undefined) this.pendingCount--;
       const returnedMs = this.#groups.nowMs;
       history[index] = {
         ...invocation,
@@ -166,7 +166,7 @@ export class TransactionClients {
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {
       if (++sentCount > commandsMax) return;
-      this.orders++;
+      this.sentCommandCount++;
       if (protocolCommand.order === 'begin' && transactionIdsIn(protocolCommand.parts).size > 1) {
         this.sometimes['several transactions were carried out as one']++;
       }

@@ -15,7 +15,7 @@ const faultPhaseMs = 2_500;
 /** The time that a group gets to recover after the faults. It gets as much again to finish work. */
 const recoveryMs = 4_000;
 /** The time, in ms, at which the shards are distributed over the groups. */
-const spreadMs = 500;
+const initialMovesAtMs = 500;
 /** The time, in ms, by which the groups are usually ready for transactions. */
 const readyMs = 800;
 
@@ -97,7 +97,7 @@ function transactionSketch() {
     client: fc.nat(5),
     steps: fc.array(step, { minLength: 1, maxLength: 5 }),
   };
-  const single = fc.record({
+  const singleClient = fc.record({
     ...commonFields,
     /** Makes the whole transaction read-only. */
     isReader: fc.boolean(),
@@ -111,7 +111,7 @@ function transactionSketch() {
     diesAfter: fc.constant(null),
     askers: fc.integer({ min: 3, max: 5 }),
   });
-  return fc.oneof({ weight: 9, arbitrary: single }, { weight: 1, arbitrary: burst });
+  return fc.oneof({ weight: 9, arbitrary: singleClient }, { weight: 1, arbitrary: burst });
 }
 
 /** A final read of all lists in one transaction. */
@@ -132,10 +132,10 @@ function transactionLoad(
     readonly askers: number;
   }[],
 ): GroupLoadItem[] {
-  const perClient = sketches.flatMap((item) =>
+  const requests = sketches.flatMap((item) =>
     Array.from({ length: item.askers }, (_, i) => ({ ...item, client: (item.client + i) % 6 })),
   );
-  return perClient.map(({ at: ms, client, steps, isReader, diesAfter }, transactionId) => {
+  return requests.map(({ at: ms, client, steps, isReader, diesAfter }, transactionId) => {
     const command: TransactionRequest = {
       steps: steps.map(({ shard, isRead }, step): ListStep => {
         const key = String(shard);
@@ -155,7 +155,7 @@ function initialMoves(groups: readonly string[]): GroupLoadItem[] {
   return groups.slice(1).map((to, i) => {
     const first = (i + 1) * size;
     const command = moveCommand({ first, last: first + size - 1, to });
-    return { at: spreadMs, client: 8, group: groups[0]!, command };
+    return { at: initialMovesAtMs, client: 8, group: groups[0]!, command };
   });
 }
 

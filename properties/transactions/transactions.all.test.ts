@@ -54,14 +54,14 @@ describe('a transaction whose coordinator crashes', () => {
       };
       const run = transactionsRun({ schedule, seed: diesAfter });
       run.groups.runUntil(diesMs - 1);
-      const commandsBefore = run.askers.orders;
+      const commandsBefore = run.askers.sentCommandCount;
       /** Steps the simulation until the condition holds, and fails if the run ends first. */
       const runUntil = (condition: () => boolean) => {
         while (!condition()) {
           expect(run.groups.step() && run.groups.nowMs < 6_000).toBe(true);
         }
       };
-      runUntil(() => run.isHeld() && run.askers.orders - commandsBefore === diesAfter);
+      runUntil(() => run.isHeld() && run.askers.sentCommandCount - commandsBefore === diesAfter);
       const crashMs = run.groups.nowMs;
       run.groups.group('east').inject({
         at: crashMs,

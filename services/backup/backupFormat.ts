@@ -4,7 +4,7 @@
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { frameCrc, snapshotFormat } from '../../actors/snapshots/snapshotFormat.js';
-import { releaseFields } from '../../actors/transport/handshake.js';
+import { fixedHandshakeFields } from '../../actors/transport/handshake.js';
 import { ByteReader, ByteWriter, loadU32 } from '../../actors/wire/bytes.js';
 import { crc32 } from '../../actors/wire/crc32.js';
 import { ByteFeed, type ByteParser } from '../../actors/wire/incrementalParser.js';
@@ -126,7 +126,7 @@ export class BackupDecoder {
   #decodeHeader(): BackupHeader {
     const header = parseHeader(this.#headerBytes.finish());
     if (header === undefined) throw this.#damaged('the header is invalid');
-    if (header.level > releaseFields.featureLevel)
+    if (header.level > fixedHandshakeFields.featureLevel)
       throw newerReleaseError(`feature level ${header.level}`);
     return header;
   }

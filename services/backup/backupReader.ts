@@ -35,7 +35,7 @@ import type { RequestPort } from '../../actors/client/sessionClient.js';
 import { pauseMsMax } from '../../actors/pending/writePause.js';
 import { FrameWriter } from '../../actors/snapshots/snapshotFormat.js';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
-import { releaseFields } from '../../actors/transport/handshake.js';
+import { fixedHandshakeFields } from '../../actors/transport/handshake.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
 import type { LogBase } from '../../machines/log.js';
 import {
@@ -80,7 +80,7 @@ export class BackupReader {
   #streams: readonly GroupStream[] = [];
   #frames = new FrameWriter();
   #output = new ByteWriter();
-  #unread: Uint8Array = new Uint8Array(0);
+  #unreadBytes: Uint8Array = new Uint8Array(0);
   #attemptCount = 0;
   #cancelRetry: Cancel | undefined;
   #state: 'new' | 'streaming' | 'ended' | 'closed' = 'new';
@@ -98,13 +98,13 @@ export class BackupReader {
     const finish = (error?: BackupError): void => {
       if (this.#state === 'closed') return;
       if (error === undefined) {
-        this.#unread = this.#takeOutput();
+        this.#unreadBytes = this.#takeOutput();
         return done(this.#nextChunk());
       }
       this.close();
       done(error);
     };
-    if (this.#unread.length > 0) done(this.#nextChunk());
+    if (this.#unreadBytes.length > 0) done(this.#nextChunk());
     else if (this.#state === 'new') this.#attempt(finish);
     else if (this.#state === 'streaming') this.#readRound(this.#openStreams(), finish);
     else done(new Uint8Array(0));
@@ -157,7 +157,7 @@ export class BackupReader {
     const header: BackupHeader = {
       id,
       service,
-      level: releaseFields.featureLevel,
+      level: fixedHandshakeFields.featureLevel,
       createdMs: Math.floor(clock.wallMs()),
       groups: bases.map((base, position) => ({ name: links[position]!.name, ...base })),
     };
@@ -169,9 +169,9 @@ export class BackupReader {
 
   /** Reads each group up to the end of its shard metadata, and validates the metadata. */
   #readMetadata(done: (error?: BackupError) => void): void {
-    const incomplete = this.#streams.filter(({ parser }) => !parser.isComplete);
-    if (incomplete.length > 0)
-      return this.#readRound(incomplete, (error) =>
+    const incompleteStreams = this.#streams.filter(({ parser }) => !parser.isComplete);
+    if (incompleteStreams.length > 0)
+      return this.#readRound(incompleteStreams, (error) =>
         error ? done(error) : this.#readMetadata(done),
       );
     const problem = validateGroups(
@@ -219,8 +219,8 @@ export class BackupReader {
   }
 
   #nextChunk(): Uint8Array {
-    const chunk = this.#unread.subarray(0, outputBytesMax);
-    this.#unread = this.#unread.subarray(chunk.length);
+    const chunk = this.#unreadBytes.subarray(0, outputBytesMax);
+    this.#unreadBytes = this.#unreadBytes.subarray(chunk.length);
     return chunk;
   }
 

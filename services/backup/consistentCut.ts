@@ -47,9 +47,9 @@ function validate(
     (logEnds) => {
       if (views instanceof BackupError) return done(views);
       if (logEnds instanceof BackupError) return done(logEnds);
-      const changed = links.find((_, group) => logEnds[group]!.index !== views[group]!.index);
-      if (changed === undefined) return done(views.map(baseOf));
-      const reason = `group ${changed.name} changed before all groups were captured`;
+      const changedGroup = links.find((_, group) => logEnds[group]!.index !== views[group]!.index);
+      if (changedGroup === undefined) return done(views.map(baseOf));
+      const reason = `group ${changedGroup.name} changed before all groups were captured`;
       done(new BackupError('BACKUP_INTERRUPTED', reason));
     },
   );

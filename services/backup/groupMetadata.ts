@@ -80,8 +80,8 @@ export function validateGroups(groups: MetadataByGroup): string | undefined {
 
 /** Checks that every shard has exactly one owner. */
 function validateOwners(groups: MetadataByGroup, plan: ShardConfiguration): string | undefined {
-  const hints = [...groups.values()].flatMap((metadata) => metadata?.gone ?? []);
-  const lastKnownShard = maxOf([0, ...[...hints, ...plan.ranges].map(({ last }) => last)]);
+  const movedRanges = [...groups.values()].flatMap((metadata) => metadata?.gone ?? []);
+  const lastKnownShard = maxOf([0, ...[...movedRanges, ...plan.ranges].map(({ last }) => last)]);
   const ranges = [...groups.keys()]
     .filter((name) => !Object.hasOwn(plan.lost ?? {}, name))
     .flatMap((name) => shardsOf(name, groups))
@@ -110,11 +110,11 @@ function validateMoves(groups: MetadataByGroup): string | undefined {
 function shardsOf(name: string, groups: MetadataByGroup): readonly Shards[] {
   const metadata = groups.get(name);
   if (metadata === undefined) return [{ first: 0, last: Number.POSITIVE_INFINITY }];
-  const life = metadata.plan?.emptied?.[name] ?? 0;
+  const incarnation = metadata.plan?.emptied?.[name] ?? 0;
   const acceptedMoves = metadata.open.filter(({ to, move }) =>
     groups
       .get(to)
-      ?.sources.find((source) => source.group === name && (source.life ?? 0) === life)
+      ?.sources.find((source) => source.group === name && (source.life ?? 0) === incarnation)
       ?.decided.some(([decidedMove, verdict]) => decidedMove === move && verdict === 'taken'),
   );
   return acceptedMoves.reduce<readonly Shards[]>(subtractRange, metadata.owned);

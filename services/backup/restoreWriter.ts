@@ -78,7 +78,7 @@ interface Output {
   /** The encoded frames that have not been written to the store yet. */
   pending: ByteWriter;
   /** How many more bytes of the old shard metadata must be skipped. */
-  skippedBytes: number;
+  bytesToSkip: number;
   isOpen: boolean;
   writer?: SnapshotWriter;
 }
@@ -143,7 +143,7 @@ export class RestoreWriter {
     const { index, term, stampMs } = this.#options.backup.header.groups[output.position]!;
     const base = { index, term, stampMs };
     const members = Object.keys(servers).map((member) => `${member}=${servers[member]}`);
-    const tag = this.#tagOf([group, cluster, members.sort()]);
+    const tag = this.#deriveId([group, cluster, members.sort()]);
     const founding = restoredFingerprint(Object.keys(servers), tag);
     const createSnapshot = (error: Error | undefined): void => {
       if (error !== undefined) return done(error);
@@ -174,7 +174,7 @@ export class RestoreWriter {
   #newMetadata({ target, position }: Output): Iterable<Uint8Array> {
     const { backup, nameOf, addressesOf } = this.#options;
     const { metadata } = backup.starts[position]!;
-    const idOf = (group: string) => this.#tagOf([nameOf(group), addressesOf(group)]);
+    const idOf = (group: string) => this.#deriveId([nameOf(group), addressesOf(group)]);
     const cluster = { nameOf, addressesOf, idOf };
     return withMetadata(metadata && restoredMetadata(target.group, metadata, cluster), []);
   }
@@ -183,7 +183,7 @@ export class RestoreWriter {
    * Derives an id from the backup, the addresses of all groups, and `subject`. Servers that were
    * restored with different addresses get different ids, and therefore reject each other.
    */
-  #tagOf(subject: unknown): string {
+  #deriveId(subject: unknown): string {
     const { backup, addressesOf } = this.#options;
     const { id, groups } = backup.header;
     const text = JSON.stringify([subject, groups.map(({ name }) => addressesOf(name))]);
@@ -194,8 +194,8 @@ export class RestoreWriter {
   #onState(group: number, chunk: Uint8Array): void {
     for (const output of this.#outputs) {
       if (output.position !== group) continue;
-      const state = chunk.subarray(Math.min(output.skippedBytes, chunk.length));
-      output.skippedBytes -= chunk.length - state.length;
+      const state = chunk.subarray(Math.min(output.bytesToSkip, chunk.length));
+      output.bytesToSkip -= chunk.length - state.length;
       append(output, output.frames.section(sectionCodes.state, [state]));
     }
   }

@@ -23,24 +23,24 @@ export function restoredMetadata(
 ): PackedGroupShards {
   const { owned, open, gone, nextMove, sources, plan, identity } = metadata;
   const transactions = metadata.transactions as PackedTransactions<unknown, unknown> | undefined;
-  const renamed = <T extends { readonly group: string }>(items: readonly T[]): readonly T[] =>
+  const withNewNames = <T extends { readonly group: string }>(items: readonly T[]): readonly T[] =>
     items.map((item) => ({ ...item, group: cluster.nameOf(item.group) }));
   return {
     owned,
     open: open.map((move) => ({ ...move, to: cluster.nameOf(move.to) })),
-    gone: renamed(gone),
+    gone: withNewNames(gone),
     nextMove,
-    sources: renamed(sources),
+    sources: withNewNames(sources),
     ...(plan && {
-      plan: { ...restoredPlan(plan, cluster), ranges: renamed(plan.ranges) },
+      plan: { ...restoredPlan(plan, cluster), ranges: withNewNames(plan.ranges) },
       anew: 0,
     }),
     ...(identity && { identity: { id: cluster.idOf(group) } }),
     ...(transactions && {
       transactions: {
-        open: transactions.open.map((record) => ({ ...record, parts: renamed(record.parts) })),
+        open: transactions.open.map((record) => ({ ...record, parts: withNewNames(record.parts) })),
         next: transactions.next,
-        sources: renamed(transactions.sources),
+        sources: withNewNames(transactions.sources),
         closed: [],
       } satisfies typeof transactions,
     }),
@@ -51,22 +51,24 @@ function restoredPlan(
   plan: ShardConfiguration,
   { nameOf, addressesOf, idOf }: NewCluster,
 ): Omit<ShardConfiguration, 'ranges'> {
-  const { anew: _, epoch: __, passedOnBy: ___, ...kept } = plan;
+  const { anew: _, epoch: __, passedOnBy: ___, ...keptFields } = plan;
   const { groups, leaving, lost, emptied, identities, planner } = plan;
   const byNewName = <T>(names: readonly string[], valueOf: (name: string) => T) =>
     Object.fromEntries(names.map((name) => [nameOf(name), valueOf(name)]));
-  const located = (old: ShardGroups) => byNewName(Object.keys(old), addressesOf);
-  const lifeOf = (name: string) => incarnationOf(plan, name);
-  const identified = memberNames(plan).filter((name) => identities?.[name]?.life === lifeOf(name));
+  const withNewAddresses = (old: ShardGroups) => byNewName(Object.keys(old), addressesOf);
+  const incarnation = (name: string) => incarnationOf(plan, name);
+  const groupsWithId = memberNames(plan).filter(
+    (name) => identities?.[name]?.life === incarnation(name),
+  );
   return {
-    ...kept,
-    groups: located(groups),
+    ...keptFields,
+    groups: withNewAddresses(groups),
     ...(planner !== undefined && { planner: nameOf(planner) }),
-    ...(leaving && { leaving: located(leaving) }),
+    ...(leaving && { leaving: withNewAddresses(leaving) }),
     ...(lost && { lost: byNewName(Object.keys(lost), () => []) }),
-    ...(emptied && { emptied: byNewName(Object.keys(emptied), lifeOf) }),
+    ...(emptied && { emptied: byNewName(Object.keys(emptied), incarnation) }),
     ...(identities && {
-      identities: byNewName(identified, (name) => ({ id: idOf(name), life: lifeOf(name) })),
+      identities: byNewName(groupsWithId, (name) => ({ id: idOf(name), life: incarnation(name) })),
     }),
   };
 }

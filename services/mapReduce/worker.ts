@@ -12,7 +12,7 @@ import { type Assignment, errorMessageOf, type Perform, RecordFailure } from './
 import type { Job, JobSnapshot } from './job/job.js';
 import type { JobContext, JobEvent, JobStage } from './job/jobContext.js';
 import { reasonLengthMax } from './job/jobFailures.js';
-import { attemptOf, hasAssignableTask, recordsSkippedBy } from './job/jobTasks.js';
+import { currentAttemptOf, hasAssignableTask, recordsSkippedBy } from './job/jobTasks.js';
 import { watchState } from './watchState.js';
 
 export interface WorkerOptions {
@@ -66,7 +66,7 @@ export function assignmentOf(
   { value, context }: { readonly value: JobSnapshot['value']; readonly context: JobContext },
   worker: string,
 ): Assignment | undefined {
-  const attempt = attemptOf(context, worker);
+  const attempt = currentAttemptOf(context, worker);
   if (attempt === undefined) return undefined;
   const { task, token } = attempt;
   const { maps, reduces, failures } = context;

@@ -65,7 +65,7 @@ export class Lease implements AsyncDisposable {
   readonly #abortController = new AbortController();
   #sentMs: number;
   #cancelTimers: readonly Cancel[] = [];
-  #ended: Promise<void> | undefined;
+  #endPromise: Promise<void> | undefined;
 
   constructor(options: LeaseOptions) {
     this.#options = options;
@@ -90,8 +90,8 @@ export class Lease implements AsyncDisposable {
 
   /** Releases the lease. Idempotent, and never rejects: if the release fails, the lease expires. */
   release(): Promise<void> {
-    this.#ended ??= this.#release();
-    return this.#ended;
+    this.#endPromise ??= this.#release();
+    return this.#endPromise;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -100,7 +100,7 @@ export class Lease implements AsyncDisposable {
 
   /** Ends the lease locally, without sending a release. */
   end(reason: Error): void {
-    this.#ended ??= Promise.resolve();
+    this.#endPromise ??= Promise.resolve();
     this.#stop(reason);
   }
 

@@ -120,10 +120,14 @@ function takeItem(context: QueueContext, event: EventOf<'take'>): Partial<QueueC
   if (taken.some(hasClaim)) {
     return { taken: taken.map((item) => (hasClaim(item) ? extendClaim(item, claim) : item)) };
   }
-  const [first, ...stillReady] = ready;
+  const [first, ...remainingItems] = ready;
   if (first === undefined) return context;
   const token = lastToken + 1;
-  return { lastToken: token, ready: stillReady, taken: [...taken, { ...first, ...claim, token }] };
+  return {
+    lastToken: token,
+    ready: remainingItems,
+    taken: [...taken, { ...first, ...claim, token }],
+  };
 }
 
 function renewItem(context: QueueContext, { token, ...event }: EventOf<'renew'>) {
@@ -142,11 +146,11 @@ function acknowledgeItem(context: QueueContext, { token }: EventOf<'acknowledge'
 
 /** Moves the taken items that satisfy `shouldRequeue` back to their original queue positions. */
 function requeueItems(context: QueueContext, shouldRequeue: (item: TakenItem) => boolean) {
-  const requeued = context.taken
+  const requeuedItems = context.taken
     .filter(shouldRequeue)
     .map(({ number, value, attempts }) => ({ number, value, attempts: attempts + 1 }));
   return {
     taken: context.taken.filter((item) => !shouldRequeue(item)),
-    ready: [...context.ready, ...requeued].toSorted((a, b) => a.number - b.number),
+    ready: [...context.ready, ...requeuedItems].toSorted((a, b) => a.number - b.number),
   };
 }

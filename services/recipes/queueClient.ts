@@ -77,9 +77,9 @@ async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Pro
     for (;;) {
       const event = { type: 'take', claim, leaseMs } as const;
       const { snapshot, sentMs } = await client.executeWithRetry(logic, event, { validForMs });
-      const item = snapshot.context.taken.find((held) => held.claim === claim);
+      const item = snapshot.context.taken.find((takenItem) => takenItem.claim === claim);
       if (item !== undefined)
-        return createTaken(logic, item, { ...leaseTimes, clock: client.clock, sentMs });
+        return createTakenItem(logic, item, { ...leaseTimes, clock: client.clock, sentMs });
       const { lastNumber, lastToken } = snapshot.context;
       await client.watch(logic, pollIntervalMs, ({ context }) => {
         const isCurrent = context.lastNumber > lastNumber || context.lastToken >= lastToken;
@@ -93,7 +93,7 @@ async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Pro
   }
 }
 
-function createTaken<V>(
+function createTakenItem<V>(
   logic: ReplicatedLogic<Queue>,
   item: TakenItem,
   options: Pick<LeaseOptions, 'clock' | 'leaseMs' | 'validForMs' | 'sentMs'>,
@@ -103,7 +103,7 @@ function createTaken<V>(
   const renew = async (timeoutMs: number) => {
     const event = { type: 'renew', claim, token, leaseMs } as const;
     const { snapshot } = await logic.execute(event, { timeoutMs });
-    return snapshot.context.taken.some((held) => held.token === token);
+    return snapshot.context.taken.some((takenItem) => takenItem.token === token);
   };
   const giveBack = () => logic.execute({ type: 'giveBack', token });
   return new Taken(item, { ...options, renew, giveBack }, () =>

@@ -135,9 +135,9 @@ class CronRunner {
   async #waitForRunEnd({ token }: CronRun): Promise<CronContext> {
     const { leaseMs } = this.#leaseTimes;
     const newContext = await this.#client.watch(this.#logic, leaseMs, ({ context: current }) => {
-      const isOver =
+      const hasRunEnded =
         current.lastToken > token || (current.lastToken === token && current.run === undefined);
-      return isOver ? current : undefined;
+      return hasRunEnded ? current : undefined;
     });
     // If the watch timed out, fetch the current state by sending a no-op event through the log.
     return newContext ?? this.#fetchContext();

@@ -119,8 +119,8 @@ function enqueueClaim(
       client.claim === waiter.claim ? extendClaim(client, waiter) : client;
     return { ...context, holders: holders.map(extend), waiters: waiters.map(extend) };
   }
-  const isFree = holders.length < permits;
-  if (!isFree && !mayWait) return context;
+  const hasFreePermit = holders.length < permits;
+  if (!hasFreePermit && !mayWait) return context;
   if (waiters.length >= waitersMax) {
     throw new Error(`${waitersMax} clients are waiting: try again later, or use more locks`);
   }

@@ -52,8 +52,8 @@ export class SimulatedClients {
       servers: 3,
       clock,
       network,
-      sending: () => {},
-      moved: () => {},
+      onSend: () => {},
+      onFailover: () => {},
     });
     const program = new Program(this.#simulation, port, this.#machines, () => {
       this.#hasProgramRun = true;

@@ -45,7 +45,7 @@ import {
   type References,
   resolveMachineState,
   sessionIdOf,
-  templateOf,
+  snapshotTemplateOf,
 } from './packing/packedState.js';
 import type { Activity } from './state/instance.js';
 import {
@@ -87,17 +87,17 @@ export interface NewInvocation {
   input(snapshot: AnyMachineSnapshot, self: AnyActorRef): unknown;
 }
 
-interface Member {
+interface ActorRecord {
   readonly number: number;
   readonly actor: AnyActorRef;
-  readonly parent: Member | undefined;
+  readonly parent: ActorRecord | undefined;
   readonly src: string;
   /** Undefined if the actor has ended and this version of the machine lacks its logic. */
   readonly logic: HostedLogic | undefined;
   /** The snapshot from before the step. Undefined if the step created the actor. */
-  before?: unknown;
+  previousSnapshot?: unknown;
   /** The stored actor, kept unchanged if it has ended and the current machine cannot restore it. */
-  opaque?: PackedActor;
+  unresolvedActor?: PackedActor;
 }
 
 type PendingTimer = ScheduledEvent | Exclude<TimerCommand, { readonly type: 'arm' }>;
@@ -106,24 +106,24 @@ export class ActorSystem implements SystemHost {
   readonly #options: SystemOptions;
   #key: string;
   readonly #system = new HostedSystem(this);
-  readonly #members = new Map<number, Member>();
+  readonly #members = new Map<number, ActorRecord>();
   readonly #references: References;
   #emitted: EventObject[] = [];
   #timers: PendingTimer[] = [];
   readonly #effects: LeaderAction[] = [];
   readonly #activityEvents: ActivityEvent[] = [];
   #phase: 'restoring' | 'stepping' | 'over' = 'stepping';
-  #lastActor = -1;
+  #lastActorNumber = -1;
   #nextNumber = 0;
   #sendCount = 0;
   #sendDepth = 0;
-  #delivered: EventObject | undefined;
+  #deliveredEvent: EventObject | undefined;
   #receiver: AnyActorRef | undefined;
   #isHandled = false;
   /** The first error that rejects the step. It is stored because XState catches thrown errors. */
-  #refusal: Error | undefined;
+  #stepError: Error | undefined;
   /** The actors that are reachable from the state that is being serialized. */
-  readonly #reached = new Set<Member>();
+  readonly #reached = new Set<ActorRecord>();
   /** Receives the events that the leader's side effects send after the step has ended. */
   #sendLater: ((delivery: Delivery) => void) | undefined;
 
@@ -132,7 +132,7 @@ export class ActorSystem implements SystemHost {
     this.#options = options;
     this.#key = key;
     const referenceTo = (number: number) => this.#referenceTo(number);
-    const extension = withActors((value) => this.#reach(value), referenceTo);
+    const extension = withActors((value) => this.#markReachable(value), referenceTo);
     this.#references = { extension, referenceTo };
   }
 
@@ -169,10 +169,10 @@ export class ActorSystem implements SystemHost {
   deliver(base: StepBase, { event, to = 0 }: Delivery): StepResult {
     const restored = this.#restore(base);
     this.#receiver = this.#members.get(to)?.actor;
-    this.#delivered = unpack(event, 'event', this.#references.extension) as EventObject;
-    const { type, value } = this.#delivered as ReportEvent;
+    this.#deliveredEvent = unpack(event, 'event', this.#references.extension) as EventObject;
+    const { type, value } = this.#deliveredEvent as ReportEvent;
     if (this.#receiver === undefined) return this.#finish(restored);
-    if (type !== activityEventTypes.event) this.relay(this.#receiver, this.#delivered);
+    if (type !== activityEventTypes.event) this.relay(this.#receiver, this.#deliveredEvent);
     else if (hostedActor.isRunning(this.#receiver)) {
       this.relay(hostedActor.parentOf(this.#receiver)!, value as EventObject);
     }
@@ -208,7 +208,7 @@ export class ActorSystem implements SystemHost {
     this.#phase = 'restoring';
     const { state, activities } = withActivityActors(base);
     const { actors = [], lastActor = 0 } = state;
-    this.#lastActor = lastActor;
+    this.#lastActorNumber = lastActor;
     const { root: logic } = this.#options;
     const root = this.#members.get(0) ?? this.#createIdleRoot();
     for (const packed of actors) this.#restoreChild(packed);
@@ -219,14 +219,14 @@ export class ActorSystem implements SystemHost {
     return activities === base.activities ? base : { ...base, activities };
   }
 
-  #createIdleRoot(): Member {
+  #createIdleRoot(): ActorRecord {
     const actor = this.#system.createRoot(blankLogic, this.#key, undefined);
     actor.subscribe(errorObserver);
     actor.start();
     return this.#add({ number: 0, actor, parent: undefined, src: '', logic: this.#options.root });
   }
 
-  #restoreChild({ number, parent: parentNumber, id, src, ...flags }: PackedActor): Member {
+  #restoreChild({ number, parent: parentNumber, id, src, ...flags }: PackedActor): ActorRecord {
     const parent = this.#members.get(parentNumber)!;
     const logic = childLogic(parent.logic, src);
     if (logic === undefined && flags.hasEnded !== true) {
@@ -264,20 +264,20 @@ export class ActorSystem implements SystemHost {
       const { status, value, context, output } = packed.state;
       const fields = { status, value, context, ...(output === undefined ? {} : { output }) };
       const { state: _, ...header } = packed;
-      member.opaque = { ...header, snapshot: fields };
+      member.unresolvedActor = { ...header, snapshot: fields };
       this.#setSnapshot(member, unpack(fields, 'snapshot', extension));
     }
   }
 
-  #setSnapshot(member: Member, snapshot: unknown): void {
+  #setSnapshot(member: ActorRecord, snapshot: unknown): void {
     hostedActor.setSnapshot(member.actor, snapshot);
-    member.before = snapshot;
+    member.previousSnapshot = snapshot;
   }
 
   /** Returns the actor with this number. An event from the leader may name one that is gone. */
   #referenceTo(number: number): AnyActorRef {
-    const known = this.#members.get(number);
-    if (known !== undefined) return known.actor;
+    const existing = this.#members.get(number);
+    if (existing !== undefined) return existing.actor;
     const phase = this.#phase;
     this.#phase = 'restoring';
     const id = sessionIdOf(number);
@@ -287,13 +287,13 @@ export class ActorSystem implements SystemHost {
     return member.actor;
   }
 
-  #add(member: Member): Member {
+  #add(member: ActorRecord): ActorRecord {
     const { actor, logic, number } = member;
     this.#members.set(number, member);
     if (logic === undefined) return member;
     if (logic.kind === 'machine') hostedActor.setLogic(actor, logic.logic);
     else if (logic.kind === 'reducer') hostedActor.setLogic(actor, isolatedReducer(logic.original));
-    else hostedActor.setLogic(actor, this.#activityStandIn(number));
+    else hostedActor.setLogic(actor, this.#activityStub(number));
     hostedActor.intercept(
       actor,
       (action) => this.#mapAction(action),
@@ -305,7 +305,7 @@ export class ActorSystem implements SystemHost {
   // ---- methods that XState's actors call on their system
 
   nextSessionId(): string {
-    if (this.#phase !== 'restoring') this.#nextNumber = ++this.#lastActor;
+    if (this.#phase !== 'restoring') this.#nextNumber = ++this.#lastActorNumber;
     return sessionIdOf(this.#nextNumber);
   }
 
@@ -319,12 +319,12 @@ export class ActorSystem implements SystemHost {
     try {
       this.#add(this.#describeChild(actor, number));
     } catch (error) {
-      this.#refusal ??= error as Error;
+      this.#stepError ??= error as Error;
       throw error;
     }
   }
 
-  #describeChild(actor: AnyActorRef, number: number): Member {
+  #describeChild(actor: AnyActorRef, number: number): ActorRecord {
     const parent = this.#memberOf(hostedActor.parentOf(actor))!;
     const src = typeof actor.src === 'string' ? actor.src : nameOfLogic(parent, actor);
     const logic = childLogic(parent.logic, src)!;
@@ -337,7 +337,7 @@ export class ActorSystem implements SystemHost {
       throw new Error(`children are nested more than ${depthMax} deep`);
     }
     // Actors that end in this step still count here, so `#packState` checks the exact limit.
-    if (this.#members.size > 2 * actorsMax) throw tooManyActors();
+    if (this.#members.size > 2 * actorsMax) throw tooManyActorsError();
     return member;
   }
 
@@ -345,24 +345,28 @@ export class ActorSystem implements SystemHost {
     if (actor !== this.#receiver) return;
     // Only the first microstep tells whether the event was handled. Later, eventless transitions
     // are reported with the same event.
-    this.#isHandled = event === this.#delivered && taken.length > 0;
+    this.#isHandled = event === this.#deliveredEvent && taken.length > 0;
     this.#receiver = undefined;
   }
 
   relay(target: AnyActorRef, event: EventObject): void {
-    if (this.#phase === 'restoring' || this.#refusal !== undefined) return;
+    if (this.#phase === 'restoring' || this.#stepError !== undefined) return;
     const to = this.#memberOf(target)?.number;
     if (this.#phase === 'over') {
       const packed = pack(event, 'event', this.#references.extension);
       return this.#sendLater?.({ event: packed, ...(to === 0 ? {} : { to }) });
     }
     const { sendsMax, depthMax } = systemLimits;
-    if (to === undefined) return this.#refuse(foreignTarget(event));
+    if (to === undefined) return this.#rejectStep(foreignTargetMessage(event));
     if (++this.#sendCount > sendsMax) {
-      return this.#refuse(`the actors sent each other more than ${sendsMax} events in one step`);
+      return this.#rejectStep(
+        `the actors sent each other more than ${sendsMax} events in one step`,
+      );
     }
     if (this.#sendDepth > 2 * depthMax) {
-      return this.#refuse(`an event was passed along more than ${2 * depthMax} actors in one step`);
+      return this.#rejectStep(
+        `an event was passed along more than ${2 * depthMax} actors in one step`,
+      );
     }
     if (hostedActor.isStopped(target)) return;
     this.#sendDepth++;
@@ -374,7 +378,8 @@ export class ActorSystem implements SystemHost {
   }
 
   schedule(timer: ScheduledEvent): void {
-    if (this.#memberOf(timer.target) === undefined) this.#refuse(foreignTarget(timer.event));
+    if (this.#memberOf(timer.target) === undefined)
+      this.#rejectStep(foreignTargetMessage(timer.event));
     else this.#timers.push(timer);
   }
 
@@ -387,11 +392,11 @@ export class ActorSystem implements SystemHost {
     if (actor !== undefined) this.#timers.push({ type: 'cancelAll', actor });
   }
 
-  #refuse(reason: string): void {
-    this.#refusal ??= new Error(reason);
+  #rejectStep(reason: string): void {
+    this.#stepError ??= new Error(reason);
   }
 
-  #memberOf(value: unknown): Member | undefined {
+  #memberOf(value: unknown): ActorRecord | undefined {
     const sessionId = (value as Partial<AnyActorRef> | undefined)?.sessionId;
     if (typeof sessionId !== 'string') return undefined;
     const member = this.#members.get(Number(sessionId.slice(2)));
@@ -407,9 +412,9 @@ export class ActorSystem implements SystemHost {
   #mapAction(action: BoundAction): BoundAction {
     const { type, exec, info, params } = action;
     if (replicatedActionTypes.has(type)) return action;
-    if (exec === undefined) this.#refuse(`action ${type} has no implementation`);
+    if (exec === undefined) this.#rejectStep(`action ${type} has no implementation`);
     else if (this.#options.effects === undefined) {
-      this.#refuse(`action ${type} would happen on every server; ${effectsRemedy}`);
+      this.#rejectStep(`action ${type} would happen on every server; ${effectsRemedy}`);
     }
     const effect: LeaderAction = (send) => {
       this.#sendLater = send;
@@ -420,7 +425,7 @@ export class ActorSystem implements SystemHost {
 
   #emit(actorNumber: number, event: Partial<EventObject> | undefined): void {
     if (typeof event?.type !== 'string') {
-      this.#refuse('an emitted event must be an object with a type');
+      this.#rejectStep('an emitted event must be an object with a type');
     }
     // As in XState, the listeners of the root do not receive what its children emit.
     else if (actorNumber === 0 || event.type === messageType)
@@ -428,10 +433,10 @@ export class ActorSystem implements SystemHost {
   }
 
   /** Returns stub logic whose snapshots mirror an activity that runs on the leader. */
-  #activityStandIn(actor: number): AnyActorLogic {
+  #activityStub(actor: number): AnyActorLogic {
     const transition = (snapshot: object, event: ReportEvent, { self }: AnyActorScope): object => {
       if (event.type === 'xstate.stop') return { ...snapshot, status: 'stopped', input: undefined };
-      const type = event === this.#delivered && self === this.#receiver ? event.type : '';
+      const type = event === this.#deliveredEvent && self === this.#receiver ? event.type : '';
       switch (parseBuiltInEvent(type)?.kind ?? type) {
         case 'done':
           return { ...snapshot, status: 'done', output: event.output, input: undefined };
@@ -452,13 +457,13 @@ export class ActorSystem implements SystemHost {
 
   #finish(base: StepBase | undefined, isUpgrade = false): StepResult {
     this.#phase = 'over';
-    if (this.#refusal !== undefined) throw this.#refusal;
+    if (this.#stepError !== undefined) throw this.#stepError;
     const root = this.#members.get(0)!;
     const { status, error } = root.actor.getSnapshot() as AnyMachineSnapshot;
     if (status === 'error' && !this.#isActivityError(error)) throw error;
     const isChanged = base === undefined || isUpgrade || this.#hasChanges();
     const activities = base?.activities ?? [];
-    const activityEvents = this.#activityEvents.length === 0 ? none : this.#activityEvents;
+    const activityEvents = this.#activityEvents.length === 0 ? emptyList : this.#activityEvents;
     // An event for an activity may contain actor references, to which the activity can send later.
     if (activityEvents.length > 0) this.#effects.push((send) => void (this.#sendLater = send));
     if (this.#reached.size > 0) this.#reached.clear();
@@ -467,11 +472,13 @@ export class ActorSystem implements SystemHost {
       state: isChanged ? this.#packState(root, base?.timers ?? []) : base.state,
       isChanged,
       handled: this.#isHandled,
-      emitted: this.#emitted.map((event) => copyAsData(event, 'an emitted event')),
+      emitted: this.#emitted.map((event) => copyAsPlainData(event, 'an emitted event')),
       timers,
-      kept: activities.every(this.#isRunning) ? activities : activities.filter(this.#isRunning),
+      keptActivities: activities.every(this.#isRunning)
+        ? activities
+        : activities.filter(this.#isRunning),
       started: this.#startedActivities(),
-      effects: this.#effects.length === 0 ? none : this.#effects,
+      effects: this.#effects.length === 0 ? emptyList : this.#effects,
       activityEvents,
     };
   }
@@ -481,13 +488,13 @@ export class ActorSystem implements SystemHost {
 
   /** Whether `error` is an activity's error that this step delivered and no `onError` handled. */
   #isActivityError(error: unknown): boolean {
-    const event = this.#delivered as ReportEvent | undefined;
+    const event = this.#deliveredEvent as ReportEvent | undefined;
     return parseBuiltInEvent(event?.type ?? '')?.kind === 'error' && event!.error === error;
   }
 
   #hasChanges(): boolean {
     if (this.#emitted.length + this.#timers.length > 0) return true;
-    for (const { actor, before } of this.#members.values()) {
+    for (const { actor, previousSnapshot: before } of this.#members.values()) {
       if (actor.getSnapshot() !== before) return true;
     }
     return false;
@@ -511,7 +518,7 @@ export class ActorSystem implements SystemHost {
   #startedActivities(): readonly StartedActivity[] {
     const started: StartedActivity[] = [];
     for (const member of this.#members.values()) {
-      const { actor, before, logic, number } = member;
+      const { actor, previousSnapshot: before, logic, number } = member;
       if (before !== undefined || logic?.kind === 'machine' || logic?.kind === 'reducer') continue;
       if (!hostedActor.isRunning(actor)) continue;
       const { id } = actor;
@@ -526,15 +533,15 @@ export class ActorSystem implements SystemHost {
   }
 
   /** If `value` is an actor of this instance, marks it as reachable and returns its number. */
-  #reach(value: object): number | undefined {
+  #markReachable(value: object): number | undefined {
     const member = this.#memberOf(value);
     if (member !== undefined) this.#reached.add(member);
     return member?.number;
   }
 
-  #packState(root: Member, timers: StepBase['timers']): PackedState {
+  #packState(root: ActorRecord, timers: StepBase['timers']): PackedState {
     const state = this.#packMachine(root);
-    if (this.#lastActor === 0) return state;
+    if (this.#lastActorNumber === 0) return state;
     const reached = this.#reached;
     // The event of a pending timer may hold the last reference to an actor that has ended.
     const { extension } = this.#references;
@@ -548,17 +555,21 @@ export class ActorSystem implements SystemHost {
     const actors: PackedActor[] = [];
     // Serializing an actor adds the actors that it refers to to `reached`, so the loop sees them.
     for (const member of reached) if (member !== root) actors.push(this.#packChild(member));
-    if (actors.length > systemLimits.actorsMax) throw tooManyActors();
+    if (actors.length > systemLimits.actorsMax) throw tooManyActorsError();
     actors.sort((a, b) => a.number - b.number);
-    return { ...state, ...(actors.length === 0 ? {} : { actors }), lastActor: this.#lastActor };
+    return {
+      ...state,
+      ...(actors.length === 0 ? {} : { actors }),
+      lastActor: this.#lastActorNumber,
+    };
   }
 
-  #packChild(member: Member): PackedActor {
-    const { number, actor, src, logic, opaque } = member;
+  #packChild(member: ActorRecord): PackedActor {
+    const { number, actor, src, logic, unresolvedActor: opaque } = member;
     const systemId = this.#system.systemIdOf(actor);
     const header = {
       number,
-      parent: this.#reach(member.parent!.actor)!,
+      parent: this.#markReachable(member.parent!.actor)!,
       id: actor.id,
       src,
       ...(systemId === undefined ? {} : { systemId }),
@@ -576,13 +587,13 @@ export class ActorSystem implements SystemHost {
     }
   }
 
-  #packMachine({ actor, logic }: Member): PackedMachineState {
+  #packMachine({ actor, logic }: ActorRecord): PackedMachineState {
     const snapshot = actor.getSnapshot() as AnyMachineSnapshot;
     const state = packSnapshot(snapshot, this.#references.extension);
     const order = (logic as HostedChart).isOrderSensitive ? entryOrderOf(snapshot) : undefined;
     const children = Object.entries(snapshot.children as object).map(([id, child]) => {
       if (child === undefined) throw new Error(`the child ${id} has no implementation`);
-      return [id, this.#reach(child)!] as const;
+      return [id, this.#markReachable(child)!] as const;
     });
     if (order === undefined && children.length === 0) return state;
     return {
@@ -592,15 +603,15 @@ export class ActorSystem implements SystemHost {
     };
   }
 
-  #packOtherSnapshot({ actor, logic }: Member): Packed {
+  #packOtherSnapshot({ actor, logic }: ActorRecord): Packed {
     const snapshot = actor.getSnapshot() as Readonly<Record<string, unknown>>;
     let fields: object = { ...snapshot, input: undefined };
     if (logic?.kind === 'reducer') fields = logic.original.getPersistedSnapshot(snapshot);
     // Store only an activity's status: its outcome may be large or secret, and clients see the
     // state.
     if (logic?.kind === 'activity') fields = { status: snapshot['status'] };
-    const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
-    return pack(Object.fromEntries(defined), 'snapshot', this.#references.extension);
+    const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
+    return pack(Object.fromEntries(definedFields), 'snapshot', this.#references.extension);
   }
 }
 
@@ -610,7 +621,7 @@ interface ReportEvent extends EventObject {
   readonly value?: unknown;
 }
 
-const none: readonly never[] = [];
+const emptyList: readonly never[] = [];
 
 const blankSnapshot = { status: 'active', output: undefined, error: undefined } as const;
 
@@ -644,26 +655,29 @@ export function withActivityActors(base: StepBase): StepBase {
 }
 
 /** Finds the name of logic that was passed to `spawn` or `spawnChild` as an object. */
-function nameOfLogic({ logic }: Member, actor: AnyActorRef): string {
-  const spawned = hostedActor.logicOf(actor);
+function nameOfLogic({ logic }: ActorRecord, actor: AnyActorRef): string {
+  const spawnedLogic = hostedActor.logicOf(actor);
   if (logic?.kind === 'machine') {
-    for (const [name, known] of childLogicsOf(logic.original)) if (known === spawned) return name;
+    for (const [name, existing] of childLogicsOf(logic.original))
+      if (existing === spawnedLogic) return name;
   }
   const reason = `the logic of child ${actor.id} has no name, so no server could find it again`;
   throw new Error(`${reason}; list it in setup({ actors })`);
 }
 
-function pathOf(member: Member): string[] {
+function pathOf(member: ActorRecord): string[] {
   return member.parent === undefined ? [] : [...pathOf(member.parent), member.src];
 }
 
 function entryOrderOf(snapshot: AnyMachineSnapshot): readonly string[] | undefined {
   if (snapshot.status !== 'active') return undefined;
-  const atomicIds = (of: AnyMachineSnapshot) =>
-    activeNodes(of).flatMap((node) => (Object.keys(node.states).length === 0 ? node.id : []));
-  const implied = atomicIds(templateOf(snapshot.machine, snapshot.value));
-  const isImplied = atomicIds(snapshot).every((id, index) => id === implied[index]);
-  return isImplied ? undefined : activeNodes(snapshot).map(({ id }) => id);
+  const atomicIds = (sourceSnapshot: AnyMachineSnapshot) =>
+    activeNodes(sourceSnapshot).flatMap((node) =>
+      Object.keys(node.states).length === 0 ? node.id : [],
+    );
+  const defaultOrder = atomicIds(snapshotTemplateOf(snapshot.machine, snapshot.value));
+  const isDefaultOrder = atomicIds(snapshot).every((id, index) => id === defaultOrder[index]);
+  return isDefaultOrder ? undefined : activeNodes(snapshot).map(({ id }) => id);
 }
 
 /** Wraps `fromTransition` logic, so that each of its actors gets its own copy of the context. */
@@ -689,14 +703,14 @@ function restoreReducer(logic: AnyActorLogic, persisted: AnyMachineSnapshot): ob
 }
 
 /** Copies an outgoing event. Errors become plain objects, and actor references are rejected. */
-function copyAsData(event: EventObject, path: string): EventObject {
+function copyAsPlainData(event: EventObject, path: string): EventObject {
   return unpack(pack(event, path, asData), path) as EventObject;
 }
 
-function foreignTarget({ type }: EventObject): string {
+function foreignTargetMessage({ type }: EventObject): string {
   return `the target of the event ${type} is not an actor of this instance`;
 }
 
-function tooManyActors(): Error {
+function tooManyActorsError(): Error {
   return new Error(`an instance has more than ${systemLimits.actorsMax} children`);
 }

@@ -20,9 +20,9 @@ export class DeterminismCheck {
   run(kind: string, step: Step, prepareRepeat: () => Step): StepResult {
     if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
     // Copy the input for the second run first, because the first run may mutate it.
-    const repeat = prepareRepeat();
+    const repeatStep = prepareRepeat();
     const first = step();
-    const secondResult = repeat();
+    const secondResult = repeatStep();
     if (serializeResult(first) !== serializeResult(secondResult))
       throw new NotDeterministic(describeDifference(first, secondResult), determinismRemedy);
     this.#checkedKinds.add(kind);

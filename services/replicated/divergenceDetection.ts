@@ -9,7 +9,7 @@ import type { Cancel } from '../../actors/time/clock.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import { formatDigest, type StateDigest } from './state/instance.js';
 
-export class StateChecks {
+export class DigestProposer {
   readonly #leaderContext: Office<SystemCommand>;
   readonly #digests: RecentDigests;
   readonly #intervalMs: number;

@@ -10,7 +10,7 @@ import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ActorConnection } from './changes/followChanges.js';
-import { rejectionOf } from './sendQueue.js';
+import { toRejectionError } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
 import type { BatchResult, InstanceCommand, InstanceResult } from './state/instanceCommand.js';
 
@@ -39,10 +39,10 @@ export class EventBatcher {
    * Whether the connection is a built-in server, cluster or client, which allows batching. A custom
    * connection may inspect commands to authorize them, and a `ShardedClient` does its own batching.
    */
-  readonly #isNative: boolean;
+  readonly #isBuiltInConnection: boolean;
   /** Whether the cluster is known to support batches, which require feature level 4. */
-  #isSupported = false;
-  #inFlight = 0;
+  #supportsBatches = false;
+  #inFlightCount = 0;
   #calls: Call[] = [];
   readonly #addresses = new Set<string>();
   #timeoutMs: number | undefined;
@@ -51,20 +51,20 @@ export class EventBatcher {
   constructor(connection: ActorConnection) {
     this.#connection = connection;
     this.clock = connection.clock ?? systemClock();
-    this.#isNative = 'events$' in connection || Symbol.asyncDispose in connection;
+    this.#isBuiltInConnection = 'events$' in connection || Symbol.asyncDispose in connection;
   }
 
   /** Flushes the queued events, and then executes `command` in a log entry of its own. */
-  executeAlone<R>(command: object, options?: CallOptions): Promise<R> {
+  executeUnbatched<R>(command: object, options?: CallOptions): Promise<R> {
     this.flush();
     return this.#connection.execute(command as never, options);
   }
 
   executeEvent(command: InstanceCommand, options?: CallOptions): Promise<InstanceResult> {
-    if (!this.#isNative || options?.signal !== undefined)
-      return this.executeAlone(command, options);
+    if (!this.#isBuiltInConnection || options?.signal !== undefined)
+      return this.executeUnbatched(command, options);
     const json =
-      this.#isSupported && this.#inFlight > 0 ? JSON.stringify(command.event) : undefined;
+      this.#supportsBatches && this.#inFlightCount > 0 ? JSON.stringify(command.event) : undefined;
     if (json === undefined || json.length > eventLengthMax) {
       this.flush();
       return this.#execute(command, options?.timeoutMs);
@@ -113,7 +113,7 @@ export class EventBatcher {
       }
     }
     for (const [position, result] of results.entries()) {
-      if ('error' in result) calls[position]!.reject(rejectionOf(result));
+      if ('error' in result) calls[position]!.reject(toRejectionError(result));
       else calls[position]!.resolve(result);
     }
     this.#sendEach(calls.slice(results.length), timeoutMs);
@@ -126,13 +126,13 @@ export class EventBatcher {
   }
 
   async #execute<R extends { readonly at?: number }>(command: object, timeoutMs?: number) {
-    this.#inFlight++;
+    this.#inFlightCount++;
     try {
       const result: R = await this.#connection.execute(command as never, { timeoutMs });
-      this.#isSupported ||= result.at !== undefined;
+      this.#supportsBatches ||= result.at !== undefined;
       return result;
     } finally {
-      this.#inFlight--;
+      this.#inFlightCount--;
     }
   }
 }

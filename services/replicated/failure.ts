@@ -12,7 +12,7 @@ import {
   type InstanceFailure,
   parseAddress,
 } from './state/instance.js';
-import { finalMessage } from './state/instanceCommand.js';
+import { instanceEndedMessage } from './state/instanceCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 import type { Delivery } from './stepResult.js';
 
@@ -82,7 +82,7 @@ export function inactiveInstanceError({
   failure,
   reason,
 }: Pick<Instance, 'address' | 'failure' | 'reason'>): Error {
-  if (failure === undefined) return new Error(finalMessage(address));
+  if (failure === undefined) return new Error(instanceEndedMessage(address));
   const remedy = 'retry() resumes it, forget() removes it';
   return new Error(`${address} has failed (${unpackError(reason).message}): ${remedy}`);
 }

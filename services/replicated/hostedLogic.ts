@@ -1,6 +1,6 @@
 /** Wraps the XState logic of an instance's root and child actors, so that servers can run it. */
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
-import { reconfigured } from '../../machines/xstateInternals.js';
+import { withConfigChanges } from '../../machines/xstateInternals.js';
 import { childLogicsOf, isMachine } from './packing/childLogic.js';
 import { withErrors } from './packing/extensions.js';
 import { pack, unpack } from './packing/pack.js';
@@ -62,15 +62,15 @@ export function activitySource(path: readonly string[]): string {
 
 /** The inverse of `activitySource`. Returns undefined if this machine has no such logic. */
 export function logicAtSource(root: HostedChart, source: string): HostedLogic | undefined {
-  const direct = childLogic(root, source);
-  if (direct !== undefined || !source.startsWith('["')) return direct;
+  const directChild = childLogic(root, source);
+  if (directChild !== undefined || !source.startsWith('["')) return directChild;
   return (JSON.parse(source) as string[]).reduce<HostedLogic | undefined>(childLogic, root);
 }
 
 function hasEventlessRegion(node: AnyStateNode, isInParallel: boolean): boolean {
   if (isInParallel && node.always !== undefined) return true;
-  const areRegions = isInParallel || node.type === 'parallel';
-  return Object.values(node.states).some((child) => hasEventlessRegion(child, areRegions));
+  const isInRegion = isInParallel || node.type === 'parallel';
+  return Object.values(node.states).some((child) => hasEventlessRegion(child, isInRegion));
 }
 
 /** Copies a machine. The copy gives each actor a fresh initial context, and limits microsteps. */
@@ -81,9 +81,9 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   const { maxIterations = microstepsMax } = config.options ?? {};
   const options = { ...config.options, maxIterations: Math.min(maxIterations, microstepsMax) };
   if (typeof context === 'function' || context === undefined) {
-    return reconfigured(machine, { options });
+    return withConfigChanges(machine, { options });
   }
   const text = JSON.stringify(pack(context, 'context', withErrors));
   const freshContext = () => unpack(JSON.parse(text), 'context', withErrors);
-  return reconfigured(machine, { options, context: freshContext });
+  return withConfigChanges(machine, { options, context: freshContext });
 }

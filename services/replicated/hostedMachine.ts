@@ -68,15 +68,15 @@ export class HostedMachine {
     input?: { readonly value: unknown },
     rules = newestRules,
   ): StepResult {
-    const isSystem = rules >= actorSystemRules || this.needsActorSystem;
-    const stepper = isSystem ? undefined : this.#singleActor();
-    const beginWith = (given: typeof input) => () =>
-      this.#inSandbox(stepContext, `begin ${key}`, isSystem, () => {
-        const value = given === undefined ? this.#input(key) : given.value;
-        return (stepper ?? this.#system(key)).begin(value);
+    const isActorSystem = rules >= actorSystemRules || this.needsActorSystem;
+    const stepper = isActorSystem ? undefined : this.#getSingleActorStepper();
+    const beginWith = (givenInput: typeof input) => () =>
+      this.#inSandbox(stepContext, `begin ${key}`, isActorSystem, () => {
+        const value = givenInput === undefined ? this.#input(key) : givenInput.value;
+        return (stepper ?? this.#createSystem(key)).begin(value);
       });
-    if (!this.#isChecked(stepContext, isSystem)) return beginWith(input)();
-    return this.#determinismCheck.run(`${isSystem}`, beginWith(input), () =>
+    if (!this.#checksDeterminism(stepContext, isActorSystem)) return beginWith(input)();
+    return this.#determinismCheck.run(`${isActorSystem}`, beginWith(input), () =>
       beginWith(input && (unpack(copy(pack(input, 'input')), 'input') as typeof input)),
     );
   }
@@ -99,19 +99,19 @@ export class HostedMachine {
     stepContext: StepContext,
     rules = newestRules,
   ): StepResult {
-    const isSystem =
+    const isActorSystem =
       rules >= actorSystemRules || this.needsActorSystem || base.state.lastActor !== undefined;
-    const step = () => this.#deliver(base, delivery, stepContext, isSystem);
-    if (!this.#isChecked(stepContext, isSystem)) return step();
-    return this.#determinismCheck.run(kindOf(base, delivery, isSystem), step, () => {
+    const step = () => this.#deliver(base, delivery, stepContext, isActorSystem);
+    if (!this.#checksDeterminism(stepContext, isActorSystem)) return step();
+    return this.#determinismCheck.run(stepKindOf(base, delivery, isActorSystem), step, () => {
       const [baseCopy, deliveryCopy] = copy([base, delivery] as const);
-      return () => this.#deliver(baseCopy, deliveryCopy, stepContext, isSystem);
+      return () => this.#deliver(baseCopy, deliveryCopy, stepContext, isActorSystem);
     });
   }
 
-  #deliver(base: StepBase, delivery: Delivery, context: StepContext, isSystem: boolean) {
-    const stepper = isSystem ? undefined : this.#singleActor();
-    return this.#inSandbox(context, base.key, isSystem, () =>
+  #deliver(base: StepBase, delivery: Delivery, context: StepContext, isActorSystem: boolean) {
+    const stepper = isActorSystem ? undefined : this.#getSingleActorStepper();
+    return this.#inSandbox(context, base.key, isActorSystem, () =>
       stepper === undefined
         ? this.#deliverInSystem(base, delivery)
         : stepper.deliver(base, unpack(delivery.event, 'event') as EventObject),
@@ -120,7 +120,8 @@ export class HostedMachine {
 
   #deliverInSystem(base: StepBase, delivery: Delivery): StepResult {
     const { key } = base;
-    const system = this.#lastSystem?.recycle(key) === true ? this.#lastSystem : this.#system(key);
+    const system =
+      this.#lastSystem?.recycle(key) === true ? this.#lastSystem : this.#createSystem(key);
     // Do not reuse the actor system if this step throws, because its state is then unknown.
     this.#lastSystem = undefined;
     const result = system.deliver(base, delivery);
@@ -130,7 +131,7 @@ export class HostedMachine {
 
   /** Starts the children that an upgrade has added to active states. */
   invoke(base: StepBase, children: readonly NewInvocation[], context: StepContext): StepResult {
-    const invoke = () => this.#system(base.key).invoke(base, children);
+    const invoke = () => this.#createSystem(base.key).invoke(base, children);
     return this.#inSandbox(context, `invoke ${base.key}`, true, invoke);
   }
 
@@ -149,7 +150,7 @@ export class HostedMachine {
     return logic?.kind === 'activity' || logic?.kind === 'effect' ? logic.original : undefined;
   }
 
-  #system(key: string): ActorSystem {
+  #createSystem(key: string): ActorSystem {
     return new ActorSystem(this.#systemOptions, key);
   }
 
@@ -157,30 +158,33 @@ export class HostedMachine {
    * Returns the stepper, and creates it on first use. Do not call this during a step: creating the
    * stepper runs the machine, which may call `random`.
    */
-  #singleActor(): SingleActorStepper {
+  #getSingleActorStepper(): SingleActorStepper {
     return (this.#singleActorStepper ??= new SingleActorStepper(this.chart.machine));
   }
 
   /** Whether the determinism check is enabled, which runs the first step of each kind twice. */
-  #isChecked({ isSimulated }: StepContext, isSystem: boolean): boolean {
-    return isSystem ? this.#traps !== false : areTrapsEnabled(this.#traps, isSimulated);
+  #checksDeterminism({ isSimulated }: StepContext, isActorSystem: boolean): boolean {
+    return isActorSystem ? this.#traps !== false : areTrapsEnabled(this.#traps, isSimulated);
   }
 
   /** Runs a step in the sandbox, including serialization, as context getters are user code. */
-  #inSandbox<T>(context: StepContext, salt: string, isSystem: boolean, step: () => T): T {
-    return inSandbox({ context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem }, step);
+  #inSandbox<T>(context: StepContext, salt: string, isActorSystem: boolean, step: () => T): T {
+    return inSandbox(
+      { context, salt: `${this.name}/${salt}`, traps: this.#traps, isSystem: isActorSystem },
+      step,
+    );
   }
 }
 
 /** Returns the key by which the determinism check groups steps: event type and receiver state. */
-function kindOf({ state }: StepBase, { event, to }: Delivery, isSystem: boolean): string {
+function stepKindOf({ state }: StepBase, { event, to }: Delivery, isActorSystem: boolean): string {
   const { type } = event as { readonly type: string };
   const receiver = to === undefined ? undefined : state.actors?.find(({ number }) => number === to);
   const value: Packed = receiver?.state?.value ?? state.value;
   const states = typeof value === 'string' ? value : JSON.stringify(value);
   // Strip the actor id from the type of an activity's event, because it may differ for each actor.
   const name = receiver?.snapshot === undefined ? type : type.replace(/\.actor\..*/su, '');
-  return `${isSystem} ${receiver?.src ?? ''} ${name} ${states}`;
+  return `${isActorSystem} ${receiver?.src ?? ''} ${name} ${states}`;
 }
 
 function copy<T>(json: T): T {

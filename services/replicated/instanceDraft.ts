@@ -127,7 +127,7 @@ export function applyStep(
 type Schedule = Pick<Draft, 'timers' | 'activities' | 'lastNumber'>;
 
 /** An empty array that all instances without timers or activities share, to save memory. */
-const none: readonly never[] = [];
+const emptyList: readonly never[] = [];
 
 function nextSchedule(base: DraftBase, result: StepResult, options: DraftOptions): Schedule {
   if (!result.isChanged) {
@@ -137,21 +137,21 @@ function nextSchedule(base: DraftBase, result: StepResult, options: DraftOptions
     const number = options.lastNumber + 1;
     const dueMs = options.stepContext.at + options.finalKeptMs;
     const removalTimer: Timer = { id: undefined, dueMs, number, event: undefined };
-    return { timers: [removalTimer], activities: none, lastNumber: number };
+    return { timers: [removalTimer], activities: emptyList, lastNumber: number };
   }
   let { lastNumber } = options;
   const nextNumber = () => ++lastNumber;
   const timers = applyTimerCommands(base.timers, result.timers, options, nextNumber);
   assertCount('timers', timers.length, limits.timersPerInstanceMax);
-  const { kept, started } = result;
+  const { keptActivities: kept, started } = result;
   const activities =
     started.length === 0
       ? kept
       : kept.concat(started.map((activity): Activity => ({ ...activity, number: nextNumber() })));
   assertCount('activities', activities.length, limits.activitiesPerInstanceMax);
   return {
-    timers: timers.length === 0 ? none : timers,
-    activities: activities.length === 0 ? none : activities,
+    timers: timers.length === 0 ? emptyList : timers,
+    activities: activities.length === 0 ? emptyList : activities,
     lastNumber,
   };
 }
@@ -161,12 +161,12 @@ function assertCount(name: string, count: number, max: number): void {
 }
 
 function applyTimerCommands(
-  before: readonly Timer[],
+  oldTimers: readonly Timer[],
   commands: readonly TimerCommand[],
   { stepContext, rules }: DraftOptions,
   nextNumber: () => number,
 ): readonly Timer[] {
-  let timers = before;
+  let timers = oldTimers;
   for (const command of commands) {
     if (command.type === 'cancelAll') {
       timers = cancelTimersOf(timers, command.actor);
@@ -212,8 +212,8 @@ function cancelTimersOf(timers: readonly Timer[], actor: number): readonly Timer
  * that id or by the end of their actor.
  */
 export function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
-  const others = timers.filter((timer) => timer !== removed);
-  return others.map((timer) =>
+  const otherTimers = timers.filter((timer) => timer !== removed);
+  return otherTimers.map((timer) =>
     hasSameName(timer, removed) ? { ...timer, id: undefined, actor: undefined } : timer,
   );
 }

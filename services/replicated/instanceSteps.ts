@@ -35,7 +35,7 @@ import {
   type SendResult,
   unpackEvent,
 } from './state/instanceCommand.js';
-import { shortened } from './state/receipts.js';
+import { truncateErrors } from './state/receipts.js';
 import { activityDelivery, type Delivery } from './stepResult.js';
 import { Upgrader } from './upgrader.js';
 import { seedOf } from './validation/stepContext.js';
@@ -50,7 +50,7 @@ export interface InstanceStepsOptions {
 export interface StepListener {
   onFailure(instance: Instance): void;
   /** Called after a step that has plain function actions, or events for its activities. */
-  onLeaderWork(draft: Draft): void;
+  onSideEffects(draft: Draft): void;
 }
 
 interface EventSource {
@@ -87,7 +87,7 @@ export class InstanceSteps extends InstanceViews {
 
   /** Applies an event, creating the instance if needed. An event that throws has no effect. */
   send(command: InstanceCommand, index: number, logTimeMs: number): InstanceResult {
-    const address = this.#prepare(command, logTimeMs);
+    const address = this.#prepareForEvent(command, logTimeMs);
     unpackEvent(command);
     // Fire this instance's overdue timers before the event, even if that exceeds the limit on
     // timers per log entry.
@@ -122,14 +122,14 @@ export class InstanceSteps extends InstanceViews {
    * no effect if it throws.
    */
   sendAll(command: SendCommand, index: number, logTimeMs: number): SendResult {
-    const address = this.#prepare(command, logTimeMs);
+    const address = this.#prepareForEvent(command, logTimeMs);
     const { store } = this;
     const { id, start, events } = command;
     this.#fireInstanceTimers(address, logTimeMs);
     const receipt = id === undefined ? undefined : store.receipts.get(address, id);
     if (receipt !== undefined) {
-      const { address: _, id: _id, ...first } = receipt;
-      return { ...first, ...this.#presentView(address), duplicate: true };
+      const { address: _, id: _id, ...originalResult } = receipt;
+      return { ...originalResult, ...this.#currentView(address), duplicate: true };
     }
     if (id !== undefined) store.receipts.reserve(logTimeMs);
     const isCreated = start !== undefined && store.get(address) === undefined;
@@ -149,16 +149,16 @@ export class InstanceSteps extends InstanceViews {
     const created = isCreated ? { created: true as const } : {};
     if (id !== undefined) {
       const fields = { address, id, at: logTimeMs, index };
-      store.receipts.add({ ...fields, outcomes: shortened(outcomes), ...created });
+      store.receipts.add({ ...fields, outcomes: truncateErrors(outcomes), ...created });
     }
-    return { index, outcomes, ...created, ...this.#presentView(address) };
+    return { index, outcomes, ...created, ...this.#currentView(address) };
   }
 
   /**
    * Prepares for a client's event: sets the machine version and fires due timers. Returns the
    * address of the target instance.
    */
-  #prepare(command: InstanceCommand | SendCommand, logTimeMs: number): string {
+  #prepareForEvent(command: InstanceCommand | SendCommand, logTimeMs: number): string {
     const release = this.release(command.release ?? 1);
     this.store.release = release.version;
     this.fireDueTimers(logTimeMs, limits.firedPerCommandMax);
@@ -166,7 +166,7 @@ export class InstanceSteps extends InstanceViews {
     return addressOf(machine.name, key);
   }
 
-  #presentView(address: string): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
+  #currentView(address: string): Pick<SendResult, 'at' | 'version' | 'snapshot' | 'release'> {
     const { version, state } = this.updateOf(address);
     return { at: this.logTimeMs, version, ...(state && { snapshot: state }), ...this.releaseTag };
   }
@@ -289,10 +289,10 @@ export class InstanceSteps extends InstanceViews {
       this.#store(draft);
       if (draft.isChanged) return this.#viewAfter(draft);
     }
-    const after = store.change({ ...restored, lastNumber });
-    const { version, text } = after;
+    const updatedInstance = store.change({ ...restored, lastNumber });
+    const { version, text } = updatedInstance;
     this.watchers.notify({ address, version, text, emitted: [] });
-    return this.viewOf(after);
+    return this.viewOf(updatedInstance);
   }
 
   // ---- timers
@@ -301,7 +301,7 @@ export class InstanceSteps extends InstanceViews {
   fireDueTimers(logTimeMs: number, firedMax: number): void {
     this.logTimeMs = logTimeMs;
     const { lastNumber } = this.store;
-    for (let fired = 0; fired < firedMax; fired++) {
+    for (let firedCount = 0; firedCount < firedMax; firedCount++) {
       if (!this.store.hasDueTimer(logTimeMs)) return;
       const due = this.store.earliestTimer()!;
       if (due.timer.number > lastNumber) return;
@@ -412,9 +412,11 @@ export class InstanceSteps extends InstanceViews {
     } catch (thrown) {
       const error = toError(thrown);
       const isFailure = this.store.rules > 1;
-      const after = isFailure ? markFailed(instance, { delivery, error, activity }) : instance;
-      this.store.change({ ...after, lastNumber });
-      if (isFailure) this.#listener.onFailure(after);
+      const updatedInstance = isFailure
+        ? markFailed(instance, { delivery, error, activity })
+        : instance;
+      this.store.change({ ...updatedInstance, lastNumber });
+      if (isFailure) this.#listener.onFailure(updatedInstance);
       this.#notifyRejection(address, delivery.event, error);
     }
   }
@@ -430,7 +432,7 @@ export class InstanceSteps extends InstanceViews {
   /** Stores a draft if it changes anything, and passes on the effects that the step requested. */
   #store(draft: Draft): void {
     if (draft.isChanged) this.#storeChange(draft);
-    if (draft.effects.length + draft.activityEvents.length > 0) this.#listener.onLeaderWork(draft);
+    if (draft.effects.length + draft.activityEvents.length > 0) this.#listener.onSideEffects(draft);
   }
 
   #storeChange(draft: Draft): void {

@@ -31,8 +31,8 @@ import {
   type PackedState,
   parseState,
   resolveSnapshot,
+  snapshotTemplateOf,
   stringifyState,
-  templateOf,
 } from './packing/packedState.js';
 import { inSandbox } from './runInSandbox.js';
 import { type Activity, parseAddress, type Timer } from './state/instance.js';
@@ -58,10 +58,10 @@ export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: Dr
   const type = (event as EventObject | undefined)?.type ?? '';
   const redelivery: Timer = { id: type, dueMs: options.stepContext.at, number: 0, event, to };
   const timers = failure.timers.concat(event === undefined ? [] : { ...redelivery, actor: to });
-  const resumed = { ...base, timers, activities: failure.activities };
-  const upgrade = new InstanceUpgrade(change, resumed, options);
+  const resumedBase = { ...base, timers, activities: failure.activities };
+  const upgrade = new InstanceUpgrade(change, resumedBase, options);
   const draft = upgrade.draft();
-  const renamed = draft.timers.find(({ number }) => number === 0)?.event ?? event;
+  const failedEvent = draft.timers.find(({ number }) => number === 0)?.event ?? event;
   const state = { ...draft.state, status: 'error' } as const;
   return {
     ...draft,
@@ -72,7 +72,7 @@ export function upgradeDraft(change: ReleaseChange, base: DraftBase, options: Dr
     failure: {
       ...failure,
       refusedBy: undefined,
-      ...(renamed === undefined ? {} : { event: upgrade.renameOutcome(renamed) }),
+      ...(failedEvent === undefined ? {} : { event: upgrade.renameOutcome(failedEvent) }),
       timers: draft.timers.filter(({ number }) => number !== 0),
       activities: draft.activities,
     },
@@ -109,7 +109,7 @@ class InstanceUpgrade {
   readonly #options: DraftOptions;
   readonly #machineName: string;
   readonly #key: string;
-  readonly #before: PackedState;
+  readonly #oldState: PackedState;
   #root: PackedState;
   readonly #actors: Map<number, PackedActor>;
   /** The logic of each actor, before and after the upgrade. */
@@ -137,7 +137,7 @@ class InstanceUpgrade {
       migrateState(release, { address, state: stored().state, from }, options.stepContext);
     this.#activities = stored().activities;
     const wasRefused = base.failure?.refusedBy !== undefined;
-    this.#before = wasRefused ? stored().state : migrateTo(change.previous);
+    this.#oldState = wasRefused ? stored().state : migrateTo(change.previous);
     this.#root = migrateTo(change.release);
     if (base.failure !== undefined) this.#root = { ...this.#root, status: 'active' };
     this.#actors = new Map(this.#root.actors?.map((actor) => [actor.number, actor]));
@@ -147,7 +147,7 @@ class InstanceUpgrade {
     const { previous, release } = this.#change;
     const hosted = release.machines.get(this.#machineName)!;
     if (!hosted.hasState(this.#root)) throw new MissingState();
-    const isFinal = templateOf(hosted.chart.machine, this.#root.value).status === 'done';
+    const isFinal = snapshotTemplateOf(hosted.chart.machine, this.#root.value).status === 'done';
     if (isFinal || this.#root.status !== 'active') return this.#finalDraft();
     // Drop the removal timer of a finished instance, because `migrate` may have revived it.
     this.#timers = this.#timers.filter(({ event }) => event !== undefined);
@@ -172,8 +172,8 @@ class InstanceUpgrade {
 
   #finalDraft(): Draft {
     const state = this.#root.status === 'active' ? { ...this.#root, status: 'done' } : this.#root;
-    const nothing = { emitted: [], timers: [], kept: [], started: [], effects: [] };
-    const result = { state, isChanged: true, handled: false, activityEvents: [], ...nothing };
+    const noEffects = { emitted: [], timers: [], kept: [], started: [], effects: [] };
+    const result = { state, isChanged: true, handled: false, activityEvents: [], ...noEffects };
     const draft = applyStep(this.#base, result as never, this.#change.release, this.#options);
     if (!this.#timers.some(({ event }) => event === undefined)) return draft;
     return { ...draft, timers: this.#timers, lastNumber: this.#options.lastNumber };
@@ -194,11 +194,14 @@ class InstanceUpgrade {
 
   #adaptChild({ number, parent, id, src }: PackedActor): void {
     const [oldParent, newParent] = this.#logics.get(parent)!;
-    const oldSrc = this.#before.actors?.find((actor) => actor.number === number)?.src ?? src;
+    const oldSrc = this.#oldState.actors?.find((actor) => actor.number === number)?.src ?? src;
     const [oldLogic, logic] = [childLogic(oldParent, oldSrc), childLogic(newParent, src)];
     this.#logics.set(number, [oldLogic, logic]);
     if (!this.#isRunning(number)) return;
-    if (logic === undefined || (oldLogic !== undefined && classOf(logic) !== classOf(oldLogic))) {
+    if (
+      logic === undefined ||
+      (oldLogic !== undefined && stateFormatOf(logic) !== stateFormatOf(oldLogic))
+    ) {
       const problem = logic === undefined ? 'lacks' : 'has another kind of logic for';
       throw new Error(
         `the new chart ${problem} ${src}, which the child ${id} runs; ${childRemedy}`,
@@ -221,7 +224,8 @@ class InstanceUpgrade {
     const actor = this.#actors.get(number);
     const state = actor?.state ?? this.#root;
     const oldState =
-      this.#before.actors?.find((one) => one.number === number)?.state ?? this.#before;
+      this.#oldState.actors?.find((candidate) => candidate.number === number)?.state ??
+      this.#oldState;
     const template = tryTemplate(chart, state);
     if (template?.status !== 'active') {
       const problem = template === undefined ? 'which its new chart lacks' : 'which is final';
@@ -274,38 +278,39 @@ class InstanceUpgrade {
       .map((delay) => this.#armedMs(timerOf(delay), delay, number, before))
       .find((ms) => ms !== undefined);
     const delays = delaysOf(node);
-    const elapsed = oldDelays.filter((delay) => timerOf(delay) === undefined);
-    let spareElapsed = elapsed.filter((delay) => !delays.includes(delay)).length;
+    const firedDelays = oldDelays.filter((delay) => timerOf(delay) === undefined);
+    let unmatchedFiredCount = firedDelays.filter((delay) => !delays.includes(delay)).length;
     // Reuse the old timers for changed delays, because `upgradeDraft` finds a timer by its number.
-    const spareTimers = oldDelays.flatMap((one) =>
-      delays.includes(one) ? [] : (timerOf(one) ?? []),
+    const unmatchedTimers = oldDelays.flatMap((candidate) =>
+      delays.includes(candidate) ? [] : (timerOf(candidate) ?? []),
     );
     return delays.flatMap((delay): Timer[] => {
       const type = afterEventType(node.id, delay);
       const startMs = enteredMs ?? nowMs;
       const delayMs = this.#delayMs(delay, number, after, startMs);
-      const carried = oldDelays.includes(delay) ? timerOf(delay) : undefined;
-      if (carried !== undefined) {
+      const keptTimer = oldDelays.includes(delay) ? timerOf(delay) : undefined;
+      if (keptTimer !== undefined) {
         const oldDelayMs = this.#delayMs(delay, number, before, startMs);
-        const isSame = delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
-        const dueMs = isSame ? carried.dueMs : startMs + delayMs;
-        return [{ ...carried, id: type, event: { type }, dueMs }];
+        const keepsDeadline =
+          delayMs === undefined || delayMs === oldDelayMs || enteredMs === undefined;
+        const dueMs = keepsDeadline ? keptTimer.dueMs : startMs + delayMs;
+        return [{ ...keptTimer, id: type, event: { type }, dueMs }];
       }
       const transitions = node.after.filter((transition) => transition.eventType === type);
-      const isAhead = enteredMs !== undefined && enteredMs + (delayMs ?? 0) > nowMs;
-      if (!isAhead && !alwaysLeaves(node, transitions)) {
+      const isDueInFuture = enteredMs !== undefined && enteredMs + (delayMs ?? 0) > nowMs;
+      if (!isDueInFuture && !alwaysExits(node, transitions)) {
         const isTargetless = transitions.every(({ target }) => target === undefined);
-        if (elapsed.includes(delay) || (isTargetless && spareElapsed-- > 0)) return [];
+        if (firedDelays.includes(delay) || (isTargetless && unmatchedFiredCount-- > 0)) return [];
       }
       if (delayMs === undefined) {
         const problem = `the new delay ${delay} of ${node.id} cannot be computed without an event`;
         throw new Error(`${problem}; compute it from the context`);
       }
       const actor = number === 0 ? {} : { actor: number, to: number };
-      const armed = typeof delay === 'string' ? { armedMs: startMs } : {};
-      const timerNumber = spareTimers.shift()?.number ?? ++this.#lastNumber;
+      const armedField = typeof delay === 'string' ? { armedMs: startMs } : {};
+      const timerNumber = unmatchedTimers.shift()?.number ?? ++this.#lastNumber;
       const dueMs = startMs + delayMs;
-      return [{ id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armed }];
+      return [{ id: type, dueMs, number: timerNumber, event: { type }, ...actor, ...armedField }];
     });
   }
 
@@ -329,7 +334,7 @@ class InstanceUpgrade {
     try {
       return inSandbox({ context, salt, traps: undefined, isSystem: true }, () => {
         const snapshot = resolveSnapshot(machine, JSON.parse(JSON.stringify(version.state)));
-        return timerDelayMs(implementation({ context: snapshot.context, event: absentEvent }));
+        return timerDelayMs(implementation({ context: snapshot.context, event: unavailableEvent }));
       });
     } catch {
       return undefined;
@@ -342,7 +347,10 @@ class InstanceUpgrade {
       const { type } = event as unknown as EventObject;
       if (to !== number || parseBuiltInEvent(type) !== undefined) continue;
       if (actor !== 0 && !this.#isRunning(actor)) continue;
-      if (!handles(before.chart.machine.root, type) || handles(after.chart.machine.root, type))
+      if (
+        !handlesEvent(before.chart.machine.root, type) ||
+        handlesEvent(after.chart.machine.root, type)
+      )
         continue;
       throw new Error(
         `a timer will send ${type}, which the new chart does not handle; keep a transition for it`,
@@ -358,25 +366,25 @@ class InstanceUpgrade {
    */
   #adaptInvocations({ number, before, after, matches }: ActorChange) {
     const children = new Map(after.state.childIds);
-    const hadChild = new Set(before.state.childIds?.map(([id]) => id));
+    const oldChildIds = new Set(before.state.childIds?.map(([id]) => id));
     const childOf = ({ definition }: Invocation) =>
       this.#actors.get(children.get(definition.id) ?? 0);
     // Skip the children that `migrate` has removed.
     const oldInvocations = invocationsIn(before.nodes).filter(
-      ({ definition: { id } }) => children.has(id) || !hadChild.has(id),
+      ({ definition: { id } }) => children.has(id) || !oldChildIds.has(id),
     );
     const srcOf = (old: Invocation) => childOf(old)?.src ?? (old.definition.src as string);
     const newInvocations = invocationsIn(after.nodes);
     const pairs = pairInvocations(oldInvocations, newInvocations, srcOf, matches);
-    const continued = new Set(pairs.values());
+    const keptInvocations = new Set(pairs.values());
     const added = newInvocations.filter((invocation) => !pairs.has(invocation));
     const renames = new Map<string, string | undefined>();
-    for (const old of oldInvocations.filter((invocation) => !continued.has(invocation))) {
+    for (const old of oldInvocations.filter((invocation) => !keptInvocations.has(invocation))) {
       const child = childOf(old);
       if (child === undefined) continue;
       const conflicting = added.find(({ node }) => matches.get(node) === old.node);
       if (conflicting !== undefined && child.hasEnded !== true)
-        throw replacedError(child, conflicting);
+        throw replacedChildError(child, conflicting);
       endActor(this.#actors, child.number);
       renames.set(child.id, undefined);
     }
@@ -386,8 +394,8 @@ class InstanceUpgrade {
       if (child === undefined) continue;
       const { id, src, systemId, isSynced } = describeInvocation(definition);
       const isReregistered = child.hasEnded !== true && systemId !== old.definition.systemId;
-      const links = { isSynced: isSynced || undefined, ...(isReregistered && { systemId }) };
-      this.#actors.set(child.number, { ...child, id, src, ...links });
+      const linkFields = { isSynced: isSynced || undefined, ...(isReregistered && { systemId }) };
+      this.#actors.set(child.number, { ...child, id, src, ...linkFields });
       renames.set(child.id, id);
     }
     for (const { definition } of added) {
@@ -404,10 +412,10 @@ class InstanceUpgrade {
 
 const childRemedy = 'keep it, or change or remove the child in `migrate`';
 
-function replacedError({ id, src }: PackedActor, { node, definition }: Invocation): Error {
+function replacedChildError({ id, src }: PackedActor, { node, definition }: Invocation): Error {
   const label = (source: unknown) => (isInline(source) ? 'inline logic' : source);
-  const [wanted, running] = [String(label(definition.src)), String(label(src))];
-  const problem = `${node.id} invokes ${wanted} while ${id} runs ${running}`;
+  const [newSource, oldSource] = [String(label(definition.src)), String(label(src))];
+  const problem = `${node.id} invokes ${newSource} while ${id} runs ${oldSource}`;
   return new Error(`${problem}; wait for its end, or change or remove the child in \`migrate\``);
 }
 
@@ -418,15 +426,16 @@ function pairInvocations(
   srcOf: (old: Invocation) => string,
   matches: ReadonlyMap<AnyStateNode, AnyStateNode>,
 ): ReadonlyMap<Invocation, Invocation> {
-  type Test = (old: Invocation, next: Invocation) => boolean;
-  const hasSameName: Test = (old, { definition }) =>
+  type MatchRule = (old: Invocation, next: Invocation) => boolean;
+  const hasSameName: MatchRule = (old, { definition }) =>
     !isInline(definition.src) && srcOf(old) === definition.src;
-  const areInline: Test = (old, next) => isInline(srcOf(old)) && isInline(next.definition.src);
-  const isInSameState: Test = (old, next) => matches.get(next.node) === old.node;
-  const hasSameId: Test = (old, next) => hasOwnId(old) && old.definition.id === next.definition.id;
-  const isInNewState: Test = (old, next) =>
+  const areInline: MatchRule = (old, next) => isInline(srcOf(old)) && isInline(next.definition.src);
+  const isInSameState: MatchRule = (old, next) => matches.get(next.node) === old.node;
+  const hasSameId: MatchRule = (old, next) =>
+    hasOwnId(old) && old.definition.id === next.definition.id;
+  const isInNewState: MatchRule = (old, next) =>
     !hasStateId(old.node.machine.root, next.node.id) || matches.has(next.node);
-  const tests: readonly Test[] = [
+  const matchRules: readonly MatchRule[] = [
     (old, next) =>
       hasSameId(old, next) &&
       (hasSameName(old, next) || areInline(old, next)) &&
@@ -442,9 +451,11 @@ function pairInvocations(
   ];
   const pairs = new Map<Invocation, Invocation>();
   const unpaired = new Set(oldInvocations);
-  for (const test of tests) {
+  for (const test of matchRules) {
     for (const next of newInvocations) {
-      const old = pairs.has(next) ? undefined : [...unpaired].find((one) => test(one, next));
+      const old = pairs.has(next)
+        ? undefined
+        : [...unpaired].find((candidate) => test(candidate, next));
       if (old === undefined) continue;
       pairs.set(next, old);
       unpaired.delete(old);
@@ -480,7 +491,7 @@ function inputOf(
 ) {
   if (typeof input !== 'function') return input;
   try {
-    return input({ context, event: absentEvent, self }) as unknown;
+    return input({ context, event: unavailableEvent, self }) as unknown;
   } catch (cause) {
     const problem = `the input of the new invocation ${id} cannot be computed`;
     throw new Error(`${problem} (${(cause as Error).message}); compute it from the context`, {
@@ -490,7 +501,7 @@ function inputOf(
 }
 
 /** A placeholder for the event that entered a state, which is not stored. Reading it throws. */
-const absentEvent = new Proxy(
+const unavailableEvent = new Proxy(
   {},
   {
     get(): never {
@@ -500,14 +511,14 @@ const absentEvent = new Proxy(
 );
 
 /** Returns the storage format of a logic's state. The kinds `effect` and `activity` share one. */
-function classOf({ kind }: HostedLogic): string {
+function stateFormatOf({ kind }: HostedLogic): string {
   return kind === 'effect' ? 'activity' : kind;
 }
 
 function tryTemplate({ machine }: HostedChart, state: PackedMachineState) {
   try {
     for (const id of Object.values(state.history ?? {}).flat()) machine.getStateNodeById(id);
-    return templateOf(machine, state.value);
+    return snapshotTemplateOf(machine, state.value);
   } catch {
     return undefined;
   }
@@ -520,20 +531,20 @@ function delaysOf(node: AnyStateNode): readonly Delay[] {
 }
 
 /** Whether one of these transitions is always taken, and each of them exits or re-enters `node`. */
-function alwaysLeaves(node: AnyStateNode, transitions: AnyStateNode['after']): boolean {
+function alwaysExits(node: AnyStateNode, transitions: AnyStateNode['after']): boolean {
   const isOutside = (target: AnyStateNode | undefined): boolean =>
     target === undefined || (target !== node && isOutside(target.parent));
-  const leaves = ({ target, reenter }: (typeof transitions)[number]) =>
+  const exitsState = ({ target, reenter }: (typeof transitions)[number]) =>
     target !== undefined && (reenter || target.every(isOutside));
-  return transitions.some(({ guard }) => guard === undefined) && transitions.every(leaves);
+  return transitions.some(({ guard }) => guard === undefined) && transitions.every(exitsState);
 }
 
 /** Whether any state of a chart has a transition for this event type. */
-function handles(node: AnyStateNode, type: string): boolean {
+function handlesEvent(node: AnyStateNode, type: string): boolean {
   const matches = (descriptor: string) =>
     descriptor === type ||
     descriptor === '*' ||
     (descriptor.endsWith('.*') && `${type}.`.startsWith(descriptor.slice(0, -1)));
   if ([...transitionsByEvent(node).keys()].some(matches)) return true;
-  return Object.values(node.states).some((child) => handles(child, type));
+  return Object.values(node.states).some((child) => handlesEvent(child, type));
 }

@@ -31,7 +31,7 @@ import {
   localInstances,
   type Watchable,
 } from './changes/watchable.js';
-import { assertSameDigest, RecentDigests, StateChecks } from './divergenceDetection.js';
+import { assertSameDigest, DigestProposer, RecentDigests } from './divergenceDetection.js';
 import { describeFailure, listFailures } from './failure.js';
 import type { Draft } from './instanceDraft.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
@@ -82,7 +82,7 @@ interface LeaderTasks {
   readonly leaderContext: Office<SystemCommand>;
   readonly runner: ActivityRunner;
   readonly outboxSender: OutboxSender;
-  readonly checks: StateChecks;
+  readonly checks: DigestProposer;
 }
 
 type InstancesStateMachine = Shardable<
@@ -104,7 +104,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   #leaderTasks: LeaderTasks | undefined;
   #lastIndex = 0;
   /** Whether this group serves a shard. Undefined unless the machines are sharded. */
-  #serves: ((shard: number) => boolean) | undefined;
+  #servesShard: ((shard: number) => boolean) | undefined;
   #route: RouteCommand | undefined;
 
   constructor(options: InstancesOptions) {
@@ -113,7 +113,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       onFailure: (instance) => {
         if (!this.#isReplaying) this.#onFailure(describeFailure(instance));
       },
-      onLeaderWork: (draft) => this.#doLeaderWork(draft),
+      onSideEffects: (draft) => this.#runSideEffects(draft),
     });
     this.#changeFeed = new ChangeFeed(this.#steps);
   }
@@ -180,15 +180,15 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   restore(chunks: Iterable<Uint8Array>): void {
-    const restoring = this.beginRestore();
-    for (const chunk of chunks) restoring.push(chunk);
-    restoring.finish();
+    const snapshotReader = this.beginRestore();
+    for (const chunk of chunks) snapshotReader.push(chunk);
+    snapshotReader.finish();
   }
 
   beginRestore(): IncrementalRestore {
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
-      if (this.#serves !== undefined) store.setServed(this.#serves);
+      if (this.#servesShard !== undefined) store.setServed(this.#servesShard);
       this.#steps.upgrader.rescan();
       this.#steps.install(store);
     });
@@ -234,7 +234,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
       getLogTimeMs: () => this.#steps.logTimeMs,
     });
     const outboxSender = new OutboxSender(leaderContext, getStore, this.#route);
-    const checks = new StateChecks(leaderContext, this.#digests, compareEveryMs);
+    const checks = new DigestProposer(leaderContext, this.#digests, compareEveryMs);
     this.#leaderTasks = { leaderContext, runner, outboxSender, checks };
     const cancel = adoptNewestRules(leaderContext, getStore);
     return () => {
@@ -246,7 +246,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
     };
   }
 
-  #doLeaderWork({ address, activities, activityEvents, effects }: Draft): void {
+  #runSideEffects({ address, activities, activityEvents, effects }: Draft): void {
     if (this.#leaderTasks === undefined) return;
     const { leaderContext, runner } = this.#leaderTasks;
     const { onActionError = () => {} } = this.#options;
@@ -265,7 +265,7 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   }
 
   whenServing(serves: (shard: number) => boolean): void {
-    this.#serves = serves;
+    this.#servesShard = serves;
     this.#steps.store.setServed(serves);
     this.#steps.upgrader.rescan();
     this.#leaderTasks?.runner.reconcile();
@@ -287,10 +287,10 @@ export class Instances implements InstancesStateMachine, Watchable, HasMachineOv
   take(chunk: Uint8Array, index: number): void {
     const { store, watchers } = this.#steps;
     const { release } = store;
-    const arrived = importShards(store, chunk, index);
+    const arrival = importShards(store, chunk, index);
     this.#steps.upgrader.rescan();
     if (release !== 0 && release !== store.release) watchers.recent.reset(store.version);
-    watchers.recent.addArrival({ ...arrived, version: store.version });
+    watchers.recent.addArrival({ ...arrival, version: store.version });
   }
 
   drop(shards: Shards): void {

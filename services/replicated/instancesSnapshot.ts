@@ -38,7 +38,7 @@ const chunkLength = 64 * 1024;
 const lineBytesMax = 512 * 1024 * 1024;
 
 /** An empty array that all instances without timers or activities share, to save memory. */
-const none: readonly never[] = [];
+const emptyList: readonly never[] = [];
 
 const encoder = new TextEncoder();
 
@@ -187,8 +187,8 @@ export class InstancesSnapshotReader implements IncrementalRestore {
       throw new UnreadableSnapshot(`its format is ${versions}; use a newer release`);
     }
     const { version, lastNumber, release, size } = header;
-    const optional = optionalCounters.map((name) => header[name] ?? 0);
-    if (![version, lastNumber, release, size, ...optional].every(isCount)) {
+    const optionalValues = optionalCounters.map((name) => header[name] ?? 0);
+    if (![version, lastNumber, release, size, ...optionalValues].every(isCount)) {
       throw new UnreadableSnapshot('its header has an invalid count');
     }
     this.#header = header;
@@ -216,7 +216,12 @@ function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
   const [address, version, metadata = {}, reason] = Array.isArray(header)
     ? (header as unknown[])
     : [];
-  const { release = 1, timers = none, activities = none, failure } = metadata as Partial<Instance>;
+  const {
+    release = 1,
+    timers = emptyList,
+    activities = emptyList,
+    failure,
+  } = metadata as Partial<Instance>;
   const isInstance = typeof address === 'string' && isCount(version) && isCount(release);
   const hasFailed = failure !== undefined;
   if (

@@ -138,7 +138,7 @@ export function migrateState(
 }
 
 /** A placeholder for an actor reference in a context that is being migrated. */
-class ActorToken {
+class ActorPlaceholder {
   readonly number: number;
 
   constructor(number: number) {
@@ -146,9 +146,9 @@ class ActorToken {
   }
 }
 
-const withTokens = withActors(
-  (value) => (value instanceof ActorToken ? value.number : undefined),
-  (number) => new ActorToken(number),
+const withPlaceholders = withActors(
+  (value) => (value instanceof ActorPlaceholder ? value.number : undefined),
+  (number) => new ActorPlaceholder(number),
 );
 
 /** Converts a stored state to the argument of `migrate`, and converts the result back. */
@@ -160,7 +160,7 @@ class Migration {
   constructor(state: PackedState, isSystem: boolean) {
     this.#state = state;
     this.#actors = new Map(state.actors?.map((actor) => [actor.number, actor]));
-    this.#extension = isSystem ? withTokens : undefined;
+    this.#extension = isSystem ? withPlaceholders : undefined;
   }
 
   unpackRoot(): Omit<OldInstance, 'machine' | 'key'> {
@@ -207,13 +207,13 @@ class Migration {
     };
   }
 
-  #packMachine(before: PackedMachineState, migrated: OldInstance | OldChild) {
+  #packMachine(oldState: PackedMachineState, migrated: OldInstance | OldChild) {
     const { value, context, children } = migrated;
     const unknownId = Object.keys(children ?? {}).find(
-      (id) => before.childIds?.some(([known]) => known === id) !== true,
+      (id) => oldState.childIds?.some(([childId]) => childId === id) !== true,
     );
     if (unknownId !== undefined) throw new Error(`migrate cannot add the child ${unknownId}`);
-    const childIds = before.childIds?.filter(([id, number]) => {
+    const childIds = oldState.childIds?.filter(([id, number]) => {
       if (children === undefined) return true;
       const child = Object.hasOwn(children, id) ? children[id] : undefined;
       if (child === undefined) endActor(this.#actors, number);
@@ -230,10 +230,10 @@ class Migration {
   #packChild(number: number, migrated: OldChild): void {
     const actor = { ...this.#actors.get(number)!, src: String(migrated.src as unknown) };
     if (actor.state !== undefined) {
-      const { order: _, history: _history, childIds: _ids, ...kept } = actor.state;
+      const { order: _, history: _history, childIds: _ids, ...keptFields } = actor.state;
       const { history } = migrated;
       const fields = this.#packMachine(actor.state, migrated);
-      actor.state = { ...kept, ...fields, ...(history === undefined ? {} : { history }) };
+      actor.state = { ...keptFields, ...fields, ...(history === undefined ? {} : { history }) };
     } else if (migrated.context !== undefined) {
       const context = pack(migrated.context, `the context of ${actor.id}`, this.#extension);
       actor.snapshot = { ...(actor.snapshot as object), context };

@@ -21,14 +21,14 @@ import {
   type HostedSystem,
   implementationsOf,
   innermostNode,
-  inStatesOf,
   type PlannedAction,
   parseBuiltInEvent,
   runBuiltInAction,
   selectTransitions,
+  withActiveStatesOf,
 } from '../../machines/xstateInternals.js';
 import type { Packed } from './packing/pack.js';
-import { templateOf } from './packing/packedState.js';
+import { snapshotTemplateOf } from './packing/packedState.js';
 
 interface Plan {
   /** The exit actions, the transition's own actions and the entry actions, in that order. */
@@ -60,7 +60,7 @@ export function withPlannedTransitions(machine: AnyStateMachine): AnyActorLogic 
     const { actions, target } = plans.get(transitions[0]!)!;
     let next = snapshot;
     for (const action of actions) next = runBuiltInAction(action, next, event, scope);
-    return target === undefined ? next : inStatesOf(target, next);
+    return target === undefined ? next : withActiveStatesOf(target, next);
   };
   // oxlint-disable-next-line typescript/unbound-method -- a machine binds its own methods
   const { getInitialSnapshot, getPersistedSnapshot, start } = machine;
@@ -68,10 +68,11 @@ export function withPlannedTransitions(machine: AnyStateMachine): AnyActorLogic 
 }
 
 function planState(state: AnyStateNode): PlansByType {
-  const active = lineageOf(state);
+  const active = selfAndAncestors(state);
   const candidates = active.flatMap((node) => [...node.transitions]);
   const plansByType = new Map<string, Map<AnyTransitionDefinition, Plan>>();
-  if (!isPlain(active) || candidates.some(([type]) => type.endsWith('*'))) return plansByType;
+  if (!hasNoParallelOrAlways(active) || candidates.some(([type]) => type.endsWith('*')))
+    return plansByType;
   const complexTypes = new Set<string>();
   for (const [type, transitions] of candidates) {
     // XState gives special treatment to its built-in events and to unhandled error events.
@@ -97,32 +98,44 @@ function planTransition(
   const { machine } = source;
   const [target] = targets;
   if (target === undefined) return planOf(machine, actions, undefined);
-  const lineage = lineageOf(target);
-  if (targets.length > 1 || target.type !== 'atomic' || !isPlain(lineage)) return undefined;
+  const lineage = selfAndAncestors(target);
+  if (targets.length > 1 || target.type !== 'atomic' || !hasNoParallelOrAlways(lineage))
+    return undefined;
   // The transition's domain, as SCXML defines it: the innermost state that it does not exit.
   const domain =
     !reenter && lineage.includes(source)
       ? source
-      : lineage.slice(1).find((node) => node !== source && lineageOf(source).includes(node));
+      : lineage.slice(1).find((node) => node !== source && selfAndAncestors(source).includes(node));
   if (domain === undefined) return undefined;
-  const exited = active.slice(0, active.indexOf(domain));
-  const entered = lineage.slice(0, lineage.indexOf(domain)).toReversed();
+  const exitedStates = active.slice(0, active.indexOf(domain));
+  const enteredStates = lineage.slice(0, lineage.indexOf(domain)).toReversed();
   const hasHistory = ({ states }: AnyStateNode) =>
     Object.values(states).some(({ type }) => type === 'history');
-  if (exited.some(hasHistory) || [...exited, ...entered].some(({ invoke }) => invoke.length > 0)) {
+  if (
+    exitedStates.some(hasHistory) ||
+    [...exitedStates, ...enteredStates].some(({ invoke }) => invoke.length > 0)
+  ) {
     return undefined;
   }
-  const all = [exited.flatMap(({ exit }) => exit), actions, entered.flatMap(({ entry }) => entry)];
+  const actionLists = [
+    exitedStates.flatMap(({ exit }) => exit),
+    actions,
+    enteredStates.flatMap(({ entry }) => entry),
+  ];
   const value = target.path.reduceRight<Packed>(
     (inner, key) => (inner ? { [key]: inner } : key),
     '',
   );
-  return planOf(machine, all.flat(), target === active[0] ? undefined : templateOf(machine, value));
+  return planOf(
+    machine,
+    actionLists.flat(),
+    target === active[0] ? undefined : snapshotTemplateOf(machine, value),
+  );
 }
 
 function planOf(machine: AnyStateMachine, actions: readonly unknown[], target: Plan['target']) {
   const implementations = implementationsOf(machine);
-  const planned = actions.map((action): PlannedAction => {
+  const plannedActions = actions.map((action): PlannedAction => {
     if (typeof action === 'function') return { implementation: action, params: undefined };
     const { type, params } = (typeof action === 'string' ? { type: action } : action) as {
       readonly type: string;
@@ -136,14 +149,14 @@ function planOf(machine: AnyStateMachine, actions: readonly unknown[], target: P
     if (type !== raise) return type === assign || type === cancel || type === emit;
     return typeof (typeof delay === 'string' ? implementations.delays[delay] : delay) === 'number';
   };
-  return planned.every(isSimple) ? { actions: planned, target } : undefined;
+  return plannedActions.every(isSimple) ? { actions: plannedActions, target } : undefined;
 }
 
-function isPlain(nodes: readonly AnyStateNode[]): boolean {
+function hasNoParallelOrAlways(nodes: readonly AnyStateNode[]): boolean {
   return nodes.every(({ type, always }) => type !== 'parallel' && always === undefined);
 }
 
 /** Returns a state and its ancestors, innermost first. */
-function lineageOf(node: AnyStateNode): readonly AnyStateNode[] {
-  return node.parent === undefined ? [node] : [node, ...lineageOf(node.parent)];
+function selfAndAncestors(node: AnyStateNode): readonly AnyStateNode[] {
+  return node.parent === undefined ? [node] : [node, ...selfAndAncestors(node.parent)];
 }

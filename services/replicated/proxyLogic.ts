@@ -61,8 +61,10 @@ export class ProxyActors {
     switch (internalEvent.type) {
       case 'xstate.replicated.updated': {
         for (const emitted of internalEvent.update.emitted) emitLater(scope, emitted);
-        const after = internalEvent.update.snapshot(snapshot);
-        return after.status === 'active' ? after : this.#end(snapshot, after, scope.self);
+        const nextSnapshot = internalEvent.update.snapshot(snapshot);
+        return nextSnapshot.status === 'active'
+          ? nextSnapshot
+          : this.#end(snapshot, nextSnapshot, scope.self);
       }
       case 'xstate.replicated.refused':
         emitLater(scope, internalEvent.rejection);

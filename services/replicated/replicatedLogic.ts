@@ -62,13 +62,13 @@ import {
   reportRejection,
   withoutError,
 } from './proxyLogic.js';
-import { type EventBatch, rejectionOf, SendQueue } from './sendQueue.js';
+import { type EventBatch, SendQueue, toRejectionError } from './sendQueue.js';
 import { addressOf } from './state/instance.js';
 import {
-  finalMessage,
   type InstanceResult,
+  instanceEndedMessage,
   isUnsupported,
-  level4Missing,
+  level4MissingReason,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
@@ -254,7 +254,7 @@ class InstanceProxy {
     const result = await this.#executeWhenSupported({ events: [packed] }, options);
     // `outcomes` is empty if this idempotency key was first used for a `start` call.
     const [outcome = { handled: false }] = result.outcomes;
-    if ('error' in outcome) throw rejectionOf(outcome);
+    if ('error' in outcome) throw toRejectionError(outcome);
     return { index: result.index, snapshot: this.#snapshotAfter(result), ...outcome };
   }
 
@@ -283,7 +283,9 @@ class InstanceProxy {
     const queue = this.#sendQueues.get(self);
     if (queue === undefined || queue.isIdle) return false;
     const { hosted, key } = this.#options;
-    const { error = rejectionOf({ error: finalMessage(addressOf(hosted.name, key)) }) } = last;
+    const {
+      error = toRejectionError({ error: instanceEndedMessage(addressOf(hosted.name, key)) }),
+    } = last;
     queue.close(error as Error, done);
     return true;
   }
@@ -321,7 +323,7 @@ class InstanceProxy {
     const { hosted, key, release } = this.#options;
     const command = { machine: hosted.name, key, event: event as never, release: release.version };
     const execute = () => this.#batcher.executeEvent(command, options);
-    return execute().then(this.#noteTime, (error) =>
+    return execute().then(this.#updateClockOffset, (error) =>
       this.#retryUntilSupported(error, execute, options),
     );
   }
@@ -334,7 +336,9 @@ class InstanceProxy {
       ...(id === undefined ? {} : { id }),
       release: this.#options.release.version,
     };
-    return this.#batcher.executeAlone<SendResult>(command, options).then(this.#noteTime);
+    return this.#batcher
+      .executeUnbatched<SendResult>(command, options)
+      .then(this.#updateClockOffset);
   }
 
   #executeWhenSupported(batch: EventBatch, options: ExecuteOptions): Promise<SendResult> {
@@ -360,11 +364,11 @@ class InstanceProxy {
     // Add an explanation if the `send` command itself was unsupported. Other errors have one.
     const { message } = Object(cause) as Error;
     if (!isUnsupported(cause) || !/^send: |^there is no such duty/u.test(message)) throw cause;
-    const reason = `input and ids need feature level 4: ${level4Missing}`;
+    const reason = `input and ids need feature level 4: ${level4MissingReason}`;
     throw new RaftError('RAFT_VERSION', 'notDone', reason, { cause });
   }
 
-  readonly #noteTime = <R extends { readonly at?: number }>(result: R): R => {
+  readonly #updateClockOffset = <R extends { readonly at?: number }>(result: R): R => {
     if (result.at !== undefined) this.#clockOffsetMs = result.at - this.#clock.wallMs();
     return result;
   };
@@ -374,7 +378,7 @@ class InstanceProxy {
     callOptions?: CallOptions,
   ): Promise<InstanceResult> {
     const command = { duty, ...this.#instanceQuery() };
-    const result = await this.#batcher.executeAlone<InstanceResult>(command, callOptions);
+    const result = await this.#batcher.executeUnbatched<InstanceResult>(command, callOptions);
     this.#versionMin = result.version;
     return result;
   }
@@ -407,18 +411,18 @@ class InstanceProxy {
 
   /** Returns the locally known state, or else the machine's initial state. */
   #initialSnapshot(input: unknown): AnyMachineSnapshot {
-    const local = localStateOf(this.#options.connection, this.#instanceQuery());
-    return local?.state === undefined
+    const localState = localStateOf(this.#options.connection, this.#instanceQuery());
+    return localState?.state === undefined
       ? this.#snapshotBeforeStart(input)
-      : withoutError(this.#resolveServerState(local.state, local));
+      : withoutError(this.#resolveServerState(localState.state, localState));
   }
 
   /** Returns the initial state, with an empty context if the machine needs input. */
   #snapshotBeforeStart(input: unknown): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
-    const given = input === undefined ? undefined : { value: input };
+    const givenInput = input === undefined ? undefined : { value: input };
     try {
-      return this.#resolve(hosted.begin(key, this.#stepContext(), given).state);
+      return this.#resolve(hosted.begin(key, this.#stepContext(), givenInput).state);
     } catch (error) {
       if (input !== undefined) throw error;
       return this.#resolve({ status: 'active', value: {}, context: {} });

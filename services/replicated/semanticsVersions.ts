@@ -61,9 +61,9 @@ export function rulesUpgradeCommand(
   { rules }: InstanceStore,
   featureLevel: number,
 ): SystemCommand | undefined {
-  const allowed = allRules.findLast((version) => version <= featureLevel) ?? 1;
-  if (rules >= allowed) return undefined;
-  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules: allowed }) };
+  const allowedRules = allRules.findLast((version) => version <= featureLevel) ?? 1;
+  if (rules >= allowedRules) return undefined;
+  return { duty: 'upgrade', release: encodeRelease({ release: 0, rules: allowedRules }) };
 }
 
 /**

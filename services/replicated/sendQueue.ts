@@ -7,7 +7,7 @@ import { RaftError } from '../../actors/raftError.js';
 import { type Packed, pack } from './packing/pack.js';
 import {
   commandLimits,
-  finalMessage,
+  instanceEndedMessage,
   isUnsupported,
   type SendCommand,
   type SendResult,
@@ -32,9 +32,9 @@ const batchLengthMax = 256 * 1024;
 
 export class SendQueue {
   readonly #options: SendQueueOptions;
-  #waiting: QueuedEvent[] = [];
+  #queuedEvents: QueuedEvent[] = [];
   /** The input for creating the instance. Every batch carries it until one batch succeeds. */
-  #start: { readonly input: Packed } | undefined;
+  #startInput: { readonly input: Packed } | undefined;
   #isSending = false;
   #onIdle: (() => void) | undefined;
   #closeReason: Error | undefined;
@@ -49,14 +49,14 @@ export class SendQueue {
 
   /** Creates the instance with this input, unless it already exists. */
   start(input: Packed): void {
-    this.#start = { input };
+    this.#startInput = { input };
     if (!this.#isSending) void this.#drain();
   }
 
   /** Queues an event. Throws if it is not serializable, or if the queue is closed. */
   send(event: EventObject): void {
     if (this.#closeReason !== undefined) throw this.#closeReason;
-    this.#waiting.push({ event, json: JSON.stringify(pack(event, 'event')) });
+    this.#queuedEvents.push({ event, json: JSON.stringify(pack(event, 'event')) });
     if (!this.#isSending) void this.#drain();
   }
 
@@ -72,40 +72,40 @@ export class SendQueue {
   async #drain(): Promise<void> {
     this.#isSending = true;
     do await this.#sendBatch(this.#takeBatch());
-    while (this.#waiting.length > 0 && this.#closeReason === undefined);
+    while (this.#queuedEvents.length > 0 && this.#closeReason === undefined);
     this.#isSending = false;
-    for (const { event } of this.#waiting.splice(0)) {
+    for (const { event } of this.#queuedEvents.splice(0)) {
       this.#options.onRejected(event, this.#closeReason);
     }
     this.#onIdle?.();
   }
 
   #takeBatch(): readonly QueuedEvent[] {
-    const countMax = Math.min(this.#waiting.length, commandLimits.eventsMax);
+    const countMax = Math.min(this.#queuedEvents.length, commandLimits.eventsMax);
     let count = 0;
     for (let length = 0; count < countMax; count++) {
-      length += this.#waiting[count]!.json.length;
+      length += this.#queuedEvents[count]!.json.length;
       if (length > batchLengthMax && count > 0) break;
     }
-    return this.#waiting.splice(0, count);
+    return this.#queuedEvents.splice(0, count);
   }
 
   async #sendBatch(batch: readonly QueuedEvent[]): Promise<void> {
     const { address, execute, onRejected } = this.#options;
-    const start = this.#start;
+    const start = this.#startInput;
     const events = batch.map(({ json }) => JSON.parse(json) as Packed);
     try {
       const { outcomes = [], snapshot } = await execute(
         start === undefined ? { events } : { events, start },
       );
-      this.#start = undefined;
+      this.#startInput = undefined;
       for (const [position, outcome] of outcomes.entries()) {
-        if ('error' in outcome) onRejected(batch[position]!.event, rejectionOf(outcome));
+        if ('error' in outcome) onRejected(batch[position]!.event, toRejectionError(outcome));
       }
       if (snapshot?.status !== 'done') return;
       // Do not send these events: if the instance has been removed, they would create a new one.
-      const error = rejectionOf({ error: finalMessage(address) });
-      for (const { event } of this.#waiting.splice(0)) onRejected(event, error);
+      const error = toRejectionError({ error: instanceEndedMessage(address) });
+      for (const { event } of this.#queuedEvents.splice(0)) onRejected(event, error);
     } catch (error) {
       // A cluster below feature level 4 accepts single events only.
       if (isUnsupported(error) && start === undefined && batch.length > 1) {
@@ -118,6 +118,6 @@ export class SendQueue {
   }
 }
 
-export function rejectionOf({ error }: { readonly error: string }): RaftError {
+export function toRejectionError({ error }: { readonly error: string }): RaftError {
   return new RaftError('RAFT_APPLY_THREW', 'done', error);
 }

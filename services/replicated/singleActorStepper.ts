@@ -31,7 +31,7 @@ export class SingleActorStepper {
   readonly #invocationIds: ReadonlySet<string>;
   #emitted: EventObject[] = [];
   #timers: TimerCommand[] = [];
-  #started: StartedActivity[] = [];
+  #startedActivities: StartedActivity[] = [];
   /** Whether the step's first microstep took a transition. Undefined before that microstep. */
   #isHandled: boolean | undefined;
 
@@ -53,28 +53,33 @@ export class SingleActorStepper {
 
   deliver({ state, activities }: StepBase, event: EventObject): StepResult {
     this.#reset();
-    const before = resolveSnapshot(this.#machine, state);
-    const after = this.#machine.transition(before, event, this.#scope) as AnyMachineSnapshot;
-    const hasEffects = this.#emitted.length + this.#timers.length + this.#started.length > 0;
-    if (after !== before || hasEffects) return this.#result(after, activities);
-    const nothing = { emitted: [], timers: [], started: [], effects: [], activityEvents: [] };
+    const oldSnapshot = resolveSnapshot(this.#machine, state);
+    const newSnapshot = this.#machine.transition(
+      oldSnapshot,
+      event,
+      this.#scope,
+    ) as AnyMachineSnapshot;
+    const hasEffects =
+      this.#emitted.length + this.#timers.length + this.#startedActivities.length > 0;
+    if (newSnapshot !== oldSnapshot || hasEffects) return this.#result(newSnapshot, activities);
+    const noEffects = { emitted: [], timers: [], started: [], effects: [], activityEvents: [] };
     const handled = this.#isHandled === true;
-    return { state, isChanged: false, handled, kept: activities, ...nothing };
+    return { state, isChanged: false, handled, keptActivities: activities, ...noEffects };
   }
 
   #reset(): void {
     this.#emitted = [];
     this.#timers = [];
-    this.#started = [];
+    this.#startedActivities = [];
     this.#isHandled = undefined;
   }
 
   #result(snapshot: AnyMachineSnapshot, activities: StepBase['activities']): StepResult {
     const child = Object.keys(snapshot.children).find((id) => !this.#invocationIds.has(id));
-    if (child !== undefined) throw needsNewerRules(`child actor ${child} would run`);
+    if (child !== undefined) throw unsupportedFeatureError(`child actor ${child} would run`);
     const invocations = this.#activeInvocations(snapshot);
     // Keep the last invocation of each id, and drop those whose state was exited in the same step.
-    const started = this.#started.filter(
+    const started = this.#startedActivities.filter(
       ({ id }, index, all) =>
         invocations.includes(id) && !all.slice(index + 1).some((later) => later.id === id),
     );
@@ -84,7 +89,7 @@ export class SingleActorStepper {
       handled: this.#isHandled === true,
       emitted: this.#emitted,
       timers: this.#timers,
-      kept: activities.filter(
+      keptActivities: activities.filter(
         ({ id }) => invocations.includes(id) && !started.some((activity) => activity.id === id),
       ),
       started,
@@ -114,7 +119,7 @@ export class SingleActorStepper {
         this.#timers.push({ type: 'cancel', id: actionParams.sendId });
         return;
       default:
-        throw needsNewerRules(`action ${type} would happen`);
+        throw unsupportedFeatureError(`action ${type} would happen`);
     }
   }
 
@@ -128,10 +133,10 @@ export class SingleActorStepper {
 
   #recordInvocation({ id = '', src: source, input }: BuiltInActionParams): void {
     if (!this.#activitySources.has(source) || !this.#invocationIds.has(id)) {
-      throw needsNewerRules(`child actor ${id} would run`);
+      throw unsupportedFeatureError(`child actor ${id} would run`);
     }
     const packed = input === undefined ? {} : { input: pack(input, `the input of ${id}`) };
-    this.#started.push({ id, source, ...packed });
+    this.#startedActivities.push({ id, source, ...packed });
   }
 
   /** Records a `raise` that has a delay. XState handles one without a delay within the step. */
@@ -143,7 +148,7 @@ export class SingleActorStepper {
   }
 }
 
-function needsNewerRules(problem: string): Error {
+function unsupportedFeatureError(problem: string): Error {
   return new Error(`${problem} on every server: ${olderServerReason}`);
 }
 
@@ -153,11 +158,14 @@ function restrictedScope(
   perform: (action: ExecutedAction) => void,
 ): AnyActorScope {
   const scope = inertScope(machine, undefined, perform);
-  const forbid = (name: string) => (): never => {
+  const throwingStub = (name: string) => (): never => {
     throw new Error(
       `self.${name}() is not allowed in a replicated machine; use raise() or the arguments`,
     );
   };
-  Object.assign(scope.self, { send: forbid('send'), getSnapshot: forbid('getSnapshot') });
+  Object.assign(scope.self, {
+    send: throwingStub('send'),
+    getSnapshot: throwingStub('getSnapshot'),
+  });
   return scope;
 }

@@ -15,7 +15,9 @@ export function matchStates(
   const unmatched = new Set(oldNodes);
   const matchBy = (isMatch: (old: AnyStateNode, node: AnyStateNode) => boolean) => {
     for (const node of newNodes) {
-      const old = matches.has(node) ? undefined : [...unmatched].find((one) => isMatch(one, node));
+      const old = matches.has(node)
+        ? undefined
+        : [...unmatched].find((candidate) => isMatch(candidate, node));
       if (old === undefined) continue;
       matches.set(node, old);
       unmatched.delete(old);

@@ -32,7 +32,7 @@ export interface StepResult {
   /** The requests to set or cancel timers that the step made, in order. */
   readonly timers: readonly TimerCommand[];
   /** The activities that were running before the step and are still running. */
-  readonly kept: readonly Activity[];
+  readonly keptActivities: readonly Activity[];
   readonly started: readonly StartedActivity[];
   readonly effects: readonly LeaderAction[];
   readonly activityEvents: readonly ActivityEvent[];
@@ -94,7 +94,7 @@ export function activityDelivery(
 }
 
 /** A send-only reference to one of an instance's actors, for use by an activity. */
-class ActorAddress {
+class SendOnlyActorRef {
   readonly sessionId: string;
   readonly send: (event: EventObject) => void;
   readonly number: number;
@@ -112,9 +112,9 @@ export function unpackActivityInput(
   send: (delivery: Delivery) => void,
 ): unknown {
   const extension = withActors(
-    (value) => (value instanceof ActorAddress ? value.number : undefined),
+    (value) => (value instanceof SendOnlyActorRef ? value.number : undefined),
     (number) =>
-      new ActorAddress(number, (event) =>
+      new SendOnlyActorRef(number, (event) =>
         send({ event: pack(event, 'event', extension), ...(number === 0 ? {} : { to: number }) }),
       ),
   );

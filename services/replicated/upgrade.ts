@@ -14,7 +14,7 @@ export interface UpgradeQuery {
   readonly page: number;
 }
 
-export interface UpgradeCheckResult extends Obstacles {
+export interface UpgradeCheckResult extends Incompatibilities {
   /** The sequence number of the latest change to any instance, at the time of this response. */
   readonly version: number;
   /** The page at which the next query starts. Absent once the whole table has been scanned. */
@@ -28,7 +28,7 @@ export interface UpgradeCheckResult extends Obstacles {
  * and a state, such as `order in "packing"`. If the new version has that state, the label also has
  * a second line with the reason.
  */
-export interface Obstacles {
+export interface Incompatibilities {
   /** The number of incompatible instances for each label. */
   readonly unfit: Readonly<Record<string, number>>;
   /** The keys of the first few instances for each label. Older servers do not send them. */
@@ -54,7 +54,7 @@ export async function upgrade(
     const query: UpgradeQuery = { upgrade: release, page };
     return (await group.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
   };
-  const obstacles = new ObstacleList();
+  const obstacles = new IncompatibilityList();
   const checkedVersions = new Map<ActorConnection, number>();
   for (const group of groups) {
     for (let page: number | undefined = 0; page !== undefined; ) {
@@ -71,19 +71,21 @@ export async function upgrade(
   for (const [group, since] of checkedVersions) {
     // Each repetition of the command adapts another batch of instances.
     do
-      await group.execute({ duty: 'upgrade', release, since } as never, callOptions).catch(explain);
+      await group
+        .execute({ duty: 'upgrade', release, since } as never, callOptions)
+        .catch(rethrowUpgradeError);
     while ((await check(group, 0)).isAdapting === true);
   }
 }
 
 /** Rethrows an error from the upgrade command, as RAFT_VERSION if instances are incompatible. */
-function explain(cause: unknown): never {
+function rethrowUpgradeError(cause: unknown): never {
   const refusal = /version \d+ (?:does not have|cannot take over) .*/su.exec(String(cause))?.[0];
   if (refusal === undefined) throw cause;
   throw new RaftError('RAFT_VERSION', 'notDone', refusal, { cause });
 }
 
-export class ObstacleList implements Obstacles {
+export class IncompatibilityList implements Incompatibilities {
   readonly unfit: Record<string, number> = {};
   readonly keys: Record<string, readonly string[]> = {};
 
@@ -95,15 +97,15 @@ export class ObstacleList implements Obstacles {
   /** Returns the reason to refuse an upgrade to `version`, or undefined if there is none. */
   describe(version: number): string | undefined {
     const labels = Object.keys(this.unfit);
-    const missing = labels.filter((label) => !label.includes('\n'));
-    const others = labels.filter((label) => label.includes('\n'));
+    const missingStateLabels = labels.filter((label) => !label.includes('\n'));
+    const otherLabels = labels.filter((label) => label.includes('\n'));
     const remedy = 'keep these states in the machine, or `migrate` them to others';
-    const stateless = this.#list(missing, ' ', ', ');
+    const missingStateList = this.#list(missingStateLabels, ' ', ', ');
     const lines = [
-      missing.length > 0 &&
-        `version ${version} does not have the states of ${stateless}; ${remedy}`,
-      others.length > 0 &&
-        `version ${version} cannot take over ${this.#list(others, '\n- ', '\n- ')}`,
+      missingStateLabels.length > 0 &&
+        `version ${version} does not have the states of ${missingStateList}; ${remedy}`,
+      otherLabels.length > 0 &&
+        `version ${version} cannot take over ${this.#list(otherLabels, '\n- ', '\n- ')}`,
     ];
     return labels.length === 0 ? undefined : lines.filter((line) => line !== false).join('\n');
   }
@@ -114,8 +116,9 @@ export class ObstacleList implements Obstacles {
       const [subject, ...reason] = label.split('\n');
       const [count, keys] = [this.unfit[label]!, this.keys[label]!];
       const names = keys.map((key) => JSON.stringify(key)).concat(count > keys.length ? '…' : []);
-      const named = keys.length === 0 ? '' : ` (${names.join(', ')})`;
-      return `${count} of ${subject}${named}${reason.length === 0 ? '' : `: ${reason.join(' ')}`}`;
+      const keyText = keys.length === 0 ? '' : ` (${names.join(', ')})`;
+      const reasonText = reason.length === 0 ? '' : `: ${reason.join(' ')}`;
+      return `${count} of ${subject}${keyText}${reasonText}`;
     });
     if (labels.length > labelsMax) items.push('and others');
     return `${total} instance${total === 1 ? '' : 's'}:${opening}${items.join(separator)}`;

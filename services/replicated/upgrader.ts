@@ -16,7 +16,7 @@ import { olderServerReason } from './runInSandbox.js';
 import { actorSystemRules } from './semanticsVersions.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
-import { ObstacleList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
+import { IncompatibilityList, type UpgradeCheckResult, type UpgradeQuery } from './upgrade.js';
 
 /** The number of instances that one query checks or one entry adapts, rounded up to whole pages. */
 const instancesPerBatch = 256;
@@ -45,7 +45,7 @@ export class Upgrader {
    * instances are in migrating shards. This is a local hint: starting from page 0 gives the same
    * result.
    */
-  #page: number | undefined = 0;
+  #nextPage: number | undefined = 0;
   #hasSkipped = false;
 
   constructor(host: UpgraderHost) {
@@ -54,12 +54,12 @@ export class Upgrader {
 
   /** Whether some instances still have to be adapted to the new version by `sweep`. */
   get isAdapting(): boolean {
-    return this.#host.getStore().upgradedFrom > 0 && this.#page !== undefined;
+    return this.#host.getStore().upgradedFrom > 0 && this.#nextPage !== undefined;
   }
 
   /** Restarts the search for instances to adapt. Call it after a shard move or a restore. */
   rescan(): void {
-    this.#page = 0;
+    this.#nextPage = 0;
     this.#hasSkipped = false;
   }
 
@@ -75,7 +75,7 @@ export class Upgrader {
     }
     const { instances, next } = table.pagesFrom(page, instancesPerBatch);
     const target = releases.get(upgrade);
-    const { unfit, keys } = obstaclesOf(instances, (instance) =>
+    const { unfit, keys } = findIncompatibilities(instances, (instance) =>
       this.#tryAdapting(instance, target),
     );
     return { unfit, keys, version, ...(next === undefined ? {} : { next }) };
@@ -91,9 +91,11 @@ export class Upgrader {
     // Skip the check under step semantics 1: the first release lacks it, and servers must agree.
     if (since !== undefined && rules > 1) {
       const target = this.#host.releases.get(version);
-      const changed = [...table.instances()].filter((instance) => instance.version > since);
+      const changedInstances = [...table.instances()].filter(
+        (instance) => instance.version > since,
+      );
       let budget = rules >= actorSystemRules ? recheckedMax : 0;
-      const obstacles = obstaclesOf(changed, (instance) =>
+      const obstacles = findIncompatibilities(changedInstances, (instance) =>
         (budget-- > 0 ? this.#tryAdapting : this.#tryMigrating)(instance, target),
       );
       const problem = obstacles.describe(version);
@@ -108,15 +110,15 @@ export class Upgrader {
   sweep(): void {
     if (!this.isAdapting) return;
     const store = this.#host.getStore();
-    for (let count = 0; this.#page !== undefined; ) {
-      const { instances, next } = store.table.pagesFrom(this.#page, 1);
+    for (let count = 0; this.#nextPage !== undefined; ) {
+      const { instances, next } = store.table.pagesFrom(this.#nextPage, 1);
       const outdated = instances.filter((instance) => this.#isOutdated(instance));
-      const served = outdated.filter(({ address }) => store.isServed(address));
-      if (served.length > 0 && count >= instancesPerBatch) return;
-      for (const { address } of served) this.adapt(address);
-      count += served.length;
-      this.#hasSkipped ||= served.length < outdated.length;
-      this.#page = next;
+      const servedInstances = outdated.filter(({ address }) => store.isServed(address));
+      if (servedInstances.length > 0 && count >= instancesPerBatch) return;
+      for (const { address } of servedInstances) this.adapt(address);
+      count += servedInstances.length;
+      this.#hasSkipped ||= servedInstances.length < outdated.length;
+      this.#nextPage = next;
     }
     if (!this.#hasSkipped) store.upgradedFrom = 0;
   }
@@ -130,7 +132,7 @@ export class Upgrader {
       return false;
     // A server that lacks one of these versions must stop, so they are looked up outside the `try`.
     const release = this.#host.releases.get(store.release);
-    const previous = this.#previousOf(instance);
+    const previous = this.#previousReleaseOf(instance);
     try {
       this.#host.store(upgradeDraft({ previous, release }, instance, this.#host.draftOptions()));
     } catch (cause) {
@@ -147,7 +149,7 @@ export class Upgrader {
   }
 
   /** Returns the machine version under which an instance last ran. Its state may be even older. */
-  #previousOf(instance: Instance): MachineRelease {
+  #previousReleaseOf(instance: Instance): MachineRelease {
     const { upgradedFrom, release } = this.#host.getStore();
     return this.#host.releases.get(Math.max(instance.release, upgradedFrom || release));
   }
@@ -156,11 +158,15 @@ export class Upgrader {
     const options = this.#host.draftOptions();
     if (options.rules < actorSystemRules) this.#tryMigrating(instance, release);
     const draft = upgradeDraft(
-      { previous: this.#previousOf(instance), release },
+      { previous: this.#previousReleaseOf(instance), release },
       instance,
       options,
     );
-    if (options.rules >= actorSystemRules || scheduleOf(draft) === scheduleOf(instance)) return;
+    if (
+      options.rules >= actorSystemRules ||
+      describePendingWork(draft) === describePendingWork(instance)
+    )
+      return;
     throw new Error(`its timers or invocations must change, but ${olderServerReason}`);
   };
 
@@ -174,8 +180,11 @@ export class Upgrader {
   };
 }
 
-function obstaclesOf(instances: readonly Instance[], attempt: (instance: Instance) => void) {
-  const obstacles = new ObstacleList();
+function findIncompatibilities(
+  instances: readonly Instance[],
+  attempt: (instance: Instance) => void,
+) {
+  const obstacles = new IncompatibilityList();
   for (const instance of instances) {
     try {
       attempt(instance);
@@ -196,7 +205,9 @@ function reasonOf(thrown: unknown): string | undefined {
 }
 
 /** Describes an instance's timers and activities, to detect whether an upgrade changes them. */
-function scheduleOf(instance: Pick<Instance, 'timers' | 'activities' | 'failure'>): string {
+function describePendingWork(
+  instance: Pick<Instance, 'timers' | 'activities' | 'failure'>,
+): string {
   const { timers, activities } = instance.failure ?? instance;
   const pending = timers.flatMap(({ event, dueMs }) =>
     event === undefined ? [] : [[event, dueMs]],

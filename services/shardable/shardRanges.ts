@@ -87,15 +87,15 @@ export function balanceShards(
 ): readonly ShardRange[] {
   if (groups.length === 0) return [];
   const quotas = shardQuotas(countShardsByGroup(ranges), groups, shardCount);
-  const kept: ShardRange[] = [];
+  const keptRanges: ShardRange[] = [];
   for (const range of ranges) {
     const { first, group } = range;
     const keptCount = Math.min(quotas.get(group) ?? 0, range.last - first + 1);
     if (keptCount === 0) continue;
-    kept.push({ first, last: first + keptCount - 1, group });
+    keptRanges.push({ first, last: first + keptCount - 1, group });
     quotas.set(group, quotas.get(group)! - keptCount);
   }
-  return coalesceRanges([...kept, ...fillGaps(gapsBetween(kept, shardCount), quotas)]);
+  return coalesceRanges([...keptRanges, ...fillGaps(gapsBetween(keptRanges, shardCount), quotas)]);
 }
 
 export function reassignRange(

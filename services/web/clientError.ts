@@ -3,14 +3,14 @@ import { RaftError, type RaftErrorCode } from '../../actors/raftError.js';
 import type { WireError } from './protocol.js';
 
 /** The error for a request that the handler rejected before it had any effect. */
-export class Refusal extends RaftError {
+export class RejectedRequest extends RaftError {
   constructor(code: RaftErrorCode, message: string) {
     super(code, 'notDone', message);
   }
 }
 
-export function badRequest(message: string): Refusal {
-  return new Refusal('RAFT_BAD_REQUEST', message);
+export function badRequest(message: string): RejectedRequest {
+  return new RejectedRequest('RAFT_BAD_REQUEST', message);
 }
 
 /**
@@ -21,7 +21,7 @@ export function badRequest(message: string): Refusal {
 export function toWireError(thrown: unknown, onError: (error: unknown) => void): WireError {
   if (thrown instanceof RaftError && thrown.code !== 'RAFT_APPLY_THREW') {
     const { code, outcome } = thrown;
-    if (thrown instanceof Refusal) return { code, outcome, message: thrown.message };
+    if (thrown instanceof RejectedRequest) return { code, outcome, message: thrown.message };
     if (code === 'RAFT_VERSION') onError(thrown);
     return { code, outcome, message: 'the cluster cannot serve this request at present' };
   }

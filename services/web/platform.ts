@@ -71,13 +71,13 @@ export async function withPollSlot<T>(
   if (locks === undefined) return poll(!document.hidden);
   for (let slot = pollSlots[document.hidden ? 'hidden' : 'visible']; slot > 0; slot--) {
     const name = `raftchart poll ${slot} ${host}`;
-    let polling: Promise<T> | undefined;
+    let pollPromise: Promise<T> | undefined;
     const pollIfLocked = async (lock: object | null) => {
-      if (lock !== null) await (polling = poll(true));
+      if (lock !== null) await (pollPromise = poll(true));
     };
     // Ignore lock errors, which occur in sandboxed frames. Errors from `poll` are thrown below.
     await locks.request(name, { ifAvailable: true }, pollIfLocked).catch(() => {});
-    if (polling !== undefined) return polling;
+    if (pollPromise !== undefined) return pollPromise;
   }
   return poll(false);
 }

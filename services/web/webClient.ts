@@ -105,8 +105,8 @@ export function createWebClient<R = unknown, Contexts = object>(
   };
 }
 
-function parseUrls(given: string | URL | readonly (string | URL)[]): readonly URL[] {
-  const urls = [given].flat().map((url: unknown) => {
+function parseUrls(urlOrUrls: string | URL | readonly (string | URL)[]): readonly URL[] {
+  const urls = [urlOrUrls].flat().map((url: unknown) => {
     const isUrl = typeof url === 'string' || url instanceof URL;
     try {
       const parsed = isUrl ? new URL(url, pageUrl()) : undefined;

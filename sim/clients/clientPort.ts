@@ -24,8 +24,8 @@ export interface ClientPortOptions {
   readonly colocatedWith?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;
-  readonly sending: (request: ForwardRequest) => void;
-  readonly moved: () => void;
+  readonly onSend: (request: ForwardRequest) => void;
+  readonly onFailover: () => void;
 }
 
 export class ClientPort implements RequestPort {
@@ -39,7 +39,7 @@ export class ClientPort implements RequestPort {
   }
 
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void {
-    this.#options.sending(request);
+    this.#options.onSend(request);
     const connection = (this.#connection ??= this.#connect());
     let hasResponse = false;
     connection.request(request, (response) => {
@@ -64,7 +64,7 @@ export class ClientPort implements RequestPort {
 
   #failOver(connection: SimulatedConnection): void {
     if (this.#connection !== connection) return;
-    const { servers, moved } = this.#options;
+    const { servers, onFailover: moved } = this.#options;
     this.#connection = undefined;
     this.#serverNumber = (this.#serverNumber + 1) % servers;
     moved();

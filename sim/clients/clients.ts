@@ -84,10 +84,10 @@ export class Clients<C, R> {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
     );
-    const waiting = this.history.filter(
+    const pendingOperations = this.history.filter(
       (operation) => operation.returned === undefined && !onPausedServers.has(operation),
     );
-    return [...waiting, ...this.#sessions.stopping];
+    return [...pendingOperations, ...this.#sessions.pendingShutdowns];
   }
 
   /** Picks a request's server: usually the newest leader, but one time in four any leader. */

@@ -90,9 +90,14 @@ export class SessionClients {
   /** Stops a client, even one that has never sent a request. Idempotent. */
   stop(clientNumber: number): void {
     const client = (this.#clients[clientNumber] ??= this.#newClient(clientNumber));
-    const called = this.#options.clock.nowMs;
+    const calledMs = this.#options.clock.nowMs;
     const request = { kind: 'command', input: 'stop' } as const;
-    const stop: Operation = { client: clientNumber, ...request, called, outcome: 'unknown' };
+    const stop: Operation = {
+      client: clientNumber,
+      ...request,
+      called: calledMs,
+      outcome: 'unknown',
+    };
     this.#pendingShutdowns.add(stop);
     client.session.stop(() => this.#pendingShutdowns.delete(stop));
   }
@@ -105,7 +110,7 @@ export class SessionClients {
   }
 
   /** The client shutdowns that are still in progress, represented as pending operations. */
-  get stopping(): readonly Operation[] {
+  get pendingShutdowns(): readonly Operation[] {
     return [...this.#pendingShutdowns];
   }
 
@@ -118,8 +123,8 @@ export class SessionClients {
       servers,
       clock,
       network,
-      sending: (request) => recordCommandId(commandIds.get(request.bytes), request),
-      moved: () => observer.client({ type: 'moved', client: clientNumber }),
+      onSend: (request) => recordCommandId(commandIds.get(request.bytes), request),
+      onFailover: () => observer.client({ type: 'moved', client: clientNumber }),
     });
     return {
       session: new SessionClient({ port, clock: this.#clock, settings, machine }),

@@ -5,7 +5,7 @@ import {
   addActiveFault,
   addFaultCallback,
   type OnFaultEffect,
-  reportMattered,
+  reportFaultEffect,
 } from '../faults/overlappingFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { SectorDisk } from './disk.js';
@@ -43,25 +43,25 @@ export class ActiveDiskFaults {
   }
 
   /** Makes reads, writes or syncs fail. Calls `onRepaired` when the last such fault heals. */
-  addFailure(operation: DiskOperation, mattered: OnFaultEffect, onRepaired: () => void): Heal {
-    return addActiveFault(this.#failures, { operation, mattered }, onRepaired);
+  addFailure(operation: DiskOperation, onEffect: OnFaultEffect, onRepaired: () => void): Heal {
+    return addActiveFault(this.#failures, { operation, mattered: onEffect }, onRepaired);
   }
 
-  addStall(mattered: OnFaultEffect): Heal {
-    return addFaultCallback(this.#stalls, mattered, () => {
+  addStall(onEffect: OnFaultEffect): Heal {
+    return addFaultCallback(this.#stalls, onEffect, () => {
       for (const complete of this.#stalledSyncs.splice(0)) this.scheduleSync(complete);
     });
   }
 
-  addSlowdown(extraMs: number, mattered: OnFaultEffect): Heal {
-    return addActiveFault(this.#slowdowns, { extraMs, mattered }, () => {});
+  addSlowdown(extraMs: number, onEffect: OnFaultEffect): Heal {
+    return addActiveFault(this.#slowdowns, { extraMs, mattered: onEffect }, () => {});
   }
 
   /** Makes every operation that needs more space fail with ENOSPC. */
-  makeDiskFull(disk: SectorDisk, mattered: OnFaultEffect): Heal {
+  makeDiskFull(disk: SectorDisk, onEffect: OnFaultEffect): Heal {
     disk.capacityBytes = 0;
-    disk.onFull = () => reportMattered(this.#fullDiskFaults);
-    return addFaultCallback(this.#fullDiskFaults, mattered, () => {
+    disk.onFull = () => reportFaultEffect(this.#fullDiskFaults);
+    return addFaultCallback(this.#fullDiskFaults, onEffect, () => {
       disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   }
@@ -69,14 +69,14 @@ export class ActiveDiskFaults {
   /** Calls `complete` after the latency of an fsync, including stalls and slowdowns. */
   scheduleSync(complete: () => void): void {
     if (this.#stalls.size > 0) {
-      reportMattered(this.#stalls);
+      reportFaultEffect(this.#stalls);
       this.#stalledSyncs.push(complete);
       return;
     }
     let ms = this.#syncMs();
-    for (const { extraMs, mattered } of this.#slowdowns) {
+    for (const { extraMs, mattered: onEffect } of this.#slowdowns) {
       ms += extraMs;
-      if (extraMs > 0) mattered();
+      if (extraMs > 0) onEffect();
     }
     this.#clock.schedule(ms, complete);
   }
@@ -84,9 +84,9 @@ export class ActiveDiskFaults {
   /** Returns the injected error for an operation, if any. */
   failureOf(kind: DiskOperation): Error | undefined {
     let error: Error | undefined;
-    for (const { operation, mattered } of this.#failures) {
+    for (const { operation, mattered: onEffect } of this.#failures) {
       if (operation !== kind) continue;
-      mattered();
+      onEffect();
       error ??= Object.assign(new Error(`the ${kind} failed`), { code: 'EIO' });
     }
     return error;

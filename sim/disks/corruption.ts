@@ -34,7 +34,7 @@ export function flipBit(image: DiskImage, randomBits: number): Overwrite | undef
 
 /** Simulates a misdirected write: copies one used sector of the log over another. */
 export function misdirectSector(image: DiskImage, randomBits: number): Overwrite | undefined {
-  const sectors = segmentsIn(image).flatMap(({ file, bytes }) => sectorsOf(file, bytes));
+  const sectors = segmentsIn(image).flatMap(({ file, bytes }) => usedSectorsOf(file, bytes));
   if (sectors.length < 2) return undefined;
   const sourceIndex = randomBits % sectors.length;
   const distance = 1 + ((randomBits >>> 8) % (sectors.length - 1));
@@ -82,7 +82,7 @@ function segmentsIn(image: DiskImage) {
 }
 
 /** Returns the sectors that are not all zeros. */
-function sectorsOf(file: string, bytes: Uint8Array): Overwrite[] {
+function usedSectorsOf(file: string, bytes: Uint8Array): Overwrite[] {
   const sectors: Overwrite[] = [];
   for (let offset = 0; offset < bytes.length; offset += sectorBytes) {
     const sector = bytes.slice(offset, offset + sectorBytes);

@@ -41,7 +41,7 @@ function diskError(path: string, code: keyof typeof errorMessages): Error {
 const noBytes = new Uint8Array(0);
 
 /** A write that has not been fsynced, and so may be lost in a power failure. */
-interface VolatileWrite {
+interface UnsyncedWrite {
   readonly number: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
@@ -51,7 +51,7 @@ interface VolatileWrite {
 /** A file: its durable contents and its unsynced writes. */
 class SectorFile {
   size: number;
-  volatile: VolatileWrite[] = [];
+  unsyncedWrites: UnsyncedWrite[] = [];
   /** The durable bytes. The array grows on demand; bytes beyond its end read as zero. */
   #image: Uint8Array;
 
@@ -63,19 +63,19 @@ class SectorFile {
   /** The file size, including completed but unsynced writes. */
   get length(): number {
     let length = this.size;
-    for (const { offset, bytes, isCompleted } of this.volatile)
+    for (const { offset, bytes, isCompleted } of this.unsyncedWrites)
       if (isCompleted) length = Math.max(length, offset + bytes.length);
     return length;
   }
 
   /** The writes that have completed but are not durable. */
-  get completedWrites(): readonly VolatileWrite[] {
-    return this.volatile.filter((write) => write.isCompleted);
+  get completedWrites(): readonly UnsyncedWrite[] {
+    return this.unsyncedWrites.filter((write) => write.isCompleted);
   }
 
   /** Drops the writes that have not completed. */
   dropPendingWrites(): void {
-    this.volatile = [...this.completedWrites];
+    this.unsyncedWrites = [...this.completedWrites];
   }
 
   /** Returns the durable bytes, overlaid with the completed writes unless `part` is `durable`. */
@@ -91,7 +91,7 @@ class SectorFile {
   /** Returns a copy of up to `length` bytes. */
   slice(offset: number, length: number): Uint8Array {
     const end = Math.min(this.length, offset + length);
-    if (this.volatile.length > 0) return this.content().slice(offset, end);
+    if (this.unsyncedWrites.length > 0) return this.content().slice(offset, end);
     const slice = new Uint8Array(Math.max(0, end - offset));
     slice.set(this.#image.subarray(offset, end));
     return slice;
@@ -100,18 +100,18 @@ class SectorFile {
   writeDurably(offset: number, bytes: Uint8Array): void {
     const end = offset + bytes.length;
     if (end > this.#image.length) {
-      const larger = new Uint8Array(Math.max(end, 2 * this.#image.length));
-      larger.set(this.#image);
-      this.#image = larger;
+      const grownImage = new Uint8Array(Math.max(end, 2 * this.#image.length));
+      grownImage.set(this.#image);
+      this.#image = grownImage;
     }
     this.#image.set(bytes, offset);
     if (end > this.size) this.size = end;
   }
 
-  makeDurable(writes: readonly VolatileWrite[]): void {
+  makeDurable(writes: readonly UnsyncedWrite[]): void {
     const syncedWrites = new Set(writes);
     for (const { offset, bytes } of syncedWrites) this.writeDurably(offset, bytes);
-    this.volatile = this.volatile.filter((write) => !syncedWrites.has(write));
+    this.unsyncedWrites = this.unsyncedWrites.filter((write) => !syncedWrites.has(write));
   }
 
   /**
@@ -120,17 +120,17 @@ class SectorFile {
    */
   crash(keep: (sector: number, write: number) => boolean): void {
     const lastKeptWrite = new Map<number, number>();
-    const parts = this.volatile.flatMap((write) => splitIntoSectors(write));
+    const parts = this.unsyncedWrites.flatMap((write) => splitIntoSectors(write));
     for (const { sector, write } of parts)
       if (keep(sector, write)) lastKeptWrite.set(sector, write);
     for (const { sector, write, offset, bytes } of parts)
       if (write <= (lastKeptWrite.get(sector) ?? 0)) this.writeDurably(offset, bytes);
-    this.volatile = [];
+    this.unsyncedWrites = [];
   }
 }
 
 /** Splits a write at sector boundaries. */
-function splitIntoSectors({ number, offset, bytes }: VolatileWrite) {
+function splitIntoSectors({ number, offset, bytes }: UnsyncedWrite) {
   const parts = [];
   let position = 0;
   while (position < bytes.length) {
@@ -299,14 +299,14 @@ export class SectorDisk implements Disk {
         if (!isValid()) return;
         const number = ++this.#writeCount;
         const write = { number, offset, bytes: bytes.slice(), isCompleted: false };
-        file.volatile.push(write);
+        file.unsyncedWrites.push(write);
         this.#scheduleOperation('write', name, () => {
           const growth = offset + write.bytes.length - file.length;
           const error =
             this.#injectedError('write', name) ??
             (this.#hasSpaceFor(growth) ? undefined : this.#error(name, 'ENOSPC'));
           if (error === undefined) write.isCompleted = true;
-          else file.volatile = file.volatile.filter((other) => other !== write);
+          else file.unsyncedWrites = file.unsyncedWrites.filter((other) => other !== write);
           done(error);
         });
       },

@@ -60,8 +60,8 @@ describe('an explored server', () => {
         const event = nextEvent(stepper.snapshot);
         sent.length = 0;
         if (event.type === 'persisted') {
-          if (server.writes.length === 0) continue;
-          const { number } = server.writes[0]!;
+          if (server.pendingWrites.length === 0) continue;
+          const { number } = server.pendingWrites[0]!;
           const lastIndex = gate.onPersisted(number);
           perform([...stepper.step({ type: 'persisted', number, lastIndex, atMs: 0 })]);
           gate.releaseReady();
@@ -73,7 +73,7 @@ describe('an explored server', () => {
         ({ server } = reached);
         expect(reached.sends).toEqual(sent);
         expect(server.snapshot.context).toEqual(stepper.snapshot.context);
-        for (const { message } of server.waiting) heldTypes.add(message.type);
+        for (const { message } of server.heldSends) heldTypes.add(message.type);
       }
     };
     fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 60 });
@@ -89,14 +89,14 @@ describe('an explored server', () => {
         const event = nextEvent(server.snapshot);
         if (event.type !== 'persisted') ({ server } = steps.step(server, event));
       }
-      while (server.writes.length > 0) ({ server } = steps.completeOldestWrite(server));
+      while (server.pendingWrites.length > 0) ({ server } = steps.completeOldestWrite(server));
       const { context } = server.snapshot;
       const { currentTerm, votedFor, log } = server.durable;
       expect([currentTerm, votedFor]).toEqual([context.currentTerm, context.votedFor]);
       // The log on disk may still contain entries that a snapshot covers.
       const durableTerms = termsOf(log).slice(context.log.base.index - log.base.index);
       expect(durableTerms).toEqual(termsOf(context.log));
-      expect(server.waiting).toEqual([]);
+      expect(server.heldSends).toEqual([]);
     };
     fc.assert(fc.property(eventHistories, check), { seed: 2, numRuns: 60 });
   });
@@ -109,13 +109,13 @@ describe('an explored server', () => {
     steps.completeOldestWrite(after);
     expect(server).toEqual(before);
     expect(termsOf(server.durable.log)).toEqual([1, 1, 2]);
-    expect(after.writes).toHaveLength(2);
+    expect(after.pendingWrites).toHaveLength(2);
   });
 
   it('with an instant disk persists everything in each step', () => {
     const { steps, server } = startServer('instant');
     const { server: after, sends } = steps.step(server, requestVote({ from: 'S2', term: 5 }));
-    expect(after.writes).toEqual([]);
+    expect(after.pendingWrites).toEqual([]);
     expect(after.durable).toMatchObject({ currentTerm: 5, votedFor: 'S2' });
     expect(sends.map(({ message }) => message.type)).toEqual(['RequestVoteResponse']);
   });

@@ -33,11 +33,11 @@ export interface ExploredServer {
   readonly snapshot: ServerSnapshot;
   readonly durable: DurableState;
   /** The sequence number of the latest durable write. */
-  readonly durableNumber: number;
+  readonly durableWrite: number;
   /** The pending writes, in order. */
-  readonly writes: readonly Persist[];
+  readonly pendingWrites: readonly Persist[];
   /** The outgoing messages that are held back until a pending write is durable. */
-  readonly waiting: readonly Send[];
+  readonly heldSends: readonly Send[];
 }
 
 /** A server after a step, and the messages that it sent. */
@@ -82,7 +82,13 @@ export class ServerStepper {
       this.#machine,
     );
     this.#stepper ??= stepper;
-    return { snapshot: stepper.snapshot, durable, durableNumber: 0, writes: [], waiting: [] };
+    return {
+      snapshot: stepper.snapshot,
+      durable,
+      durableWrite: 0,
+      pendingWrites: [],
+      heldSends: [],
+    };
   }
 
   /** Imports the state of a running server into the model, treating all its writes as durable. */
@@ -95,7 +101,7 @@ export class ServerStepper {
       this.#machine,
     ).stepper;
     const resolved = this.#machine.resolveState({ value, context } as never) as ServerSnapshot;
-    const diskState = { durable, durableNumber: writeNumber, writes: [], waiting: [] };
+    const diskState = { durable, durableWrite: writeNumber, pendingWrites: [], heldSends: [] };
     // Report the latest write as durable, in case the server does not know that yet. Reporting it
     // twice is harmless.
     const { lastIndex } = log;
@@ -109,30 +115,30 @@ export class ServerStepper {
   step(before: ExploredServer, event: ServerEvent): ServerStepResult {
     const result = this.#transition(before, event);
     if (this.#diskSpeed === 'slow') return result;
-    let { server: after } = result;
+    let { server: nextServer } = result;
     const sends = [...result.sends];
-    while (after.writes.length > 0) {
-      const next = this.completeOldestWrite(after);
+    while (nextServer.pendingWrites.length > 0) {
+      const next = this.completeOldestWrite(nextServer);
       pushAll(sends, next.sends);
-      after = next.server;
+      nextServer = next.server;
     }
-    return { server: after, sends };
+    return { server: nextServer, sends };
   }
 
   /** Makes the oldest pending write durable, and releases the messages that waited for it. */
   completeOldestWrite(before: ExploredServer): ServerStepResult {
-    const [write, ...writes] = before.writes;
+    const [write, ...writes] = before.pendingWrites;
     const { number, lastIndex } = write!;
     const durable = applyWrite(before.durable, write!);
-    const { server: after, sends } = this.#transition(
-      { ...before, durable, durableNumber: number, writes },
+    const { server: nextServer, sends } = this.#transition(
+      { ...before, durable, durableWrite: number, pendingWrites: writes },
       { type: 'persisted', number, lastIndex, atMs: 0 },
     );
     const isReleased = (send: Send) => send.awaits <= number;
-    const waiting = after.waiting.filter((send) => !isReleased(send));
+    const waiting = nextServer.heldSends.filter((send) => !isReleased(send));
     return {
-      server: { ...after, waiting },
-      sends: [...sends, ...after.waiting.filter(isReleased)],
+      server: { ...nextServer, heldSends: waiting },
+      sends: [...sends, ...nextServer.heldSends.filter(isReleased)],
     };
   }
 
@@ -152,16 +158,16 @@ export function bootstrappedState(bootstrapEntry: Entry): DurableState {
 
 /** Performs the writes and sends in `effects`. Timers are ignored, as the search fires them. */
 function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
-  const writes = [...server.writes];
-  const waiting = [...server.waiting];
+  const writes = [...server.pendingWrites];
+  const waiting = [...server.heldSends];
   const sends: Send[] = [];
   for (const effect of effects) {
     if (effect.type === 'persist') writes.push(effect);
     if (effect.type !== 'send') continue;
-    if (effect.awaits <= server.durableNumber) sends.push(effect);
+    if (effect.awaits <= server.durableWrite) sends.push(effect);
     else waiting.push(effect);
   }
-  return { server: { ...server, writes, waiting }, sends };
+  return { server: { ...server, pendingWrites: writes, heldSends: waiting }, sends };
 }
 
 function applyWrite(before: DurableState, write: Persist): DurableState {

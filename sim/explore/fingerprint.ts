@@ -16,7 +16,7 @@ import type { Fact } from './stateFacts.js';
  * The largest cluster that can be explored. Five servers have 120 permutations; with more servers,
  * the hash sums cached for each permutation would take too much memory.
  */
-export const serversExploredMax = 5;
+export const exploredServersMax = 5;
 
 export class Fingerprints {
   /** The length of an array of hash sums, which has two 32-bit halves for each permutation. */
@@ -28,8 +28,8 @@ export class Fingerprints {
   readonly #permutationCache = new Map<number, readonly number[]>();
 
   constructor(ids: readonly ServerId[], symmetry: boolean) {
-    if (ids.length > serversExploredMax) {
-      throw new RangeError(`${ids.length} servers: at most ${serversExploredMax} can be explored`);
+    if (ids.length > exploredServersMax) {
+      throw new RangeError(`${ids.length} servers: at most ${exploredServersMax} can be explored`);
     }
     this.#ids = ids;
     const orders = symmetry ? permutationsOf(ids) : [ids];
@@ -69,9 +69,11 @@ export class Fingerprints {
     });
     let permutations = this.#permutationCache.get(rankKey);
     if (permutations === undefined) {
-      const all = [...this.#permutations.keys()];
+      const allPermutations = [...this.#permutations.keys()];
       permutations =
-        all.length === 1 ? all : all.filter((permutation) => this.#sortsRanks(ranks, permutation));
+        allPermutations.length === 1
+          ? allPermutations
+          : allPermutations.filter((permutation) => this.#sortsRanks(ranks, permutation));
       this.#permutationCache.set(rankKey, permutations);
     }
     return permutations;

@@ -77,9 +77,9 @@ export class StateTable {
 }
 
 function withDoubledLength(array: Int32Array): Int32Array {
-  const larger = new Int32Array(2 * array.length);
-  larger.set(array);
-  return larger;
+  const grownArray = new Int32Array(2 * array.length);
+  grownArray.set(array);
+  return grownArray;
 }
 
 /** The search frontier: the states at one depth, in order of discovery. Each takes ~50 bytes. */
@@ -237,13 +237,13 @@ export class BreadthFirstSearch {
 
   #expand(frontier: Frontier, nextFrontier: Frontier): SearchEnd | undefined {
     const { bounds, nowMs } = this.#options;
-    let sinceClockCheck = 0;
+    let statesSinceClockCheck = 0;
     for (const { stateId, state } of frontier.entries()) {
       this.#expandState(state, stateId, nextFrontier);
       if (this.#counterexample !== undefined) return undefined;
       if (this.#visited.size >= bounds.states) return 'states';
-      if (++sinceClockCheck < clockCheckInterval) continue;
-      sinceClockCheck = 0;
+      if (++statesSinceClockCheck < clockCheckInterval) continue;
+      statesSinceClockCheck = 0;
       if (nowMs() > this.#deadlineMs) return 'milliseconds';
     }
     return undefined;
@@ -266,12 +266,12 @@ export class BreadthFirstSearch {
         };
         return;
       }
-      const { state: after } = successor;
-      const newId = this.#addVisited(after, stateId, action);
+      const { state: nextState } = successor;
+      const newId = this.#addVisited(nextState, stateId, action);
       if (newId === noState) continue;
-      this.#checkInvariants(after, newId);
+      this.#checkInvariants(nextState, newId);
       if (this.#counterexample !== undefined) return;
-      nextFrontier.push(newId, after);
+      nextFrontier.push(newId, nextState);
     }
   }
 

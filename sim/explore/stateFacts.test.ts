@@ -81,7 +81,9 @@ function outcomes(steps: ServerStepper, server: ExploredServer, envelopes: reado
     ...sampled.map((message) => outcomeOf(() => steps.step(server, message))),
     ...timers.map((type) => outcomeOf(() => steps.step(server, { type, atMs: 0 }))),
     outcomeOf(restart),
-    ...(server.writes.length === 0 ? [] : [outcomeOf(() => steps.completeOldestWrite(server))]),
+    ...(server.pendingWrites.length === 0
+      ? []
+      : [outcomeOf(() => steps.completeOldestWrite(server))]),
   ];
 }
 

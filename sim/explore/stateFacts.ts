@@ -24,7 +24,13 @@ export interface Fact {
 }
 
 export function factsOfServer(server: ExploredServer): Fact[] {
-  const { snapshot, durable, writes, waiting, durableNumber } = server;
+  const {
+    snapshot,
+    durable,
+    pendingWrites: writes,
+    heldSends: waiting,
+    durableWrite: durableNumber,
+  } = server;
   const { context } = snapshot;
   const { id: subject, currentTerm, votedFor, leaderId, commitIndex, log } = context;
   const state = stateText(snapshot);

@@ -146,7 +146,7 @@ export class StateSpace {
     };
     const actions: number[] = [];
     for (let i = 0; i < servers.length; i++) {
-      const { snapshot, writes } = this.steps.servers.values[servers[i]!]!;
+      const { snapshot, pendingWrites: writes } = this.steps.servers.values[servers[i]!]!;
       if (snapshot.context.leadership === undefined) actions.push(encodeAction('Timeout', i));
       else {
         actions.push(encodeAction('HeartbeatTimer', i));
@@ -219,10 +219,10 @@ export class StateSpace {
     };
   }
 
-  #nextHistory(before: number, name: ActionName, delta?: HistoryDelta): number {
+  #nextHistory(historyId: number, name: ActionName, delta?: HistoryDelta): number {
     const counter = actionCounters[name];
-    if (counter === undefined && delta === undefined) return before;
-    let history = this.histories.values[before]!;
+    if (counter === undefined && delta === undefined) return historyId;
+    let history = this.histories.values[historyId]!;
     if (counter !== undefined) history = withActionCounted(history, counter);
     if (delta !== undefined) history = withDelta(history, delta);
     return this.histories.idOf(history);

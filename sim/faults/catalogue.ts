@@ -11,9 +11,9 @@ export interface CatalogueRow {
   readonly notInRuns?: string;
 }
 
-const byRandomSettings =
+const randomSettingsNote =
   'randomized settings: a snapshot every few entries, no trailing entries, small chunks';
-const multiGroupRuns = 'multi-group runs with shard moves';
+const multiGroupNote = 'multi-group runs with shard moves';
 
 export const catalogue: Readonly<Record<string, CatalogueRow>> = {
   N1: { description: 'independent loss', kinds: ['loss'] },
@@ -56,7 +56,7 @@ export const catalogue: Readonly<Record<string, CatalogueRow>> = {
   P4: { description: 'all servers crash, at once or one by one', kinds: ['crashAll'] },
   P5: {
     description: 'an outage until the log is compacted past it',
-    inRuns: `long partitions or crashes, with ${byRandomSettings}`,
+    inRuns: `long partitions or crashes, with ${randomSettingsNote}`,
   },
   P6: { description: 'a pause, and then a stale clock', kinds: ['pause'] },
   P7: { description: 'a slow server', kinds: ['slowDisk', 'sluggish'] },
@@ -144,40 +144,40 @@ export const catalogue: Readonly<Record<string, CatalogueRow>> = {
   M6: { description: 'leadership transfer under loss', kinds: ['transfer', 'lossOf'] },
   M7: { description: 'shrinking to one server and growing again', kinds: ['change'] },
 
-  S1: { description: 'a snapshot is needed while the leader compacts', inRuns: byRandomSettings },
+  S1: { description: 'a snapshot is needed while the leader compacts', inRuns: randomSettingsNote },
   S2: {
     description: 'a crash during snapshot installation',
     kinds: ['crashLoop'],
-    inRuns: byRandomSettings,
+    inRuns: randomSettingsNote,
   },
   S3: {
     description: 'snapshot chunks lost, duplicated or reordered',
     kinds: ['duplication', 'lossOf'],
-    inRuns: byRandomSettings,
+    inRuns: randomSettingsNote,
   },
   S4: {
     description: 'a stale snapshot after a newer log',
     kinds: ['replay'],
-    inRuns: byRandomSettings,
+    inRuns: randomSettingsNote,
   },
   S5: {
     description: 'a snapshot during a membership change',
     kinds: ['change'],
-    inRuns: byRandomSettings,
+    inRuns: randomSettingsNote,
   },
-  S6: { description: 'a snapshot of the whole committed log', inRuns: byRandomSettings },
+  S6: { description: 'a snapshot of the whole committed log', inRuns: randomSettingsNote },
 
   X1: {
     description: 'the controller fails during a shard move',
-    inRuns: `${multiGroupRuns}: the plan's group crashes, is cut off, or has two leaders`,
+    inRuns: `${multiGroupNote}: the plan's group crashes, is cut off, or has two leaders`,
   },
   X2: {
     description: 'a group is down while shards move',
-    inRuns: `${multiGroupRuns}: all servers of one group crash`,
+    inRuns: `${multiGroupNote}: all servers of one group crash`,
   },
   X3: {
     description: 'a shard that moves back and forth',
-    inRuns: `${multiGroupRuns}: clients send requests to its previous group`,
+    inRuns: `${multiGroupNote}: clients send requests to its previous group`,
   },
 
   B1: {

@@ -13,7 +13,7 @@ import { emptyFolder } from '../disks/folder.js';
 import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
-import { nothingToHeal } from './heal.js';
+import { noopHeal } from './heal.js';
 
 export const wipe: FaultRules<FaultOf<'wipe'>> = {
   ids: ['P10', 'D13'],
@@ -76,7 +76,7 @@ export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
   },
 };
 
-const damageWasDetected = 'the server detected it, and stopped or refused to start';
+const detectedDescription = 'the server detected it, and stopped or refused to start';
 
 /** Defines a fault that corrupts a running server's disk, and restarts the server on healing. */
 function overwriteRules<F extends Fault>(
@@ -86,7 +86,7 @@ function overwriteRules<F extends Fault>(
   const rules: FaultRules<F> = {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
-    effectiveWhen: damageWasDetected,
+    effectiveWhen: detectedDescription,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const randomBits = draw(seed, purposes.harm, host!.number, number);
@@ -106,7 +106,7 @@ function alterFilesRules<F extends Fault>(
   const rules: FaultRules<F> = {
     ids: [catalogueId, 'D13'],
     expected: 'detected',
-    effectiveWhen: damageWasDetected,
+    effectiveWhen: detectedDescription,
     destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }: FaultContext<F>) => {
       const heal = host!.kill();
@@ -138,16 +138,16 @@ export const damageSnapshot: FaultRules<FaultOf<'damageSnapshot'>> = {
     const { actor, disk, folder } = host!;
     const base = actor?.snapshot?.context.snapshot.base;
     // Skip a server that is still restoring the snapshot, because it has no intact copy in memory.
-    if (base === undefined || actor!.lastApplied < base.index) return nothingToHeal;
+    if (base === undefined || actor!.lastApplied < base.index) return noopHeal;
     const file = snapshotFileName(base);
     const bytes = disk.image().get(file);
-    if (bytes === undefined || folder.hasLostState) return nothingToHeal;
+    if (bytes === undefined || folder.hasLostState) return noopHeal;
     const randomBits = draw(seed, purposes.harm, host!.number, number);
     const overwrite = flipBit(new Map([[file, bytes]]), randomBits)!;
     if (randomBits % 3 === 0) disk.overwrite(file, overwrite.offset, overwrite.bytes);
     else if (randomBits % 3 === 1) disk.truncate(file, overwrite.offset);
     else disk.unlink(file);
     folder.markDamaged({ isCorrupt: true, snapshotIndex: base.index, mattered });
-    return nothingToHeal;
+    return noopHeal;
   },
 };

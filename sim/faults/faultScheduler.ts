@@ -18,7 +18,7 @@ import {
 } from './detectTriggers.js';
 import { type Fault, type FaultWindow, targetOf } from './fault.js';
 import { beginFault, isSurvivable } from './faults.js';
-import { type Heal, nothingToHeal } from './heal.js';
+import { type Heal, noopHeal } from './heal.js';
 import { requestMembers } from './memberChangeRequests.js';
 
 /** No scheduled fault starts before this time, in ms, because bootstrapping is not under test. */
@@ -72,7 +72,7 @@ export class FaultScheduler<C, R> {
     const target = targetOf(fault);
     const host = isTrigger(target) ? undefined : resolveTarget(this.#options.hosts, target);
     const hasTarget = host !== undefined || target === undefined;
-    return hasTarget ? this.#beginFault(fault, Number.POSITIVE_INFINITY, host) : nothingToHeal;
+    return hasTarget ? this.#beginFault(fault, Number.POSITIVE_INFINITY, host) : noopHeal;
   }
 
   /** Checks whether a step fires the trigger of a waiting fault. */
@@ -106,7 +106,7 @@ export class FaultScheduler<C, R> {
 
   #beginFault(fault: Fault, durationMs: number, host: Host<C, R> | undefined): Heal {
     const { hosts, members, seed, clock, activeFaults, tracer } = this.#options;
-    if (!isSurvivable({ fault, host, hosts }, members)) return nothingToHeal;
+    if (!isSurvivable({ fault, host, hosts }, members)) return noopHeal;
     const faultNumber = ++this.#startedCount;
     const count = (this.counts[fault.kind] ??= { fired: 0, mattered: 0 });
     count.fired++;

@@ -2,4 +2,4 @@
 export type Heal = () => void;
 
 /** A no-op heal function, for a fault that has no lasting effect. */
-export function nothingToHeal(): void {}
+export function noopHeal(): void {}

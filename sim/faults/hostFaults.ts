@@ -6,24 +6,24 @@
 import type { DiskOperation } from '../disks/diskPolicies.js';
 import type { Fault } from './fault.js';
 import type { FaultOf, FaultRules } from './faultContext.js';
-import { type Heal, nothingToHeal } from './heal.js';
+import { type Heal, noopHeal } from './heal.js';
 import { addFaultCallback } from './overlappingFaults.js';
 
 // ---- Processes and operator requests
 
-const processWasRunning = 'the process was running';
+const runningDescription = 'the process was running';
 
 export const crash: FaultRules<FaultOf<'crash'>> = {
   ids: ['P1', 'P2', 'D1', 'D2', 'D3', 'D12'],
   expected: 'masked',
-  effectiveWhen: processWasRunning,
+  effectiveWhen: runningDescription,
   begin: ({ host, mattered }) => host!.crash(mattered),
 };
 
 export const kill: FaultRules<FaultOf<'kill'>> = {
   ids: ['P1', 'P2'],
   expected: 'masked',
-  effectiveWhen: processWasRunning,
+  effectiveWhen: runningDescription,
   begin: ({ host, mattered }) => host!.kill(mattered),
 };
 
@@ -37,7 +37,7 @@ export const pause: FaultRules<FaultOf<'pause'>> = {
 export const crashLoop: FaultRules<FaultOf<'crashLoop'>> = {
   ids: ['P3', 'P1', 'S2'],
   expected: 'masked',
-  effectiveWhen: processWasRunning,
+  effectiveWhen: runningDescription,
   begin: ({ host, clock, fault: { everyMs }, mattered }) => {
     let heal = host!.crash(mattered);
     let isHealed = false;
@@ -62,7 +62,7 @@ export const crashLoop: FaultRules<FaultOf<'crashLoop'>> = {
 export const crashAll: FaultRules<FaultOf<'crashAll'>> = {
   ids: ['P4'],
   expected: 'masked',
-  effectiveWhen: processWasRunning,
+  effectiveWhen: runningDescription,
   begin: ({ hosts, clock, fault: { everyMs }, mattered }) => {
     const heals: Heal[] = [];
     let isHealed = false;
@@ -110,7 +110,7 @@ export const transfer: FaultRules<FaultOf<'transfer'>> = {
   effectiveWhen: 'the server was leader and accepted the request',
   begin: ({ host, mattered }) => {
     if (host!.actor?.transferLeadership(undefined) === undefined) mattered();
-    return nothingToHeal;
+    return noopHeal;
   },
 };
 
@@ -127,25 +127,25 @@ export const secondProcess: FaultRules<FaultOf<'secondProcess'>> = {
   effectiveWhen: 'a first process was running',
   begin: ({ host, mattered }) => {
     host!.startSecondProcess(mattered);
-    return nothingToHeal;
+    return noopHeal;
   },
 };
 
 // ---- Clocks and timers
 
-const wallClockWasRead = 'the server read its wall clock while it was wrong';
+const clockReadDescription = 'the server read its wall clock while it was wrong';
 
 export const clockJump: FaultRules<FaultOf<'clockJump'>> = {
   ids: ['C1', 'C3', 'K5'],
   expected: 'masked',
-  effectiveWhen: wallClockWasRead,
+  effectiveWhen: clockReadDescription,
   begin: ({ host, fault, mattered }) => host!.time.jump(fault.ms, mattered),
 };
 
 export const strobe: FaultRules<FaultOf<'strobe'>> = {
   ids: ['C4', 'C3'],
   expected: 'masked',
-  effectiveWhen: wallClockWasRead,
+  effectiveWhen: clockReadDescription,
   begin: ({ host, fault: { ms, everyMs }, mattered }) => host!.time.strobe(ms, everyMs, mattered),
 };
 

@@ -33,7 +33,7 @@ export function requestMembers(
     const leader = leaderOf(servers);
     leader?.whenRunning(() => {
       const configuration = leader.actor?.snapshot?.context.configuration;
-      const change = configuration && changeTo(wantedIds, configuration, skipsRemoved);
+      const change = configuration && membershipChangeTo(wantedIds, configuration, skipsRemoved);
       if (change === undefined || isDone) return;
       leader.actor!.changeMembers(change, (rejection) => {
         skipsRemoved = rejection !== undefined;
@@ -50,7 +50,7 @@ export function requestMembers(
 }
 
 /** Returns the change from `configuration` to the wanted members, if any is needed. */
-function changeTo(
+function membershipChangeTo(
   wantedIds: readonly ServerId[],
   configuration: Configuration,
   skipsRemoved: boolean,

@@ -4,7 +4,7 @@ import { ByteReader } from '../../actors/wire/bytes.js';
 import { decodeMessage } from '../../actors/wire/wire.js';
 import { WireError } from '../../actors/wire/wireError.js';
 import type { ConnectionMessage } from '../network/activeFaults.js';
-import { draw, happens, purposes } from '../random.js';
+import { draw, isWithinPercent, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
 
@@ -91,24 +91,24 @@ function linksOf(server: number): LinkPredicate {
 
 // ---- Delays and rate limits
 
-const messageWasDelayed = 'a message was delayed';
+const delayedDescription = 'a message was delayed';
 
 export const delay: FaultRules<FaultOf<'delay'>> = {
   ids: ['N3', 'N4', 'N19'],
   expected: 'masked',
-  effectiveWhen: messageWasDelayed,
+  effectiveWhen: delayedDescription,
   begin: ({ fault: { percent, maxMs }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: () => true,
       touches: (message) => {
         const { link, number } = message;
-        if (!happens(percent, draw(seed, purposes.delay, link, number))) return false;
+        if (!isWithinPercent(percent, draw(seed, purposes.delay, link, number))) return false;
         const ms = draw(seed, purposes.delay, link, number, 1) % (maxMs + 1);
         message.extraMs += ms;
         return ms > 0;
       },
       strains: (message) => {
-        if (!happens(percent, message.drawn >>> 8)) return false;
+        if (!isWithinPercent(percent, message.drawn >>> 8)) return false;
         const ms = (message.drawn >>> 4) % (maxMs + 1);
         message.extraMs += ms;
         return ms > 0;
@@ -120,7 +120,7 @@ export const delay: FaultRules<FaultOf<'delay'>> = {
 export const slowLink: FaultRules<FaultOf<'slowLink'>> = {
   ids: ['N5'],
   expected: 'masked',
-  effectiveWhen: messageWasDelayed,
+  effectiveWhen: delayedDescription,
   begin: ({ host, hosts, fault: { to, extraMs }, activeFaults, mattered }) => {
     const isAffected = (message: { from: number; to: number }) =>
       message.from === host!.number && message.to === to % hosts.length;
@@ -145,7 +145,7 @@ const exponentialQuantiles = [1, 2, 3, 4, 5, 7, 8, 10, 12, 14, 17, 21, 25, 31, 4
 export const latency: FaultRules<FaultOf<'latency'>> = {
   ids: ['N4', 'N3'],
   expected: 'masked',
-  effectiveWhen: messageWasDelayed,
+  effectiveWhen: delayedDescription,
   begin: ({ fault: { meanMs }, activeFaults, seed, mattered }) => {
     const randomDelayMs = (randomBits: number) =>
       Math.floor((meanMs * exponentialQuantiles[randomBits % 16]!) / 16);
@@ -193,7 +193,7 @@ export const throttle: FaultRules<FaultOf<'throttle'>> = {
 export const clog: FaultRules<FaultOf<'clog'>> = {
   ids: ['N14', 'N15'],
   expected: 'masked',
-  effectiveWhen: messageWasDelayed,
+  effectiveWhen: delayedDescription,
   begin: ({ host, clock, activeFaults, mattered }) => {
     const { number } = host!;
     const heldMessages: { readonly resume: () => void; readonly origin: number }[] = [];
@@ -225,7 +225,7 @@ export const loss: FaultRules<FaultOf<'loss'>> = {
       impairs: allLinks,
       touches: (message) => {
         const { link, number } = message;
-        message.isLost = happens(percent, draw(seed, purposes.loss, link, number));
+        message.isLost = isWithinPercent(percent, draw(seed, purposes.loss, link, number));
         return message.isLost;
       },
       strains: (message) => maybeBreakConnection(message, percent),
@@ -243,7 +243,8 @@ export const lossOf: FaultRules<FaultOf<'lossOf'>> = {
       touches: (message) => {
         const { link, number } = message;
         message.isLost =
-          message.type === type && happens(percent, draw(seed, purposes.loss, link, number));
+          message.type === type &&
+          isWithinPercent(percent, draw(seed, purposes.loss, link, number));
         return message.isLost;
       },
       mattered,
@@ -275,7 +276,7 @@ function addDuplication(
   return activeFaults.add({
     touches: ({ link, number, copies }) => {
       const randomBits = draw(seed, purpose, link, number);
-      if (!happens(percent, randomBits)) return false;
+      if (!isWithinPercent(percent, randomBits)) return false;
       copies.push({ laterMs: 1 + ((randomBits >>> 16) % maxMs), arrived: mattered });
       return false;
     },
@@ -298,7 +299,7 @@ export const corruption: FaultRules<FaultOf<'corruption'>> = {
       touches: (message) => {
         const { link, number, bytes } = message;
         const randomBits = draw(seed, purposes.corruption, link, number);
-        if (!happens(percent, randomBits)) return false;
+        if (!isWithinPercent(percent, randomBits)) return false;
         assertDecodesSafely(corruptedCopy(bytes, randomBits >>> 8));
         message.isLost = true;
         return true;
@@ -332,7 +333,7 @@ function assertDecodesSafely(bytes: Uint8Array): void {
  */
 function maybeBreakConnection(message: ConnectionMessage, percent: number): boolean {
   if (message.isBroken) return false;
-  message.isBroken = happens(percent / 8, message.drawn);
+  message.isBroken = isWithinPercent(percent / 8, message.drawn);
   return message.isBroken;
 }
 

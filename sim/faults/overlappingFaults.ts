@@ -18,10 +18,10 @@ export function addActiveFault<T>(
 /** Like `addActiveFault`, but for a set of callbacks. The same callback may be added twice. */
 export function addFaultCallback(
   activeFaults: Set<OnFaultEffect>,
-  mattered: OnFaultEffect,
+  onEffect: OnFaultEffect,
   onAllHealed: () => void,
 ): () => void {
-  return addActiveFault(activeFaults, () => mattered(), onAllHealed);
+  return addActiveFault(activeFaults, () => onEffect(), onAllHealed);
 }
 
 /** Adds a one-shot hook that calls `startFault`. Returns a function that heals the fault. */
@@ -39,6 +39,6 @@ export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => 
 }
 
 /** Tells each of the active faults that it has had an effect on the run. */
-export function reportMattered(activeFaults: ReadonlySet<OnFaultEffect>): void {
-  for (const mattered of activeFaults) mattered();
+export function reportFaultEffect(activeFaults: ReadonlySet<OnFaultEffect>): void {
+  for (const onEffect of activeFaults) onEffect();
 }

@@ -55,7 +55,7 @@ export class GroupClient {
     const simulation = groups.get(group);
     if (simulation === undefined) throw new RangeError(`${group}: there is no such group`);
     const { network, clock: virtualClock } = simulation.surroundings;
-    const link = { clock: virtualClock, network, sending: () => {}, moved: () => {} };
+    const link = { clock: virtualClock, network, onSend: () => {}, onFailover: () => {} };
     const port = new ClientPort({
       client,
       servers: simulation.servers.length,

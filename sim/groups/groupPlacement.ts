@@ -112,8 +112,8 @@ export class Sites {
       colocatedWith: schedule.servers,
       clock,
       network: groups.get(group)!.surroundings.network,
-      sending: () => {},
-      moved: () => {},
+      onSend: () => {},
+      onFailover: () => {},
     });
     return new PartitionedPort(port, running, isCut);
   }

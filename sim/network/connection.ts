@@ -72,7 +72,7 @@ export class SimulatedConnection implements ForwardStream {
   readonly #options: SimulatedConnectionOptions;
   readonly #pendingRequests = new PendingRequests();
   /** The callbacks to run if the connection breaks before a response is sent, by request id. */
-  readonly #goneCallbacks = new Map<number, () => void>();
+  readonly #disconnectCallbacks = new Map<number, () => void>();
   readonly #requests: ConnectionDirection;
   readonly #responses: ConnectionDirection;
   #messageCount = 0;
@@ -126,7 +126,7 @@ export class SimulatedConnection implements ForwardStream {
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
-    this.#runGoneCallbacks();
+    this.#runDisconnectCallbacks();
     const { clock, from, onEnded } = this.#options;
     clock.schedule(latencyMs, () => {
       if (!from.isOpen) return;
@@ -139,12 +139,12 @@ export class SimulatedConnection implements ForwardStream {
 
   #send(direction: ConnectionDirection, bytes: Uint8Array): void {
     const { clock, seed, activeFaults, key } = this.#options;
-    const drawn = draw(seed, purposes.connection, ...key, ++this.#messageCount);
+    const randomBits = draw(seed, purposes.connection, ...key, ++this.#messageCount);
     const { from, to } = direction;
-    const message = { from, to, drawn, isBroken: false, extraMs: 0 };
+    const message = { from, to, drawn: randomBits, isBroken: false, extraMs: 0 };
     activeFaults.strain(message);
     if (message.isBroken) return this.end();
-    const arrivalMs = clock.nowMs + latencyMs + (drawn % 16) / 16 + message.extraMs;
+    const arrivalMs = clock.nowMs + latencyMs + (randomBits % 16) / 16 + message.extraMs;
     direction.lastArrivalMs = Math.max(direction.lastArrivalMs, arrivalMs);
     direction.queue.push(bytes);
     clock.schedule(direction.lastArrivalMs - clock.nowMs, () => this.#deliverNext(direction));
@@ -178,21 +178,21 @@ export class SimulatedConnection implements ForwardStream {
     const whenGone = (run: () => void) => {
       if (isAnswered) return;
       if (this.#isBroken) run();
-      else this.#goneCallbacks.set(id, run);
+      else this.#disconnectCallbacks.set(id, run);
     };
     const forwarded = { ...request, term: term === 0 ? undefined : term, answer, whenGone };
     if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);
   }
 
-  #runGoneCallbacks(): void {
-    const goneCallbacks = [...this.#goneCallbacks.values()];
-    this.#goneCallbacks.clear();
+  #runDisconnectCallbacks(): void {
+    const goneCallbacks = [...this.#disconnectCallbacks.values()];
+    this.#disconnectCallbacks.clear();
     const { to } = this.#options;
     for (const run of goneCallbacks) if (to.isOpen) to.hear(run);
   }
 
   #sendResponse(id: number, answer: ForwardAnswer): void {
-    this.#goneCallbacks.delete(id);
+    this.#disconnectCallbacks.delete(id);
     if (this.#isBroken || !this.#options.to.isOpen) return;
     const writer = new ByteWriter();
     encodeForwardResponse(writer, id, answer);

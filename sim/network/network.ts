@@ -11,7 +11,7 @@ import type {
 import { ByteReader, ByteWriter } from '../../actors/wire/bytes.js';
 import { decodeMessage, encodeMessage } from '../../actors/wire/wire.js';
 import type { ServerId } from '../../machines/entry.js';
-import { membersLevel } from '../../machines/membershipChange.js';
+import { membershipFeatureLevel } from '../../machines/membershipChange.js';
 import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../random.js';
 import type { Deviation } from '../schedule.js';
@@ -97,7 +97,7 @@ export class Handshakes {
       if (!local.isOpen) return;
       local.hear(() => {
         if (isCut || !remote?.isOpen) return done(new Error('it does not answer'));
-        done(undefined, { storeId: remote.hands!.storeId, featureLevel: membersLevel });
+        done(undefined, { storeId: remote.hands!.storeId, featureLevel: membershipFeatureLevel });
       });
     });
   }
@@ -156,7 +156,7 @@ interface InFlightMessage {
   readonly bytes: Uint8Array;
   readonly sentAt: number;
   readonly storeId: string;
-  readonly tellOnArrival: readonly (() => void)[];
+  readonly onArrival: readonly (() => void)[];
 }
 
 export class Network {
@@ -244,8 +244,13 @@ export class Network {
         else this.intercept(server, to, message);
       },
       forward: (to, term) => {
-        const ends = [server, server, this.#ids.indexOf(to)] as const;
-        return this.#openConnection(endpoint, ends, term, (endpoint) => endpoint.forwarded$);
+        const serverNumbers = [server, server, this.#ids.indexOf(to)] as const;
+        return this.#openConnection(
+          endpoint,
+          serverNumbers,
+          term,
+          (endpoint) => endpoint.forwarded$,
+        );
       },
       reach: (reach) => endpoint.hands?.reach(reach),
       meet: (to, _address, done) => this.meetings.meet(server, this.#ids.indexOf(to), done),
@@ -269,8 +274,12 @@ export class Network {
   ): SimulatedConnection {
     const serverCount = this.#ids.length;
     const end: ConnectionEnd = { isOpen: true, hear: (run) => run() };
-    const ends = [client + serverCount, colocatedWith ?? client % serverCount, to] as const;
-    return this.#openConnection(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
+    const serverNumbers = [
+      client + serverCount,
+      colocatedWith ?? client % serverCount,
+      to,
+    ] as const;
+    return this.#openConnection(end, serverNumbers, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
   /** Calls `listener` the next time that a matching message is sent, even if it is lost. */
@@ -347,7 +356,7 @@ export class Network {
       isLost: deviation?.drop === true,
       extraMs: deviation?.extraMs ?? 0,
       copies: [],
-      tellOnArrival: [],
+      onArrival: [],
     };
     this.#activeFaults.touch(outgoing);
     const sentAt = this.#clock.nowMs;
@@ -360,10 +369,10 @@ export class Network {
     const jitter = draw(this.#seed, purposes.latency, link, number);
     const delayMs = this.messageLatencyMs + (jitter % 16) / 16 + outgoing.extraMs;
     const { tellOnArrival, copies } = outgoing;
-    const inFlight = { from, to, number, bytes, sentAt, storeId, tellOnArrival };
+    const inFlight = { from, to, number, bytes, sentAt, storeId, onArrival: tellOnArrival };
     this.#deliverIn(delayMs, inFlight);
     for (const { laterMs, arrived } of copies)
-      this.#deliverIn(delayMs + laterMs, { ...inFlight, tellOnArrival: [arrived] });
+      this.#deliverIn(delayMs + laterMs, { ...inFlight, onArrival: [arrived] });
   }
 
   #notifySendListener(from: number, message: Message): void {
@@ -390,7 +399,7 @@ export class Network {
   }
 
   #arrive(inFlight: InFlightMessage): void {
-    const { from, to, number, bytes, sentAt, storeId, tellOnArrival } = inFlight;
+    const { from, to, number, bytes, sentAt, storeId, onArrival: tellOnArrival } = inFlight;
     const endpoint = this.#endpoints[to];
     const message = this.#decode(from, bytes);
     if (message === undefined) return;

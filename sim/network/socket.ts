@@ -62,9 +62,11 @@ export class SimulatedSocket implements ServerSocket {
 
   /** Sends the client's bytes. A quarter of all sends arrive in two parts. */
   send(bytes: Uint8Array): void {
-    const drawn = this.#draw();
-    const split = drawn % 4 === 0 ? (drawn >>> 2) % bytes.length : 0;
-    for (const chunk of split === 0 ? [bytes] : [bytes.slice(0, split), bytes.slice(split)]) {
+    const randomBits = this.#draw();
+    const splitOffset = randomBits % 4 === 0 ? (randomBits >>> 2) % bytes.length : 0;
+    for (const chunk of splitOffset === 0
+      ? [bytes]
+      : [bytes.slice(0, splitOffset), bytes.slice(splitOffset)]) {
       this.#inbound.push(chunk);
       this.#afterLatency(() => {
         this.#arrivedCount++;

@@ -1,17 +1,17 @@
 /** Recorded runs for the tests and the sample images of the run page. */
-import { filmCase } from '../../properties/search/recordCase.js';
+import { recordCase } from '../../properties/search/recordCase.js';
 import type { Fault } from '../faults/fault.js';
 import type { Schedule } from '../schedule.js';
 import type { Film } from './runRecording.js';
 
 /** A run in which a server loses acknowledged entries, so that the next leader lacks one. */
 export function brokenFilm(): Film {
-  return filmCase({ schedule: staleDiskSchedule, seed: 1 });
+  return recordCase({ schedule: staleDiskSchedule, seed: 1 });
 }
 
 /** A run of about 10,000 events with many faults and no violation, optionally cut at `until`. */
 export function eventfulFilm(until?: number): Film {
-  return filmCase({ schedule: eventfulSchedule, seed: 3 }, { until });
+  return recordCase({ schedule: eventfulSchedule, seed: 3 }, { until });
 }
 
 export const staleDiskSchedule: Schedule<number> = {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { playForTrace } from '../../properties/search/play.js';
-import { filmCase } from '../../properties/search/recordCase.js';
+import { recordCase } from '../../properties/search/recordCase.js';
 import { brokenFilm, staleDiskSchedule } from './pageFilms.fixture.js';
 import { stateName } from './stateChanges.js';
 
@@ -33,14 +33,14 @@ describe('a film', () => {
   });
 
   it('stops at the time given by until', () => {
-    const { run, trace } = filmCase({ schedule: staleDiskSchedule, seed: 1 }, { until: 300 });
+    const { run, trace } = recordCase({ schedule: staleDiskSchedule, seed: 1 }, { until: 300 });
     expect(run.virtualMs).toBe(300);
     expect(trace).toEqual(broken.trace.filter(({ at }) => at <= 300));
   });
 
   it('has the stuck operations, and linearization points for those before them', () => {
     const load = [...staleDiskSchedule.load, { at: 1_400, client: 1 }];
-    const { linearization, run } = filmCase(
+    const { linearization, run } = recordCase(
       { schedule: { ...staleDiskSchedule, load }, seed: 1 },
       { laws: [] },
     );

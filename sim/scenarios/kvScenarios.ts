@@ -10,7 +10,7 @@ import { type Scenario, scenario } from './scenario.js';
 const roundCount = 3;
 const roundMs = 5_000;
 /** Calls in flight at the end of a round must complete within this time, in ms. */
-const settledWithinMs = 10_000;
+const settleTimeoutMs = 10_000;
 
 /**
  * Settings that keep the log small. The labs limit the Raft state to 1,000 bytes, which is about
@@ -63,7 +63,7 @@ function runRounds(lab: Lab, options: RoundOptions): void {
   for (let round = 0; round < roundCount; round++) {
     const appendCounts = playRound(lab, options, clients);
     for (const client of clients.keys()) {
-      const value = clerks.perform(reader.get(String(client)), settledWithinMs);
+      const value = clerks.perform(reader.get(String(client)), settleTimeoutMs);
       if (options.randomKeys !== true) checkTokens(client, value, appendCounts[client]!);
     }
     if (options.snapshots === true) lab.checkRaftState(raftStateBytesMax);
@@ -95,7 +95,7 @@ function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): 
     lab.sleep(labElectionTimeoutMs);
     lab.restart(...lab.numbers);
   }
-  lab.join(workers, settledWithinMs);
+  lab.join(workers, settleTimeoutMs);
   return appended;
 }
 
@@ -116,12 +116,12 @@ function* clientLoop(
   while (!round.isOver) {
     const key = String(randomKeys ? lab.draw(clients) : client);
     const nextToken = token(client, appended[client]!);
-    const drawn = lab.draw(1_000);
-    if (drawn < 500) {
+    const randomValue = lab.draw(1_000);
+    if (randomValue < 500) {
       yield* clerk.append(key, nextToken);
       expected += nextToken;
       appended[client]!++;
-    } else if (randomKeys && drawn < 550) {
+    } else if (randomKeys && randomValue < 550) {
       yield* clerk.put(key, nextToken);
       appended[client]!++;
     } else {
@@ -155,8 +155,8 @@ function runSpeedTest(lab: Lab): void {
   const clerk = clerks.clerk();
   clerks.perform(clerk.put('x', ''));
   const startMs = lab.nowMs;
-  const appending = lab.spawn(appendTokens(clerk, 0, 'x', 1_000));
-  lab.join([appending], 1_000 * (100 / 3));
+  const appendTask = lab.spawn(appendTokens(clerk, 0, 'x', 1_000));
+  lab.join([appendTask], 1_000 * (100 / 3));
   const tookMs = lab.nowMs - startMs;
   assertThat(tookMs <= 1_000 * (100 / 3), `a thousand appends took ${tookMs} ms`);
   checkTokens(0, clerks.perform(clerk.get('x')), 1_000);
@@ -169,10 +169,10 @@ const unreliableOneKey = scenario('K19', 'UnreliableOneKey', unreliableStore, (l
   const reader = clerks.clerk();
   clerks.perform(reader.put('k', ''));
   const clients = [0, 1, 2, 3, 4];
-  const appending = clients.map((client) =>
+  const appendTask = clients.map((client) =>
     lab.spawn(appendTokens(clerks.clerk(), client, 'k', 10)),
   );
-  lab.join(appending, 60_000);
+  lab.join(appendTask, 60_000);
   const value = clerks.perform(reader.get('k'));
   for (const client of clients) checkTokens(client, value, 10);
   const allTokens = clients.flatMap((client) => [...Array(10).keys()].map((i) => token(client, i)));

@@ -69,9 +69,9 @@ const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
 /** Tests that each command is sent to each follower only once, by counting the bytes sent. */
 const rpcBytes = scenario('R5', 'RPCBytes', { servers: 3 }, (lab) => {
   agreeAt(lab, 1, 99);
-  const before = lab.sent.bytes;
+  const baseline = lab.sent.bytes;
   for (let index = 2; index <= 11; index++) agreeAt(lab, index, randomText(lab, 5_000));
-  const bytes = lab.sent.bytes - before;
+  const bytes = lab.sent.bytes - baseline;
   assertThat(bytes <= 200_000, `ten commands of 5,000 bytes took ${bytes} bytes`);
 });
 
@@ -82,8 +82,8 @@ const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (la
     const leader = lab.checkOneLeader();
     const first = lab.start(leader, 1);
     if (first === undefined) continue;
-    const started = [100, 101, 102, 103, 104].map((command) => lab.startOrFail(leader, command));
-    const applied = started.map(({ index }) =>
+    const accepted = [100, 101, 102, 103, 104].map((command) => lab.startOrFail(leader, command));
+    const applied = accepted.map(({ index }) =>
       lab.waitUntilApplied(index, lab.servers, first.term),
     );
     if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
@@ -105,9 +105,9 @@ const rpcCount = scenario('R13', 'Count', { servers: 3 }, (lab) => {
   const { rpcs } = lab;
   assertThat(rpcs >= 1 && rpcs <= 30, `an election took ${rpcs} RPCs`);
   assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
-  const before = lab.rpcs;
+  const baseline = lab.rpcs;
   lab.sleep(labElectionTimeoutMs);
-  const idleRpcCount = lab.rpcs - before;
+  const idleRpcCount = lab.rpcs - baseline;
   assertThat(idleRpcCount <= 60, `a second of idleness took ${idleRpcCount} RPCs`);
 });
 
@@ -116,22 +116,22 @@ function agreeInOneTerm(lab: Lab): boolean {
   for (let attempt = 0; attempt < 5; attempt++) {
     if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
     const leader = lab.checkOneLeader();
-    const before = lab.sent.messages;
+    const baseline = lab.sent.messages;
     const first = lab.start(leader, 1);
     if (first === undefined) continue;
     const commands = Array.from({ length: 11 }, () => lab.draw(2 ** 31));
-    const started = commands.map((command) => lab.start(leader, command));
-    if (started.some((position) => position === undefined || position.term !== first.term))
+    const accepted = commands.map((command) => lab.start(leader, command));
+    if (accepted.some((position) => position === undefined || position.term !== first.term))
       continue;
     for (let i = 0; i < 10; i++) {
-      const { index } = started[i]!;
+      const { index } = accepted[i]!;
       assertThat(index === first.index + 1 + i, `command ${i} was put at ${index}`);
       const applied = lab.waitUntilApplied(index, lab.servers, first.term);
       if (applied === undefined) break;
       assertThat(applied === commands[i], `another command is at ${index}`);
     }
     if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
-    const messages = lab.sent.messages - before;
+    const messages = lab.sent.messages - baseline;
     assertThat(messages <= (10 + 1 + 3) * 3, `twelve commands took ${messages} messages`);
     return true;
   }
@@ -216,7 +216,7 @@ const rejoinWithStaleEntries = scenario('R11', 'Rejoin', { servers: 3 }, (lab) =
   lab.agreeOn(101, 3, true);
   const first = lab.checkOneLeader();
   lab.disconnect(first);
-  for (const orphan of [102, 103, 104]) lab.startOrFail(first, orphan);
+  for (const staleCommand of [102, 103, 104]) lab.startOrFail(first, staleCommand);
   lab.agreeOn(103, 2, true);
   const second = lab.checkOneLeader();
   lab.disconnect(second);
@@ -240,12 +240,12 @@ const divergentLogs = scenario('R12', 'Backup', { servers: 5 }, (lab) => {
   lab.connect(...others);
   agreeRepeatedly(lab, 50, 3);
   const second = lab.checkOneLeader();
-  const third = others.find((server) => server !== second)!;
-  lab.disconnect(third);
+  const cutOffServer = others.find((server) => server !== second)!;
+  lab.disconnect(cutOffServer);
   submitUncommittable(lab, second, 50);
   lab.sleep(500);
   lab.disconnect(...lab.numbers);
-  lab.connect(first, follower!, third);
+  lab.connect(first, follower!, cutOffServer);
   agreeRepeatedly(lab, 50, 3);
   lab.connect(...lab.numbers);
   agreeRepeatedly(lab, 1, 5);
@@ -400,11 +400,11 @@ function runChurnTest(lab: Lab): void {
   const last = lab.agreeOn(lab.draw(2 ** 31), 5, true);
   assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
   const finalCommands = new Set(lab.applied.commands.slice(0, last));
-  const lost = committed.filter((command) => !finalCommands.has(command));
+  const lostCommands = committed.filter((command) => !finalCommands.has(command));
   assertThat(committed.length > 0, 'no client has seen anything committed');
   assertThat(
-    lost.length === 0,
-    `${lost.length} of ${committed.length} committed commands are lost`,
+    lostCommands.length === 0,
+    `${lostCommands.length} of ${committed.length} committed commands are lost`,
   );
 }
 
@@ -420,8 +420,8 @@ function* submitLoop(
 ): Task {
   while (!load.isOver) {
     const command = lab.draw(2 ** 31);
-    const started = lab.numbers.map((server) => lab.start(server, command));
-    const index = started.findLast((position) => position !== undefined)?.index;
+    const accepted = lab.numbers.map((server) => lab.start(server, command));
+    const index = accepted.findLast((position) => position !== undefined)?.index;
     if (index === undefined) {
       yield 79 + client * 17;
       continue;
@@ -452,11 +452,11 @@ const snapshotAllCrash = scenario('R27', 'SnapshotAllCrash', snapshotSettings, (
   agreeOnRandomCommand(lab, 3);
   for (let i = 0; i < 5; i++) {
     agreeRepeatedly(lab, randomCommandCount(lab), 3);
-    const before = agreeOnRandomCommand(lab, 3);
+    const baseline = agreeOnRandomCommand(lab, 3);
     lab.crash(...lab.numbers);
     lab.restart(...lab.numbers);
-    const after = agreeOnRandomCommand(lab, 3);
-    assertThat(after >= before + 1, `index ${after} was assigned after ${before}`);
+    const laterIndex = agreeOnRandomCommand(lab, 3);
+    assertThat(laterIndex >= baseline + 1, `index ${laterIndex} was assigned after ${baseline}`);
   }
 });
 

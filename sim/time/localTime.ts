@@ -31,29 +31,29 @@ export class LocalTime {
 
   get wallMs(): number {
     let ms = epochMs + Math.floor(this.monotonicMs);
-    for (const { amount, mattered } of this.#jumps) {
+    for (const { amount, mattered: onEffect } of this.#jumps) {
       const jumpMs = amount();
       ms += jumpMs;
-      if (jumpMs !== 0) mattered();
+      if (jumpMs !== 0) onEffect();
     }
     return ms;
   }
 
   /** Shifts the wall clock by `ms`. Returns a function that undoes the shift. */
-  jump(ms: number, mattered: () => void): () => void {
-    return this.#addJump({ amount: () => ms, mattered });
+  jump(ms: number, onEffect: () => void): () => void {
+    return this.#addJump({ amount: () => ms, mattered: onEffect });
   }
 
   /** Alternately shifts the wall clock by `ms` and back, every `everyMs`. */
-  strobe(ms: number, everyMs: number, mattered: () => void): () => void {
+  strobe(ms: number, everyMs: number, onEffect: () => void): () => void {
     const startMs = this.#clock.nowMs;
     const isAhead = () => Math.floor((this.#clock.nowMs - startMs) / everyMs) % 2 === 0;
-    return this.#addJump({ amount: () => (isAhead() ? ms : 0), mattered });
+    return this.#addJump({ amount: () => (isAhead() ? ms : 0), mattered: onEffect });
   }
 
   /** Changes the clock's rate by `percent`. Returns a function that ends the drift. */
-  drift(percent: number, mattered: () => void): () => void {
-    const drift = { amount: () => percent, mattered };
+  drift(percent: number, onEffect: () => void): () => void {
+    const drift = { amount: () => percent, mattered: onEffect };
     this.#drifts.add(drift);
     this.#updateRate();
     return () => {
@@ -64,7 +64,7 @@ export class LocalTime {
 
   /** Converts a local duration to virtual ms. Rounds up to 1/1,024 ms, so time always advances. */
   toVirtualMs(ms: number): number {
-    for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
+    for (const { amount, mattered: onEffect } of this.#drifts) if (amount() !== 0) onEffect();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;
   }
 

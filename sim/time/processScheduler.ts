@@ -8,7 +8,7 @@ import {
   addActiveFault,
   addFaultCallback,
   type OnFaultEffect,
-  reportMattered,
+  reportFaultEffect,
 } from '../faults/overlappingFaults.js';
 import type { VirtualClock } from './virtualClock.js';
 
@@ -42,13 +42,13 @@ export class ProcessScheduler {
   }
 
   /** Pauses the process until the returned function is called. */
-  pause(mattered: OnFaultEffect): Heal {
-    return addFaultCallback(this.#pauses, mattered, () => this.#resume());
+  pause(onEffect: OnFaultEffect): Heal {
+    return addFaultCallback(this.#pauses, onEffect, () => this.#resume());
   }
 
   /** Delays all inputs and timers by `extraMs`. */
-  slow(extraMs: number, mattered: OnFaultEffect): Heal {
-    return addActiveFault(this.#slowdowns, { extraMs, mattered }, () => {});
+  slow(extraMs: number, onEffect: OnFaultEffect): Heal {
+    return addActiveFault(this.#slowdowns, { extraMs, mattered: onEffect }, () => {});
   }
 
   /** Calls `run` as soon as the active pauses and slowdowns allow. */
@@ -66,16 +66,16 @@ export class ProcessScheduler {
   }
 
   #enqueue(kind: TaskKind, run: () => void): void {
-    reportMattered(this.#pauses);
+    reportFaultEffect(this.#pauses);
     this.#queues[kind].push({ run, origin: this.#clock.origin });
   }
 
   #runDelayed(kind: TaskKind, run: () => void): void {
     const { nowMs } = this.#clock;
     let atMs = nowMs;
-    for (const { extraMs, mattered } of this.#slowdowns) {
+    for (const { extraMs, mattered: onEffect } of this.#slowdowns) {
       atMs += extraMs;
-      if (extraMs > 0) mattered();
+      if (extraMs > 0) onEffect();
     }
     atMs = Math.max(atMs, this.#delayedUntilMs);
     if (atMs === nowMs) return run();

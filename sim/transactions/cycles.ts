@@ -90,8 +90,8 @@ class TarjanSearch {
 }
 
 /** Whether an edge's kind is in the mask `kinds`. A key's auxiliary edges always match. */
-function hasKind({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
-  const kind = kindOf[edge]!;
+function hasKind({ kinds: edgeKinds }: Graph, edge: number, kinds: number): boolean {
+  const kind = edgeKinds[edge]!;
   if (isAuxiliaryEdge(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;
   return (kind & kinds) !== 0;
 }
@@ -136,7 +136,7 @@ class PathSearch {
   readonly #component: Int32Array;
   readonly #kinds: number;
   /** The visited set: for each node, the number of the latest search that reached it. */
-  readonly #reachedIn: Int32Array;
+  readonly #visitedInSearch: Int32Array;
   readonly #incomingEdges: Int32Array;
   readonly #predecessors: Int32Array;
   #searchNumber = 0;
@@ -145,7 +145,7 @@ class PathSearch {
     this.#graph = graph;
     this.#component = component;
     this.#kinds = kinds;
-    this.#reachedIn = new Int32Array(graph.nodes);
+    this.#visitedInSearch = new Int32Array(graph.nodes);
     this.#incomingEdges = new Int32Array(graph.nodes);
     this.#predecessors = new Int32Array(graph.nodes);
   }
@@ -158,7 +158,7 @@ class PathSearch {
   ): readonly CycleStep[] | 'cut' | undefined {
     const { starts, targets } = this.#graph;
     this.#searchNumber++;
-    this.#reachedIn[start] = this.#searchNumber;
+    this.#visitedInSearch[start] = this.#searchNumber;
     let frontier = [start];
     for (let length = 1; frontier.length > 0; length++) {
       if (length >= depthMax) return 'cut';
@@ -169,11 +169,11 @@ class PathSearch {
           const target = targets[edge]!;
           if (this.#component[target] !== this.#component[goal]) continue;
           if (
-            this.#reachedIn[target] === this.#searchNumber ||
+            this.#visitedInSearch[target] === this.#searchNumber ||
             !hasKind(this.#graph, edge, this.#kinds)
           )
             continue;
-          this.#reachedIn[target] = this.#searchNumber;
+          this.#visitedInSearch[target] = this.#searchNumber;
           this.#incomingEdges[target] = edge;
           this.#predecessors[target] = node;
           if (target === goal) return this.#pathTo(goal, start);

@@ -26,7 +26,7 @@ export const edgeKind: Readonly<Record<DependencyKind, number>> = {
   time: 8,
 };
 /** The flag for an edge that starts at an auxiliary node, which represents no transaction. */
-const auxiliaryEdge = 16;
+const auxiliaryEdgeFlag = 16;
 
 export interface Graph {
   /** The number of transactions. They are the first nodes, in history order. */
@@ -41,7 +41,7 @@ export interface Graph {
   readonly keys: readonly string[];
 }
 
-export const isAuxiliaryEdge = (kind: number): boolean => (kind & auxiliaryEdge) !== 0;
+export const isAuxiliaryEdge = (kind: number): boolean => (kind & auxiliaryEdgeFlag) !== 0;
 
 class Edges {
   readonly from: number[] = [];
@@ -96,7 +96,7 @@ function addKeyEdges(edges: Edges, versions: KeyVersions, keyIndex: number, end:
   if (unseen.length > 0 && last !== undefined) {
     edges.add(last, end, edgeKind['written over'], keyIndex);
   }
-  for (const writer of unseen) edges.add(end, writer, auxiliaryEdge, keyIndex);
+  for (const writer of unseen) edges.add(end, writer, auxiliaryEdgeFlag, keyIndex);
   for (const [index, versionReaders] of readers.entries()) {
     const next = writers[index] ?? (unseen.length > 0 ? end : undefined);
     if (next === undefined) continue;
@@ -133,13 +133,13 @@ function addRealTimeEdges(
         edges.add(
           firstNewNode + endedCount - 1,
           firstNewNode + endedCount,
-          auxiliaryEdge | edgeKind.time,
+          auxiliaryEdgeFlag | edgeKind.time,
           -1,
         );
       endedCount++;
     }
     if (endedCount > 0)
-      edges.add(firstNewNode + endedCount - 1, index, auxiliaryEdge | edgeKind.time, -1);
+      edges.add(firstNewNode + endedCount - 1, index, auxiliaryEdgeFlag | edgeKind.time, -1);
   }
   return firstNewNode + endedCount;
 }
@@ -150,14 +150,14 @@ function toSparseRows({ from, to, kinds, keyIndexes }: Edges, nodes: number) {
   for (let node = 0; node < nodes; node++) starts[node + 1]! += starts[node]!;
   const next = starts.slice();
   const [targets, packedKeyIndexes] = [new Int32Array(from.length), new Int32Array(from.length)];
-  const kindOf = new Uint8Array(from.length);
+  const edgeKinds = new Uint8Array(from.length);
   for (const [edge, node] of from.entries()) {
     const index = next[node]!++;
     targets[index] = to[edge]!;
-    kindOf[index] = kinds[edge]!;
+    edgeKinds[index] = kinds[edge]!;
     packedKeyIndexes[index] = keyIndexes[edge]!;
   }
-  return { starts, targets, kinds: kindOf, keyIndexes: packedKeyIndexes };
+  return { starts, targets, kinds: edgeKinds, keyIndexes: packedKeyIndexes };
 }
 
 /** The version history of one key. Transactions are identified by their history index. */
@@ -216,7 +216,7 @@ function versionsOfKey(
   history: readonly Transaction[],
   lastValueByWriter: ReadonlyMap<string, ListValue>,
 ): KeyVersions | BadRead {
-  const longest = reads.reduce<readonly ListValue[]>(
+  const longestList = reads.reduce<readonly ListValue[]>(
     (longestSoFar, { seen }) => (seen.length > longestSoFar.length ? seen : longestSoFar),
     [],
   );
@@ -235,8 +235,8 @@ function versionsOfKey(
     const abortedValue = seen.find((value) => history[writerOf.get(value)!]!.outcome === 'notDone');
     if (abortedValue !== undefined)
       return badRead('aborted read', `and ${abortedValue} was taken back`);
-    if (!isSameList(seen, longest.slice(0, seen.length)) || new Set(seen).size < seen.length) {
-      return badRead('incompatible order', `and another one reads ${listText(longest)}`);
+    if (!isSameList(seen, longestList.slice(0, seen.length)) || new Set(seen).size < seen.length) {
+      return badRead('incompatible order', `and another one reads ${listText(longestList)}`);
     }
     const writersLastValue =
       last === undefined ? undefined : lastValueByWriter.get(`${writerOf.get(last)} ${name}`);
@@ -245,8 +245,8 @@ function versionsOfKey(
     }
     (readers[seen.length] ??= []).push(transaction);
   }
-  const writers = longest.map((value) => writerOf.get(value)!);
-  const seenValues = new Set(longest);
+  const writers = longestList.map((value) => writerOf.get(value)!);
+  const seenValues = new Set(longestList);
   const unseen = [...writerOf]
     .filter(([value, writer]) => !seenValues.has(value) && history[writer]!.outcome === 'done')
     .map(([, writer]) => writer);

@@ -57,6 +57,6 @@ export function isSameList(a: readonly ListValue[], b: readonly ListValue[]): bo
 
 /** Formats a list, showing at most its last five values. */
 export function listText(values: readonly ListValue[]): string {
-  const shown = values.slice(-5).map(String).join(' ');
-  return `[${values.length > 5 ? '... ' : ''}${shown}]`;
+  const shownValues = values.slice(-5).map(String).join(' ');
+  return `[${values.length > 5 ? '... ' : ''}${shownValues}]`;
 }

@@ -143,13 +143,13 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'writes a megabyte'({ disk, reopen }) {
-    const large = new Uint8Array(1024 * 1024).map((_, i) => i % 251);
+    const largeBytes = new Uint8Array(1024 * 1024).map((_, i) => i % 251);
     const file = await resultOf<DiskFile>((done) => disk.create('log', 4_096, done));
-    await resultOf((done) => file.write(100, large, done));
+    await resultOf((done) => file.write(100, largeBytes, done));
     await resultOf((done) => file.sync(done));
     const bytes = await fileContent(await reopen(), 'log');
-    check(bytes.length === 100 + large.length, 'the file has the full length');
-    checkAll(large, (byte, i) => byte === bytes[100 + i], 'every byte matches');
+    check(bytes.length === 100 + largeBytes.length, 'the file has the full length');
+    checkAll(largeBytes, (byte, i) => byte === bytes[100 + i], 'every byte matches');
   },
 
   async 'opens an existing file for writing'({ disk, reopen }) {
@@ -234,13 +234,13 @@ const partialReadTests: ContractTests<DiskUnderTest> = {
   async 'keep working after the file is removed or replaced'({ disk }) {
     for (const name of ['removed', 'replaced'])
       await resultOf((done) => disk.replace(name, encodeUtf8('before'), done));
-    const removed = await resultOf<ReadableFile>((done) => disk.openToRead('removed', done));
-    const replaced = await resultOf<ReadableFile>((done) => disk.openToRead('replaced', done));
+    const removedFile = await resultOf<ReadableFile>((done) => disk.openToRead('removed', done));
+    const replacedFile = await resultOf<ReadableFile>((done) => disk.openToRead('replaced', done));
     await resultOf((done) => disk.remove('removed', done));
     await resultOf((done) => disk.replace('replaced', encodeUtf8('after!'), done));
-    check((await readPart(removed, 0, 6)) === 'before', 'the removed file is readable');
-    check((await readPart(replaced, 0, 6)) === 'before', 'the replaced file is readable');
-    for (const file of [removed, replaced])
+    check((await readPart(removedFile, 0, 6)) === 'before', 'the removed file is readable');
+    check((await readPart(replacedFile, 0, 6)) === 'before', 'the replaced file is readable');
+    for (const file of [removedFile, replacedFile])
       await new Promise<void>((resolve) => file.close(resolve));
   },
 

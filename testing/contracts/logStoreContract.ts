@@ -252,21 +252,23 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
     await closeStore(store);
     const recovered = await openStore(await reopen());
     checkSnapshotAndLog(recovered, 20, 30);
-    const areNew = recovered.entries.every(({ index, term }) => term === (index < 12 ? 1 : 2));
-    check(areNew, 'the new entries are kept');
+    const haveExpectedTerms = recovered.entries.every(
+      ({ index, term }) => term === (index < 12 ? 1 : 2),
+    );
+    check(haveExpectedTerms, 'the new entries are kept');
   },
 
   async 'works repeatedly across restarts'({ store, reopen }) {
     await openAndBootstrap(store);
-    let current = store;
+    let currentStore = store;
     for (let last = 10; last <= 50; last += 10) {
-      await appendDurably(current, entryWrites(last - 9, last, { number: 1 }));
-      await writeSnapshot(current, baseAt(last - 2), `up to ${last - 2}`);
-      current.compact(last - 4);
-      await closeStore(current);
-      current = await reopen();
-      checkSnapshotAndLog(await openStore(current), last - 2, last);
-      const text = await readSnapshot(current, baseAt(last - 2));
+      await appendDurably(currentStore, entryWrites(last - 9, last, { number: 1 }));
+      await writeSnapshot(currentStore, baseAt(last - 2), `up to ${last - 2}`);
+      currentStore.compact(last - 4);
+      await closeStore(currentStore);
+      currentStore = await reopen();
+      checkSnapshotAndLog(await openStore(currentStore), last - 2, last);
+      const text = await readSnapshot(currentStore, baseAt(last - 2));
       check(text === `up to ${last - 2}`, 'the snapshot is read');
     }
   },
@@ -317,13 +319,13 @@ function entryWrites(from: number, to: number, { term = 1, number = from } = {})
  * Returns the position after which the log starts.
  */
 function checkSnapshotAndLog(recovered: Recovered, snapshotIndex: number, last: number): LogBase {
-  const { base, entries: kept } = recovered;
+  const { base, entries: keptEntries } = recovered;
   check(recovered.snapshot?.index === snapshotIndex, `snapshot ${recovered.snapshot?.index}`);
   check(
     base.index <= snapshotIndex,
     `the log starts after ${base.index}, the snapshot is at ${snapshotIndex}`,
   );
-  const indexes = kept.map(({ index }) => index);
+  const indexes = keptEntries.map(({ index }) => index);
   const expectedIndexes = Array.from({ length: last - base.index }, (_, i) => base.index + 1 + i);
   check(
     String(indexes) === String(expectedIndexes),
@@ -372,7 +374,7 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
 
 const writeTests: ContractTests<LogStoreUnderTest> = {
   async 'keeps every field of an entry'({ store, reopen }) {
-    const all = entryKinds.map((kind, i) => ({
+    const writtenEntries = entryKinds.map((kind, i) => ({
       ...textEntry(i + 1, i + 1, `of kind ${kind}`, kind),
       stampMs: 1_700_000_000_000 + i,
       sessionId: i,
@@ -380,19 +382,19 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
       firstUnacknowledged: 2 ** 40,
     }));
     await openAndBootstrap(store);
-    await appendDurably(store, [entriesWrite(1, all)]);
-    checkRecovered(await openStore(await reopen()), { entries: all });
+    await appendDurably(store, [entriesWrite(1, writtenEntries)]);
+    checkRecovered(await openStore(await reopen()), { entries: writtenEntries });
   },
 
   async 'keeps payloads unchanged, including empty ones'({ store, reopen }) {
-    const all = [
+    const writtenEntries = [
       { ...textEntry(1, 1, ''), bytes: new Uint8Array(0) },
       { ...textEntry(2, 1, ''), bytes: new Uint8Array(3_000) },
       { ...textEntry(3, 1, ''), bytes: new Uint8Array(256).map((_, i) => i) },
     ];
     await openAndBootstrap(store);
-    await appendDurably(store, [entriesWrite(1, all)]);
-    checkRecovered(await openStore(await reopen()), { entries: all });
+    await appendDurably(store, [entriesWrite(1, writtenEntries)]);
+    checkRecovered(await openStore(await reopen()), { entries: writtenEntries });
   },
 
   async 'keeps a vote without entries'({ store, reopen }) {
@@ -416,10 +418,10 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
 
   async 'truncates the log at the first index of a write'({ store, reopen }) {
     await openAndBootstrap(store);
-    const old = [1, 2, 3, 4].map((index) => textEntry(index, 1, `old ${index}`));
+    const oldEntries = [1, 2, 3, 4].map((index) => textEntry(index, 1, `old ${index}`));
     const other = [textEntry(2, 2, 'new')];
-    await appendDurably(store, [entriesWrite(1, old), entriesWrite(2, other)]);
-    checkRecovered(await openStore(await reopen()), { entries: [old[0]!, ...other] });
+    await appendDurably(store, [entriesWrite(1, oldEntries), entriesWrite(2, other)]);
+    checkRecovered(await openStore(await reopen()), { entries: [oldEntries[0]!, ...other] });
   },
 
   async 'continues the log after each reopening'({ store, reopen }) {
@@ -494,19 +496,19 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
 
   async 'acknowledges an empty write'({ store }) {
     await openAndBootstrap(store);
-    const empty = { ...voteWrite(1, 0, undefined), isVote: false };
-    await appendDurably(store, [empty, { ...empty, number: 2 }]);
+    const emptyWrite = { ...voteWrite(1, 0, undefined), isVote: false };
+    await appendDurably(store, [emptyWrite, { ...emptyWrite, number: 2 }]);
   },
 };
 
 const freeSpaceTests: ContractTests<LogStoreUnderTest> = {
   async 'is reported when available'({ store }) {
     await openAndBootstrap(store);
-    const hasRoom = await new Promise<boolean>((resolve, reject) => {
+    const hasFreeSpace = await new Promise<boolean>((resolve, reject) => {
       store.listen({ persisted: () => {}, failed: reject, room: resolve });
       store.findRoom();
     });
-    check(hasRoom, 'there is free space');
+    check(hasFreeSpace, 'there is free space');
   },
 };
 

@@ -40,21 +40,21 @@ const tests: ContractTests<ShardableUnderTest> = {
       const matches = (shard: number) =>
         queryResult(test, destination, shard) === queryResult(test, source, shard);
       check(matches(first!) && matches(second!), 'the destination returns the same results');
-      const empty = queryResult(test, test.make(), third!);
-      check(queryResult(test, destination, third!) === empty, 'no extra data');
+      const emptyResult = queryResult(test, test.make(), third!);
+      check(queryResult(test, destination, third!) === emptyResult, 'no extra data');
     }
   },
 
   async 'drops the given shards and no others'(test) {
     const machine = populatedMachine(test);
     const [first, second, third] = sampleShards(machine);
-    const before = queryResult(test, machine, third!);
+    const resultBefore = queryResult(test, machine, third!);
     machine.drop({ first: first!, last: second! });
     for (const shard of [first!, second!]) {
       const isEmpty = queryResult(test, machine, shard) === queryResult(test, test.make(), shard);
       check(isEmpty, `nothing is left in ${shard}`);
     }
-    check(queryResult(test, machine, third!) === before, 'the other shard is unchanged');
+    check(queryResult(test, machine, third!) === resultBefore, 'the other shard is unchanged');
   },
 
   async 'includes received shards in its snapshots'(test) {

@@ -106,17 +106,20 @@ const streamClosingTests: ContractTests<TransportPair> = {
     pair,
   ) {
     const { stream, arrived } = await openStream(pair);
-    const before = sendRequest(stream, 'command', 1);
+    const earlyResponses = sendRequest(stream, 'command', 1);
     await eventually(() => arrived.length === 1, 'the request arrives');
     stream.close();
     stream.close();
-    await eventually(() => before.length > 0, 'the response arrives');
-    const after = sendRequest(stream, 'command', 2);
-    await eventually(() => after.length > 0, 'the later request gets a response');
-    check(typesOf(before) === 'unknown' && typesOf(after) === 'notDone', 'unknown, then notDone');
+    await eventually(() => earlyResponses.length > 0, 'the response arrives');
+    const lateResponses = sendRequest(stream, 'command', 2);
+    await eventually(() => lateResponses.length > 0, 'the later request gets a response');
+    check(
+      typesOf(earlyResponses) === 'unknown' && typesOf(lateResponses) === 'notDone',
+      'unknown, then notDone',
+    );
     arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
     await closeTransport(pair.b);
-    check(before.length === 1, 'a late response is dropped');
+    check(earlyResponses.length === 1, 'a late response is dropped');
     check(arrived.length === 1, 'the later request is not delivered');
   },
 
@@ -175,9 +178,12 @@ async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<voi
   await eventually(() => arrived.length === 1, 'the request arrives');
   await closeTransport(pair[side]);
   await eventually(() => responses.length > 0, 'the response arrives');
-  const later = sendRequest(stream, 'command', 2);
-  await eventually(() => later.length > 0, 'the later request gets a response');
-  check(typesOf(responses) === 'unknown' && typesOf(later) === 'notDone', 'unknown, then notDone');
+  const lateResponses = sendRequest(stream, 'command', 2);
+  await eventually(() => lateResponses.length > 0, 'the later request gets a response');
+  check(
+    typesOf(responses) === 'unknown' && typesOf(lateResponses) === 'notDone',
+    'unknown, then notDone',
+  );
   arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
 }
 
@@ -207,7 +213,7 @@ function serversOf(pair: TransportPair, ids: readonly PairServerId[]): Record<st
 }
 
 /** Returns the peer list to pass to `Transport.reach` for a cluster whose members are `ids`. */
-function reachOf(
+function peerListOf(
   pair: TransportPair,
   ids: readonly PairServerId[],
   changes: Partial<Reach> = {},
@@ -246,7 +252,7 @@ const reachTests: ContractTests<TransportPair> = {
   async 'connects to a server as soon as the log lists it'(pair) {
     if (pair.a.reach === undefined) return;
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) } });
-    pair.a.reach(reachOf(pair, ['a', 'b']));
+    pair.a.reach(peerListOf(pair, ['a', 'b']));
     await awaitConnection(pair.a, 'a', pair.b, 'b');
     await awaitConnection(pair.b, 'b', pair.a, 'a');
   },
@@ -266,7 +272,7 @@ const reachTests: ContractTests<TransportPair> = {
     for (let term = 1; term <= count; term++) {
       a.send('b', 0, heartbeat('a', term));
       stream.request(sessionlessRequest('command'), (answer) => responses.push(answer));
-      a.reach!(reachOf(pair, ['a', 'b']));
+      a.reach!(peerListOf(pair, ['a', 'b']));
     }
     await eventually(() => responses.length === count, 'all requests get a response');
     stream.close();
@@ -288,7 +294,7 @@ const reachTests: ContractTests<TransportPair> = {
     await eventually(() => requestCount === 1, 'the request arrives');
     let deliveredCount = 0;
     a.messages$.subscribe(() => deliveredCount++);
-    a.reach!(reachOf(pair, ['a'], { retired: ['b'] }));
+    a.reach!(peerListOf(pair, ['a'], { retired: ['b'] }));
     await eventually(() => {
       b.send('a', 0, heartbeat('b', 1));
       return notices.some(({ type }) => type === 'removed');
@@ -303,7 +309,7 @@ const reachTests: ContractTests<TransportPair> = {
     await openPair(pair);
     await awaitConnection(pair.b, 'b', pair.a, 'a');
     const notices = collect(pair.a.notices$);
-    pair.a.reach(reachOf(pair, ['a', 'b'], { stores: { b: 'the store of the log' } }));
+    pair.a.reach(peerListOf(pair, ['a', 'b'], { stores: { b: 'the store of the log' } }));
     await eventually(() => {
       pair.b.send('a', 0, heartbeat('b', 1));
       return hasRejection(notices, /store/u);
@@ -314,7 +320,7 @@ const reachTests: ContractTests<TransportPair> = {
     if (pair.a.reach === undefined) return;
     await openPair(pair);
     const notices = collect(pair.a.notices$);
-    pair.a.reach(reachOf(pair, ['a', 'b'], { level: 1_000 }));
+    pair.a.reach(peerListOf(pair, ['a', 'b'], { level: 1_000 }));
     await eventually(() => {
       pair.b.send('a', 0, heartbeat('b', 1));
       return hasRejection(notices, /upgrade/u);
@@ -324,8 +330,8 @@ const reachTests: ContractTests<TransportPair> = {
   async 'accepts and responds to a server whose log is ahead'(pair) {
     if (pair.a.reach === undefined || pair.b.reach === undefined) return;
     await openPair(pair);
-    pair.a.reach(reachOf(pair, ['a'], { index: 7 }));
-    pair.b.reach(reachOf(pair, ['a', 'b'], { index: 8 }));
+    pair.a.reach(peerListOf(pair, ['a'], { index: 7 }));
+    pair.b.reach(peerListOf(pair, ['a', 'b'], { index: 8 }));
     await awaitConnection(pair.b, 'b', pair.a, 'a');
     await awaitConnection(pair.a, 'a', pair.b, 'b');
   },
@@ -348,9 +354,9 @@ const joiningTests: ContractTests<TransportPair> = {
     if (pair.a.meet === undefined) return;
     await openPair(pair, { b: { clusterId: 'another' } });
     const otherClusterResult = await handshake(pair);
-    const namesCluster =
+    const mentionsCluster =
       otherClusterResult instanceof Error && /cluster/u.test(otherClusterResult.message);
-    check(namesCluster, 'the error names the cluster');
+    check(mentionsCluster, 'the error names the cluster');
     await new Promise<void>((resolve) => pair.b.close(resolve));
     const closedPeerResult = await handshake(pair);
     check(
@@ -364,7 +370,7 @@ const joiningTests: ContractTests<TransportPair> = {
     if (pair.a.reach === undefined) return;
     const joiningOptions = { servers: serversOf(pair, ['b']), isNewcomer: true };
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) }, b: joiningOptions });
-    pair.a.reach(reachOf(pair, ['a', 'b']));
+    pair.a.reach(peerListOf(pair, ['a', 'b']));
     await awaitConnection(pair.a, 'a', pair.b, 'b');
     await awaitConnection(pair.b, 'b', pair.a, 'a');
   },
@@ -381,12 +387,15 @@ const messageTests: ContractTests<TransportPair> = {
     await eventually(() => arrived.length > 0, 'the message arrives');
     const toJson = (m: Message) =>
       JSON.stringify({ ...m, atMs: 0 }, (_, v) => (v instanceof Uint8Array ? [...v] : v));
-    const fields = (m: Message) =>
+    const fieldsOf = (m: Message) =>
       toJson(m)
         .split(/(?=[,{}])/)
         .sort();
     const received = arrived[0]!;
-    check(String(fields(received)) === String(fields(sent)), `it arrived as ${toJson(received)}`);
+    check(
+      String(fieldsOf(received)) === String(fieldsOf(sent)),
+      `it arrived as ${toJson(received)}`,
+    );
   },
 
   async 'preserves message order on a lossless link'(pair) {
@@ -499,11 +508,12 @@ const handshakeTests: ContractTests<TransportPair> = {
     await awaitConnection(pair.a, 'a', pair.b, 'b');
     await awaitConnection(pair.b, 'b', pair.a, 'a');
     await eventually(() => noticesOfB.some((notice) => notice.type === 'metStore'), 'b meets a');
-    const stores = (notices: TransportNotice[]) => notices.filter((n) => n.type === 'metStore');
+    const storeNotices = (notices: TransportNotice[]) =>
+      notices.filter((n) => n.type === 'metStore');
     const notice = { type: 'metStore', serverId: 'a', storeId: pair.options('a').storeId };
     const expected = JSON.stringify([notice]);
-    check(JSON.stringify(stores(noticesOfB)) === expected, 'b is notified of a once');
-    check(stores(noticesOfA).length === 0, 'a is not notified, since it already knew b');
+    check(JSON.stringify(storeNotices(noticesOfB)) === expected, 'b is notified of a once');
+    check(storeNotices(noticesOfA).length === 0, 'a is not notified, since it already knew b');
   },
 
   async 'rejects a server of another cluster'(pair) {

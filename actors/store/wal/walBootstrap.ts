@@ -24,7 +24,7 @@ import {
 import { encodeIdentity, identityName } from './walIdentity.js';
 import type { WalLimits } from './walLimits.js';
 import type { Checkpoint } from './walRecords.js';
-import type { SegmentImage } from './walRecovery.js';
+import type { SegmentContents } from './walRecovery.js';
 import { createSegment, type Segment, writeDurably } from './walSegments.js';
 
 export interface WalBootstrapOptions {
@@ -127,7 +127,10 @@ function writeFirstBatch(
 }
 
 /** Whether a folder that lacks an identity file holds only the batch that a bootstrap writes. */
-export function isInterruptedBootstrap(folder: string, segments: readonly SegmentImage[]): boolean {
+export function isInterruptedBootstrap(
+  folder: string,
+  segments: readonly SegmentContents[],
+): boolean {
   return segments.every(({ number, bytes }) => {
     const header = decodeSegmentHeader(`${folder}/${segmentName(number)}`, bytes);
     if (header === undefined)

@@ -41,7 +41,7 @@ export class WalCompaction {
     if (this.#isRemoving || this.#isStopped || this.#compactIndex === 0) return;
     const coveredIndex = Math.min(this.#compactIndex, this.#snapshots.newest?.index ?? 0);
     const segment = this.#segments.oldestCoveredBy(coveredIndex);
-    const oldSnapshot = this.#snapshots.obsolete;
+    const oldSnapshot = this.#snapshots.obsoleteSnapshot;
     if (segment === undefined && oldSnapshot === undefined) return;
     this.#isRemoving = true;
     if (segment === undefined)

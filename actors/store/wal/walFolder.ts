@@ -12,7 +12,7 @@ import { type Identity, type Recovered, StoreDamaged } from '../logStore.js';
 import { isInterruptedBootstrap } from './walBootstrap.js';
 import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';
-import { type RecoveredLog, recoverLog, type SegmentImage } from './walRecovery.js';
+import { type RecoveredLog, recoverLog, type SegmentContents } from './walRecovery.js';
 import { type Segment, writeDurably } from './walSegments.js';
 import { isNewerSnapshot, isSnapshotPart, parseSnapshotFileName } from './walSnapshotName.js';
 
@@ -20,7 +20,7 @@ import { isNewerSnapshot, isSnapshotPart, parseSnapshotFileName } from './walSna
 export interface WalFolder {
   readonly identity: Identity;
   readonly log: RecoveredLog;
-  readonly segments: readonly SegmentImage[];
+  readonly segments: readonly SegmentContents[];
   /** The last included entry of each committed snapshot. */
   readonly snapshots: readonly LogBase[];
   readonly newestSnapshot: LogBase | undefined;
@@ -87,7 +87,8 @@ function parseFolder(
     .map((name) => parseSnapshotFileName(name, group))
     .filter((base) => base !== undefined);
   const newest = snapshots.reduce<LogBase | undefined>(
-    (best, base) => (best === undefined || isNewerSnapshot(base, best) ? base : best),
+    (newestSoFar, base) =>
+      newestSoFar === undefined || isNewerSnapshot(base, newestSoFar) ? base : newestSoFar,
     undefined,
   );
   const segments = [...files]
@@ -117,7 +118,7 @@ function parseFolder(
 }
 
 /** Returns the state that the store reports to its server for a folder. */
-export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFolder): Recovered {
+export function toRecoveredState({ identity, log, newestSnapshot: newest }: WalFolder): Recovered {
   const { replay, reconciled } = log;
   const { base, entries } = reconciled;
   // A snapshot can become durable before its term has been persisted. In that case, this server

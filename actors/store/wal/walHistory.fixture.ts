@@ -7,7 +7,7 @@ import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { Disk, DiskFile } from '../disk.js';
 import type { Identity, LogStore } from '../logStore.js';
 import { segmentHeaderBytes, segmentNumber } from './walFormat.js';
-import type { RecoveredLog, SegmentImage } from './walRecovery.js';
+import type { RecoveredLog, SegmentContents } from './walRecovery.js';
 import { walStore } from './walStore.js';
 
 export const identity: Identity = { clusterId: 'proof', serverId: 's1', storeId: 'store-1' };
@@ -26,7 +26,7 @@ export interface History {
   readonly segmentBytes: number;
   readonly batches: readonly WrittenBatch[];
   /** The final segment files. The last one is the spare. */
-  readonly segments: readonly SegmentImage[];
+  readonly segments: readonly SegmentContents[];
 }
 
 /** A store operation that produces exactly one batch. */
@@ -148,8 +148,8 @@ export function recoveredText({ replay }: Pick<RecoveredLog, 'replay'>): string 
   return stateText({ currentTerm, votedFor, entries, knownStores: [...knownStores] });
 }
 
-export function readSegments(disk: Disk): SegmentImage[] {
-  const segments: SegmentImage[] = [];
+export function readSegments(disk: Disk): SegmentContents[] {
+  const segments: SegmentContents[] = [];
   disk.list((_error, names) => {
     for (const name of names) {
       const number = segmentNumber(name);

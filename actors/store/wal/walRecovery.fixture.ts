@@ -7,7 +7,7 @@ import {
   recoveredText,
   smallLog,
 } from './walHistory.fixture.js';
-import { recoverLog, type SegmentImage } from './walRecovery.js';
+import { recoverLog, type SegmentContents } from './walRecovery.js';
 
 export const segmentBytes = 4608;
 export const history = recordHistory(smallLog, segmentBytes);
@@ -17,7 +17,10 @@ export const fullyRecovered = `${batches.length} batches`;
 export const folder = 'place';
 
 /** Returns the number of recovered batches and the torn position, or `refused` for corruption. */
-export function recoveryOutcome(images: readonly SegmentImage[], log: History = history): string {
+export function recoveryOutcome(
+  images: readonly SegmentContents[],
+  log: History = history,
+): string {
   try {
     const recovered = recoverLog(folder, identity, images);
     const text = recoveredText(recovered);
@@ -36,7 +39,7 @@ export function recoveryOutcome(images: readonly SegmentImage[], log: History = 
   }
 }
 
-export function recoveryError(images: readonly SegmentImage[]): string {
+export function recoveryError(images: readonly SegmentContents[]): string {
   try {
     recoverLog(folder, identity, images);
   } catch (error) {
@@ -48,7 +51,7 @@ export function recoveryError(images: readonly SegmentImage[]): string {
 export function withChangedSegment(
   number: number,
   change: (bytes: Uint8Array) => Uint8Array,
-): SegmentImage[] {
+): SegmentContents[] {
   return segments.map((segment) =>
     segment.number === number ? { number, bytes: change(segment.bytes) } : segment,
   );

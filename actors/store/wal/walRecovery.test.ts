@@ -15,7 +15,7 @@ import {
   segments,
   withChangedSegment,
 } from './walRecovery.fixture.js';
-import type { SegmentImage } from './walRecovery.js';
+import type { SegmentContents } from './walRecovery.js';
 
 describe('the sample log', () => {
   it('contains the difficult cases for recovery', () => {
@@ -139,7 +139,7 @@ describe('a torn batch', () => {
   }
 
   /** Returns the segment files as they were just before a batch was written. */
-  function imagesBefore(log: History, position: number): SegmentImage[] {
+  function imagesBefore(log: History, position: number): SegmentContents[] {
     const { segment, start } = log.batches[position]!;
     const newest = start === segmentHeaderBytes ? segment : segment + 1;
     return log.segments

@@ -36,7 +36,7 @@ import { type ReconciledLog, reconcileWithSnapshot, WalReplay } from './walRepla
 import { snapshotFileName } from './walSnapshotName.js';
 
 /** The contents of a segment file. */
-export interface SegmentImage {
+export interface SegmentContents {
   readonly number: number;
   readonly bytes: Uint8Array;
 }
@@ -78,7 +78,7 @@ export interface RecoveredLog {
 export function recoverLog(
   folder: string,
   identity: Identity,
-  segments: readonly SegmentImage[],
+  segments: readonly SegmentContents[],
   snapshot?: LogBase,
   group = 0,
 ): RecoveredLog {
@@ -107,7 +107,7 @@ class Recovery {
     this.#replay = replay;
   }
 
-  run(segments: readonly SegmentImage[], snapshot: LogBase | undefined): RecoveredLog {
+  run(segments: readonly SegmentContents[], snapshot: LogBase | undefined): RecoveredLog {
     let hasHeader = false;
     for (const [position, segment] of segments.entries()) {
       this.#checkSegmentOrder(segment, position);
@@ -137,7 +137,7 @@ class Recovery {
   }
 
   /** Checks that segment numbers are consecutive, and that the previous segment has a batch. */
-  #checkSegmentOrder(segment: SegmentImage, position: number): void {
+  #checkSegmentOrder(segment: SegmentContents, position: number): void {
     const expectedNumber = this.#firstSegment + position;
     if (segment.number !== expectedNumber)
       this.#throwDamaged(expectedNumber, 0, 'the file is missing');
@@ -163,7 +163,7 @@ class Recovery {
   }
 
   /** Returns whether the segment has a header. Only an unused segment may lack one. */
-  #readHeader({ number, bytes }: SegmentImage): boolean {
+  #readHeader({ number, bytes }: SegmentContents): boolean {
     const header = decodeSegmentHeader(this.#segmentPath(number), bytes);
     if (header === undefined) {
       const isTruncated = bytes.length < segmentHeaderBytes;
@@ -183,7 +183,7 @@ class Recovery {
     return true;
   }
 
-  #readBatches(segment: SegmentImage): void {
+  #readBatches(segment: SegmentContents): void {
     let offset = segmentHeaderBytes;
     while (offset < segment.bytes.length) {
       const end = this.#readBatch(segment, offset);
@@ -195,7 +195,7 @@ class Recovery {
   }
 
   /** Reads the batch at `offset`. Returns its end offset, or undefined if it is incomplete. */
-  #readBatch(segment: SegmentImage, offset: number): number | undefined {
+  #readBatch(segment: SegmentContents, offset: number): number | undefined {
     const { number, bytes } = segment;
     const header = readBatchHeader(bytes, offset, this.#checksumSeed);
     if (header === undefined) return this.#readTail(segment, offset);
@@ -244,7 +244,7 @@ class Recovery {
   }
 
   /** Classifies the bytes after the last batch as unused space, a torn batch or corruption. */
-  #readTail(segment: SegmentImage, offset: number): undefined {
+  #readTail(segment: SegmentContents, offset: number): undefined {
     const { number, bytes } = segment;
     const { length } = bytes;
     const headerEnd = offset + batchHeaderBytes;
@@ -265,27 +265,27 @@ class Recovery {
    * Marks the bytes from `offset` on as a partly written batch. Throws if a later batch exists,
    * because a later batch proves that these bytes were once written completely.
    */
-  #markTorn({ number, bytes }: SegmentImage, offset: number): undefined {
+  #markTorn({ number, bytes }: SegmentContents, offset: number): undefined {
     if (this.#tornRange !== undefined) this.#throwCorruptBatch(number, offset);
     let to = bytes.length;
     while (bytes[to - 1] === 0) to--;
     this.#tornRange = { segment: number, from: offset, to };
-    const laterOffset = findBatch(
+    const laterBatchOffset = findBatch(
       bytes,
       offset + 1,
       this.#lastBatch.number + 1,
       this.#checksumSeed,
     );
-    if (laterOffset !== undefined) this.#throwCorruptBatch(number, laterOffset);
+    if (laterBatchOffset !== undefined) this.#throwCorruptBatch(number, laterBatchOffset);
   }
 
   /** Throws for a batch that looks torn but must be corrupt, because more data follows it. */
-  #throwCorruptBatch(segment: number, laterOffset: number): never {
+  #throwCorruptBatch(segment: number, laterBatchOffset: number): never {
     const { segment: tornSegment, from } = this.#tornRange!;
     this.#throwDamaged(
       tornSegment,
       from,
-      `corrupt data, followed by later writes at ${segmentName(segment)}, byte ${laterOffset}`,
+      `corrupt data, followed by later writes at ${segmentName(segment)}, byte ${laterBatchOffset}`,
     );
   }
 

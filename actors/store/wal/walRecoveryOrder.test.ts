@@ -20,7 +20,7 @@ import {
   segments,
   withChangedSegment,
 } from './walRecovery.fixture.js';
-import { recoverLog, type SegmentImage } from './walRecovery.js';
+import { recoverLog, type SegmentContents } from './walRecovery.js';
 
 /** A vote record for group 0 and term 9, without a candidate. */
 const smallVote = new Uint8Array([1, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0]);
@@ -97,11 +97,11 @@ describe('batches and segments out of order', () => {
   });
 
   it('are rejected when two segments appear torn', () => {
-    const withStrayByte = (number: number, { bytes }: SegmentImage) => ({
+    const withStrayByte = (number: number, { bytes }: SegmentContents) => ({
       number,
       bytes: bytes.with(segmentBytes - 1, 1),
     });
-    const [first, second, third] = segments as [SegmentImage, SegmentImage, SegmentImage];
+    const [first, second, third] = segments as [SegmentContents, SegmentContents, SegmentContents];
     expect(recoveryOutcome([first, withStrayByte(2, second), third])).toContain('cut at 2:');
     expect(recoveryOutcome([first, second, withStrayByte(3, third)])).toContain('cut at 3:');
     expect(recoveryOutcome([first, withStrayByte(2, second), withStrayByte(3, third)])).toBe(
@@ -110,8 +110,8 @@ describe('batches and segments out of order', () => {
   });
 
   it('are rejected when segments are swapped, missing, or from another store', () => {
-    const [first, second, third] = segments as [SegmentImage, SegmentImage, SegmentImage];
-    const renumber = (number: number, { bytes }: SegmentImage) => ({ number, bytes });
+    const [first, second, third] = segments as [SegmentContents, SegmentContents, SegmentContents];
+    const renumber = (number: number, { bytes }: SegmentContents) => ({ number, bytes });
     expect(recoveryError([renumber(1, second), renumber(2, first), third])).toContain(
       'under a wrong name',
     );
@@ -140,7 +140,7 @@ describe('batches and segments out of order', () => {
   });
 
   it('do not include a missing, empty or unwritten spare', () => {
-    const [first, second] = segments as [SegmentImage, SegmentImage];
+    const [first, second] = segments as [SegmentContents, SegmentContents];
     for (const length of [0, 100, sectorBytes, segmentBytes])
       expect(recoveryOutcome([first, second, { number: 3, bytes: new Uint8Array(length) }])).toBe(
         fullyRecovered,

@@ -47,7 +47,7 @@ export interface WalSegmentsOptions {
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
 /** Preallocation may pause once it has this many times the bytes used in the current segment. */
-const spareLeadFactor = 1.5;
+const spareHeadStartFactor = 1.5;
 
 export class WalSegments {
   readonly #options: WalSegmentsOptions;
@@ -143,7 +143,7 @@ export class WalSegments {
    * and its allocation is well ahead of the writes to the current segment.
    */
   readonly #mayThrottle: HasTime = (allocatedBytes) =>
-    !this.#isSpareAwaited && allocatedBytes > spareLeadFactor * this.#current.offset;
+    !this.#isSpareAwaited && allocatedBytes > spareHeadStartFactor * this.#current.offset;
 
   /** Retries creating the spare segment if needed. Always tells the listener if there is space. */
   checkSpace(): void {

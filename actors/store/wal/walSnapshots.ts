@@ -22,10 +22,10 @@ export class SnapshotFiles {
   #writerCount = 0;
   #isClosed = false;
 
-  constructor(disk: Disk, committed: readonly LogBase[], group = 0) {
+  constructor(disk: Disk, committedSnapshots: readonly LogBase[], group = 0) {
     this.#disk = disk;
     this.#group = group;
-    this.#committedSnapshots = [...committed].sort(newestFirst);
+    this.#committedSnapshots = [...committedSnapshots].sort(newestFirst);
   }
 
   get newest(): LogBase | undefined {
@@ -33,7 +33,7 @@ export class SnapshotFiles {
   }
 
   /** A snapshot other than the newest, which may be deleted; undefined if there is none. */
-  get obsolete(): LogBase | undefined {
+  get obsoleteSnapshot(): LogBase | undefined {
     return this.#committedSnapshots[1];
   }
 
@@ -121,8 +121,10 @@ export class SnapshotFiles {
   }
 
   #addCommitted(base: LogBase): void {
-    const others = this.#committedSnapshots.filter((snapshot) => !isSameBase(snapshot, base));
-    this.#committedSnapshots.splice(0, Number.POSITIVE_INFINITY, ...others, base);
+    const otherSnapshots = this.#committedSnapshots.filter(
+      (snapshot) => !isSameBase(snapshot, base),
+    );
+    this.#committedSnapshots.splice(0, Number.POSITIVE_INFINITY, ...otherSnapshots, base);
     this.#committedSnapshots.sort(newestFirst);
   }
 

@@ -22,8 +22,8 @@ import { bootstrapWal } from './walBootstrap.js';
 import {
   emptyRecovered,
   readWalFolder,
-  recoveredFrom,
   repairFolder,
+  toRecoveredState,
   type WalFolder,
 } from './walFolder.js';
 import { type WalLimits, walLimits } from './walLimits.js';
@@ -224,7 +224,7 @@ class WalStore implements LogStore {
       },
       snapshots,
     );
-    const recovered = recoveredFrom(folder);
+    const recovered = toRecoveredState(folder);
     // If the snapshot is newer than the term or the log on disk, first queue the records that bring
     // the term and the log up to date.
     if (recovered.currentTerm !== currentTerm)

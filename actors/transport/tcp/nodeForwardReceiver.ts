@@ -15,7 +15,7 @@ import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
 
 /** Options shared by all incoming streams of one connection kind. */
-export interface ForwardSourceOptions {
+export interface ForwardReceiverOptions {
   readonly kind: 'forward' | 'client';
   readonly limits: StreamLimits;
   readonly retainer: BufferRetainer;
@@ -24,21 +24,21 @@ export interface ForwardSourceOptions {
 }
 
 /** Emits the requests of one connection, and sends their responses back on it. */
-export class TcpForwardSource implements ConnectionHandler {
+export class TcpForwardReceiver implements ConnectionHandler {
   readonly #connection: TcpConnection;
-  readonly #options: ForwardSourceOptions;
+  readonly #options: ForwardReceiverOptions;
   readonly #reportError: (reason: string) => void;
   readonly #pendingRequests: PendingCount = { count: 0, bytes: 0 };
   /** The pending watches. They are counted separately, so that they do not block other requests. */
   readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
   /** For each pending request, the callback to run if the connection ends before its response. */
-  readonly #disconnectCallbacks = new Map<TcpForwarded, () => void>();
+  readonly #disconnectCallbacks = new Map<TcpForwardedRequest, () => void>();
   /** Callbacks that wait for the peer to read responses and so free the send buffer. */
   #capacityCallbacks: (() => void)[] = [];
 
   constructor(
     connection: TcpConnection,
-    options: ForwardSourceOptions,
+    options: ForwardReceiverOptions,
     reportError: (reason: string) => void,
   ) {
     this.#connection = connection;
@@ -56,7 +56,7 @@ export class TcpForwardSource implements ConnectionHandler {
     const pending = this.#pendingCountFor(request);
     pending.count++;
     pending.bytes += request.bytes.length;
-    const forwarded = new TcpForwarded(this, request);
+    const forwarded = new TcpForwardedRequest(this, request);
     const rejection = this.#checkLimits(request);
     if (rejection !== undefined) forwarded.answer(rejection);
     else if (!requests$.observed) forwarded.answer(transportResponses.noHandler);
@@ -91,7 +91,7 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 
   /** Calls `run` when the connection ends, unless `forwarded` gets its response first. */
-  onDisconnect(forwarded: TcpForwarded, run: () => void): void {
+  onDisconnect(forwarded: TcpForwardedRequest, run: () => void): void {
     if (this.#connection.isEnded) run();
     else this.#disconnectCallbacks.set(forwarded, run);
   }
@@ -100,7 +100,7 @@ export class TcpForwardSource implements ConnectionHandler {
    * Sends a response once the send buffer has capacity. If the buffer is full, a watch immediately
    * gets an *overloaded* response, since the client can repeat the watch without missing anything.
    */
-  respond(forwarded: TcpForwarded, response: ForwardAnswer): void {
+  respond(forwarded: TcpForwardedRequest, response: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {
       this.#send(forwarded, this.#hasCapacity ? response : transportResponses.overloaded);
     } else this.whenWritable(() => this.#send(forwarded, response));
@@ -110,7 +110,7 @@ export class TcpForwardSource implements ConnectionHandler {
     return this.#connection.unsentBytes <= this.#options.limits.queueBytesMax;
   }
 
-  #send(forwarded: TcpForwarded, response: ForwardAnswer): void {
+  #send(forwarded: TcpForwardedRequest, response: ForwardAnswer): void {
     const { id } = forwarded;
     const pending = this.#pendingCountFor(forwarded);
     pending.count--;
@@ -159,7 +159,7 @@ interface PendingCount {
   bytes: number;
 }
 
-class TcpForwarded implements Forwarded {
+class TcpForwardedRequest implements Forwarded {
   readonly kind: Forwarded['kind'];
   readonly sessionId: number;
   readonly sequence: number;
@@ -168,9 +168,9 @@ class TcpForwarded implements Forwarded {
   readonly answerBytesMax: number | undefined;
   readonly term: number | undefined;
   readonly id: number;
-  #source: TcpForwardSource | undefined;
+  #source: TcpForwardReceiver | undefined;
 
-  constructor(source: TcpForwardSource, request: ForwardedRequest) {
+  constructor(source: TcpForwardReceiver, request: ForwardedRequest) {
     this.kind = request.kind;
     this.sessionId = request.sessionId;
     this.sequence = request.sequence;

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { HostResolver, lateMs, type Resolution } from './nodeHostResolver.js';
+import { HostResolver, type Resolution, slowLookupMs } from './nodeHostResolver.js';
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }));
 afterEach(() => void vi.useRealTimers());
@@ -38,7 +38,7 @@ describe('a host name', () => {
   it('has one lookup in flight, however many callers wait', async () => {
     const { resolve, answer, inFlight } = setUp();
     const first = resolve('a');
-    vi.advanceTimersByTime(10 * lateMs);
+    vi.advanceTimersByTime(10 * slowLookupMs);
     const second = resolve('a');
     expect(inFlight()).toEqual(['a']);
     answer('a', '10.0.0.1');
@@ -55,7 +55,7 @@ describe('a host name', () => {
     const { resolve, answer, resolveTo } = setUp();
     await resolveTo('a', '10.0.0.1');
     const waiting = resolve('a');
-    vi.advanceTimersByTime(lateMs);
+    vi.advanceTimersByTime(slowLookupMs);
     expect([await waiting, await resolve('a')]).toEqual(['10.0.0.1', '10.0.0.1']);
     answer('a', 'EAI_AGAIN');
     expect(await resolveTo('a', 'EAI_AGAIN')).toBe('10.0.0.1');
@@ -76,12 +76,12 @@ describe('several dead names', () => {
   it('take turns on one thread, and do not delay a working name', async () => {
     const { resolve, answer, resolveTo, inFlight } = setUp();
     await resolveTo('live', '10.0.0.1');
-    for (const host of ['x', 'y', 'z']) await resolveTo(host, 'EAI_AGAIN', lateMs);
+    for (const host of ['x', 'y', 'z']) await resolveTo(host, 'EAI_AGAIN', slowLookupMs);
     void resolve('x');
     expect([await resolve('y'), await resolve('z')]).toEqual(['EAI_AGAIN', 'EAI_AGAIN']);
     expect(await resolveTo('live', '10.0.0.2')).toBe('10.0.0.2');
     for (const host of ['x', 'y', 'z']) {
-      vi.advanceTimersByTime(2 * lateMs);
+      vi.advanceTimersByTime(2 * slowLookupMs);
       expect(inFlight()).toEqual([host]);
       answer(host, 'EAI_AGAIN');
     }

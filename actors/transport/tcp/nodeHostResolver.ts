@@ -28,12 +28,12 @@ export interface NameServices {
 }
 
 /** A lookup that takes longer than this many ms is late: callers then get the cached result. */
-export const lateMs = 200;
+export const slowLookupMs = 200;
 
 /** The lookup state and the last result of one host name. */
 interface HostEntry {
   /** The cached result, used if the next lookup is slow. Undefined until a lookup has ended. */
-  fallback: Resolution | undefined;
+  cachedResolution: Resolution | undefined;
   /** Whether the last lookup was slow and then failed. */
   hasTimedOut: boolean;
   state: 'idle' | 'pending' | 'late';
@@ -58,8 +58,8 @@ export class HostResolver {
     const entry = this.#hostEntries.get(host) ?? newHostEntry();
     this.#hostEntries.set(host, entry);
     if (entry.state === 'idle') this.#refresh(host, entry);
-    if (entry.state === 'pending' || entry.fallback === undefined) entry.waiters.push(done);
-    else process.nextTick(done, entry.fallback);
+    if (entry.state === 'pending' || entry.cachedResolution === undefined) entry.waiters.push(done);
+    else process.nextTick(done, entry.cachedResolution);
   }
 
   #refresh(host: string, entry: HostEntry): void {
@@ -68,7 +68,7 @@ export class HostResolver {
       return void this.#deferredHosts.add(host);
     this.#deferredHosts.delete(host);
     entry.state = 'pending';
-    const isNew = entry.fallback === undefined && host !== 'localhost';
+    const isNew = entry.cachedResolution === undefined && host !== 'localhost';
     if (isNew && inFlight.length > 0) this.#services.probe(host, () => this.#lookUp(host, entry));
     else this.#lookUp(host, entry);
   }
@@ -77,12 +77,13 @@ export class HostResolver {
     const timer = setTimeout(() => {
       entry.state = 'late';
       notifyWaiters(entry);
-    }, lateMs);
+    }, slowLookupMs);
     this.#services.lookup(host, (resolution) => {
       clearTimeout(timer);
       const hasFailed = !Array.isArray(resolution);
       const isTemporary = hasFailed && resolution.code !== 'ENOTFOUND';
-      if (!isTemporary || !Array.isArray(entry.fallback)) entry.fallback = resolution;
+      if (!isTemporary || !Array.isArray(entry.cachedResolution))
+        entry.cachedResolution = resolution;
       entry.hasTimedOut = hasFailed && entry.state === 'late';
       entry.state = 'idle';
       notifyWaiters(entry);
@@ -97,10 +98,10 @@ export class HostResolver {
 }
 
 function newHostEntry(): HostEntry {
-  return { fallback: undefined, hasTimedOut: false, state: 'idle', waiters: [] };
+  return { cachedResolution: undefined, hasTimedOut: false, state: 'idle', waiters: [] };
 }
 
-function notifyWaiters({ fallback, waiters }: HostEntry): void {
+function notifyWaiters({ cachedResolution: fallback, waiters }: HostEntry): void {
   if (fallback !== undefined) for (const done of waiters.splice(0)) done(fallback);
 }
 
@@ -114,7 +115,7 @@ const systemServices: NameServices = {
     // Only the response time is used. The addresses may be wrong, because this resolver ignores the
     // hosts file and search domains.
     const resolver = new dns.promises.Resolver();
-    const timer = setTimeout(() => resolver.cancel(), lateMs);
+    const timer = setTimeout(() => resolver.cancel(), slowLookupMs);
     const finish = (): void => {
       clearTimeout(timer);
       done();

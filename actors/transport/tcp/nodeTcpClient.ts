@@ -89,7 +89,7 @@ export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
 }
 
 /** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
-const unverifiedHandshakeMs = 1_000;
+const unverifiedAddressTimeoutMs = 1_000;
 
 /** Delay, in ms, before asking again for the member list if it contained no usable addresses. */
 const membersRetryMs = 1_000;
@@ -106,7 +106,7 @@ class TcpClient implements TcpClientPort {
   readonly #credentials: TlsCredentials | undefined;
   readonly #createHandshake: () => ClientHandshake;
   readonly #limits: StreamLimits;
-  readonly #unverifiedLimits: StreamLimits;
+  readonly #unverifiedAddressLimits: StreamLimits;
   readonly #reconnectDelayMs: { readonly min: number; readonly max: number };
   readonly #silenceMs: number;
   readonly #watchHoldMs: number;
@@ -143,8 +143,8 @@ class TcpClient implements TcpClientPort {
       requestsMax: options.requestsMax ?? 4_096,
       watchesMax: options.watchesMax ?? watchesMaxDefault,
     };
-    const handshakeMs = Math.min(unverifiedHandshakeMs, this.#limits.handshakeMs);
-    this.#unverifiedLimits = { ...this.#limits, handshakeMs };
+    const handshakeMs = Math.min(unverifiedAddressTimeoutMs, this.#limits.handshakeMs);
+    this.#unverifiedAddressLimits = { ...this.#limits, handshakeMs };
     const { reconnectMinMs: min = 20, reconnectMaxMs: max = 500 } = options;
     this.#reconnectDelayMs = { min, max };
     this.#switchIntervalMs = options.stayMs ?? 1_000;
@@ -187,7 +187,9 @@ class TcpClient implements TcpClientPort {
     const outgoing = dial(address, this.#credentials, this.#limits.messageBytesMax);
     this.#socketCount++;
     outgoing.socket.once('close', () => this.#onSocketClosed());
-    const limits = this.#addresses.isUnverified(address) ? this.#unverifiedLimits : this.#limits;
+    const limits = this.#addresses.isUnverified(address)
+      ? this.#unverifiedAddressLimits
+      : this.#limits;
     const stream = new TcpForwardStream(outgoing, this.#createHandshake(), limits, 0, {
       onResponse: () => this.#onResponse(address),
       onEnd: (reason) => this.#onStreamEnded(stream, address, reason),
@@ -234,11 +236,11 @@ class TcpClient implements TcpClientPort {
   }
 
   #takeQueued(): [ForwardRequest, ResponseCallback][] {
-    const queued = this.#queuedRequests;
+    const queuedRequests = this.#queuedRequests;
     this.#queuedRequests = [];
     this.#queuedBytes = 0;
     this.#queuedWatchCount = 0;
-    return queued;
+    return queuedRequests;
   }
 
   #onResponse(address: Address): void {
@@ -251,7 +253,7 @@ class TcpClient implements TcpClientPort {
   /** Switches to the next server for new requests, and lets `stream` finish its pending ones. */
   #switchServer(stream: TcpForwardStream): void {
     const nowMs = performance.now();
-    const isOnlyServer = this.#addresses.isSingle;
+    const isOnlyServer = this.#addresses.hasSingleAddress;
     if (
       stream !== this.#stream ||
       isOnlyServer ||
@@ -305,7 +307,7 @@ class TcpClient implements TcpClientPort {
 
 /** Returns the voters' addresses from a members report. Omits those that need TLS if it is off. */
 export function advertisedAddresses(report: Uint8Array, options: TcpClientOptions): Address[] {
-  return membersIn(report).flatMap(({ address, role }) => {
+  return parseMembers(report).flatMap(({ address, role }) => {
     const parsed = role === 'voter' ? parseAddress(address) : undefined;
     if (parsed === undefined) return [];
     return validatePlainText(options, [['of a server', parsed]]) === undefined ? [parsed] : [];
@@ -313,7 +315,7 @@ export function advertisedAddresses(report: Uint8Array, options: TcpClientOption
 }
 
 /** Parses the members from an encoded report. Returns an empty list if it is malformed. */
-function membersIn(report: Uint8Array): readonly MemberStatus[] {
+function parseMembers(report: Uint8Array): readonly MemberStatus[] {
   try {
     return decodeReport(report).members;
   } catch {

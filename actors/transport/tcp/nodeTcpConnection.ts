@@ -95,7 +95,7 @@ export class TcpConnection {
   }
 
   /** The number of bytes that would be sent before a new urgent frame. */
-  get urgentBytes(): number {
+  get bytesAheadOfUrgentFrame(): number {
     return this.#writer.length + this.#socket.writableLength;
   }
 
@@ -166,7 +166,7 @@ export class TcpConnection {
    * Marks the handshake as complete: from now on, full-size frames are accepted, and the buffered
    * outgoing frames are sent. Partially received messages count against `budget`, if one is given.
    */
-  admit(budget?: MemoryBudget): void {
+  completeHandshake(budget?: MemoryBudget): void {
     this.#reader.bodyBytesMax = Math.min(frameBytesMax, this.#messageBytesMax);
     this.#assembler = new FragmentAssembler(this.#messageBytesMax, budget);
     this.#isAwaitingHandshake = false;

@@ -42,7 +42,7 @@ export function runDialerHandshake(
         const rejection = handshake.validateReply(decodeReply(body), peerIdentity);
         if (rejection !== undefined) return connection.close(rejection);
         clearTimeout(timer);
-        connection.admit();
+        connection.completeHandshake();
         done(undefined);
       },
       onEnd,
@@ -85,7 +85,7 @@ export function runListenerHandshake(
       }
       clearTimeout(timer);
       connection.writeNow((writer) => encodeReply(writer, reply));
-      connection.admit(hello.kind === 'client' ? partialRequestBudget : undefined);
+      connection.completeHandshake(hello.kind === 'client' ? partialRequestBudget : undefined);
       done({ hello, rejection: undefined });
     },
     onEnd(reason) {
@@ -117,15 +117,15 @@ export function probeJoiningServer(
   address: Address,
   done: ProbeCallback,
 ): void {
-  let joiningInfo: Newcomer | undefined;
+  let joiningServer: Newcomer | undefined;
   const dialer = context.handshake.joinHandshake(serverId, (info) => {
-    joiningInfo = info;
+    joiningServer = info;
   });
   const outgoing = context.dial(address);
   runDialerHandshake(outgoing, dialer, context.limits.handshakeMs, (rejection) => {
     outgoing.connection.handler = { onMessage: () => {}, onEnd: () => {} };
     outgoing.connection.close('met');
-    if (rejection === undefined) done(undefined, joiningInfo);
+    if (rejection === undefined) done(undefined, joiningServer);
     else done(new Error(isErrorCode(rejection) ? `it does not answer: ${rejection}` : rejection));
   });
 }

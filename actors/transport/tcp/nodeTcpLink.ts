@@ -15,7 +15,7 @@ import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
 /** If nothing is sent for this fraction of `silenceMs`, the timeout for a reply starts over. */
-const sendGapFraction = 0.2;
+const sendPauseFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
 export type CandidateAddresses = readonly [Address, ...Address[]];
@@ -30,7 +30,7 @@ export class TcpLink {
   #connection: TcpConnection | undefined;
   #isEstablished = false;
   /** Whether a message from the server has arrived since this connection was established. */
-  #hasReceived = false;
+  #hasReceivedMessage = false;
   #retryTimer: NodeJS.Timeout | undefined;
   #backoffMs: number;
   /** When this link began to send without receiving anything from the server, in ms. */
@@ -55,13 +55,13 @@ export class TcpLink {
     const connection = this.#connection;
     if (connection === undefined || this.#closeIfSilent(connection)) return;
     const { queueBytesMax, messageBytesMax } = this.#context.limits;
-    const isOvertaking = isUrgent(message, connection.oldestQueuedTag);
-    const bytesAhead = isOvertaking ? connection.urgentBytes : connection.unsentBytes;
+    const skipsQueue = isUrgent(message, connection.oldestQueuedTag);
+    const bytesAhead = skipsQueue ? connection.bytesAheadOfUrgentFrame : connection.unsentBytes;
     if (bytesAhead > queueBytesMax)
       return this.#reportError(
         `more than ${queueBytesMax} bytes are queued for it; messages are dropped`,
       );
-    const writer = isOvertaking
+    const writer = skipsQueue
       ? connection.beginUrgentFrame()
       : connection.beginFrame(prerequisiteIndex(message));
     const payload = largePayloadOf(message);
@@ -76,8 +76,8 @@ export class TcpLink {
   /** Records that a message from the server arrived. */
   markAlive(): void {
     this.#silentSinceMs = undefined;
-    if (!this.#isEstablished || this.#hasReceived) return;
-    this.#hasReceived = true;
+    if (!this.#isEstablished || this.#hasReceivedMessage) return;
+    this.#hasReceivedMessage = true;
     this.#context.errorReporter.forget(this.#peerId);
   }
 
@@ -110,7 +110,7 @@ export class TcpLink {
     const connection = this.#connection;
     this.#connection = undefined;
     this.#isEstablished = false;
-    this.#hasReceived = false;
+    this.#hasReceivedMessage = false;
     connection?.close('closed');
   }
 
@@ -141,7 +141,7 @@ export class TcpLink {
     const problem = this.#isEstablished ? 'lost the connection to' : 'cannot connect to';
     this.#connection = undefined;
     this.#isEstablished = false;
-    this.#hasReceived = false;
+    this.#hasReceivedMessage = false;
     // Report the peer's rejection unchanged. If this server has already reported the same reason,
     // the error reporter then recognizes the duplicate.
     const isRejection = reason.startsWith(peerRejectionPrefix);
@@ -164,7 +164,7 @@ export class TcpLink {
     const nowMs = performance.now();
     // Silence counts only while messages are sent continuously, because some messages get no reply
     // (an ignored vote request, for example).
-    const isContinuous = nowMs - this.#lastSendMs < silenceMs * sendGapFraction;
+    const isContinuous = nowMs - this.#lastSendMs < silenceMs * sendPauseFraction;
     if (!isContinuous || this.#silentSinceMs === undefined) this.#silentSinceMs = nowMs;
     this.#lastSendMs = nowMs;
     if (nowMs - this.#silentSinceMs < silenceMs) return false;

@@ -27,14 +27,14 @@ export class TcpListener {
   readonly #context: TcpContext;
   readonly #acceptors: ConnectionAcceptors;
   readonly #server: Server;
-  readonly #unauthenticated: UnauthenticatedSockets;
+  readonly #unauthenticatedSockets: UnauthenticatedSockets;
   readonly #openCounts: Record<ConnectionKind, number> = { raft: 0, forward: 0, client: 0 };
 
   constructor(context: TcpContext, acceptors: ConnectionAcceptors) {
     this.#context = context;
     this.#acceptors = acceptors;
     const { strangersMax } = context.limits;
-    this.#unauthenticated = new UnauthenticatedSockets(strangersMax, () =>
+    this.#unauthenticatedSockets = new UnauthenticatedSockets(strangersMax, () =>
       this.#reportError(
         `${strangersMax} connections have not finished their handshake; closing the oldest`,
       ),
@@ -59,11 +59,15 @@ export class TcpListener {
       const bindableAddress = resolution.find(
         (candidate) => !/^fe[89ab].:/iu.test(candidate.address),
       );
-      const bound = { host: (bindableAddress ?? resolution[0]!).address, port: address.port };
-      server.listen(bound, () => {
+      const boundAddress = {
+        host: (bindableAddress ?? resolution[0]!).address,
+        port: address.port,
+      };
+      server.listen(boundAddress, () => {
         server.off('error', onListenError);
         server.on('error', (error) => this.#reportError(error.message));
-        if (isLoopback(bound) && !isLoopback(address)) this.#warnOfLoopback(address, bound, peers);
+        if (isLoopback(boundAddress) && !isLoopback(address))
+          this.#warnOfLoopback(address, boundAddress, peers);
         done(undefined);
       });
     });
@@ -76,8 +80,8 @@ export class TcpListener {
   }
 
   /** Warns if the host name resolves to loopback while a peer is on another machine. */
-  #warnOfLoopback(address: Address, bound: Address, peers: readonly Address[]): void {
-    const warn = (): void => this.#reportError(loopbackNameMessage(address, bound));
+  #warnOfLoopback(address: Address, boundAddress: Address, peers: readonly Address[]): void {
+    const warn = (): void => this.#reportError(loopbackNameMessage(address, boundAddress));
     if (peers.length === 0) warn();
     for (const { host, port } of peers) {
       hostResolver.resolve(host, (resolution) => {
@@ -89,7 +93,7 @@ export class TcpListener {
 
   #createPlainServer(): Server {
     return createServer((socket) => {
-      this.#unauthenticated.add(socket);
+      this.#unauthenticatedSockets.add(socket);
       const host = (socket.remoteAddress ?? '').replace(/^::ffff:/u, '');
       this.#startHandshake(socket, {
         ...plainTextIdentity,
@@ -109,7 +113,7 @@ export class TcpListener {
     server.prependListener('connection', (socket) => {
       socket.on('error', () => {});
       this.#context.trackSocket(socket);
-      this.#unauthenticated.add(socket);
+      this.#unauthenticatedSockets.add(socket);
     });
     server.on('tlsClientError', (error, socket: TLSSocket) => {
       this.rejectedCount++;
@@ -147,7 +151,7 @@ export class TcpListener {
 
   #admit(socket: Socket, connection: TcpConnection, { kind, serverId }: Hello): void {
     if (kind !== 'client') connection.peer = serverId;
-    this.#unauthenticated.remove(socket);
+    this.#unauthenticatedSockets.remove(socket);
     this.#openCounts[kind]++;
     socket.once('close', () => this.#openCounts[kind]--);
     this.#acceptors[kind](connection, serverId);

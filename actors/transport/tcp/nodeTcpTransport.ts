@@ -22,7 +22,7 @@ import type {
   TransportOptions,
   TransportStatistics,
 } from '../transport.js';
-import { type ForwardSourceOptions, TcpForwardSource } from './nodeForwardReceiver.js';
+import { type ForwardReceiverOptions, TcpForwardReceiver } from './nodeForwardReceiver.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { TcpContext } from './nodeTcpContext.js';
 import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
@@ -205,23 +205,23 @@ class TcpTransport implements Transport {
     const limits = this.#forwardLimits;
     const { pieces$ } = this;
     const requests$ = this.forwarded$;
-    const forwardOptions: ForwardSourceOptions = {
+    const forwardOptions: ForwardReceiverOptions = {
       kind: 'forward',
       limits,
       retainer,
       requests$,
       pieces$,
     };
-    const clientOptions: ForwardSourceOptions = {
+    const clientOptions: ForwardReceiverOptions = {
       kind: 'client',
       limits: { ...this.#limits, ...this.#limits.client },
       retainer,
       requests$: this.clients$,
       pieces$,
     };
-    const serve = (connection: TcpConnection, options: ForwardSourceOptions, from: string) => {
+    const serve = (connection: TcpConnection, options: ForwardReceiverOptions, from: string) => {
       const reportError = (reason: string) => errorReporter.add(from, reason);
-      connection.handler = new TcpForwardSource(connection, options, reportError);
+      connection.handler = new TcpForwardReceiver(connection, options, reportError);
     };
     return new TcpListener(context, {
       raft: (connection, from) => this.#receiveMessages(connection, from),

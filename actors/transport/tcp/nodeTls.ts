@@ -75,7 +75,7 @@ export class ReloadingTls {
   }
 
   /** Runs `validate` on the certificates now and on every reload. Returns its error, if any. */
-  require(validate: (material: TlsMaterial) => string | undefined): string | undefined {
+  setValidator(validate: (material: TlsMaterial) => string | undefined): string | undefined {
     this.#validate = validate;
     return validate(this.#material);
   }
@@ -149,7 +149,7 @@ export class ReloadingTls {
   }
 }
 
-const nativeRules: TlsRules = {
+const nativePortRules: TlsRules = {
   name: 'tls',
   needsCa: true,
   defectsOf: (material) =>
@@ -159,7 +159,7 @@ const nativeRules: TlsRules = {
 /** The certificates that one transport or client presents and trusts. */
 export class TlsCredentials extends ReloadingTls {
   constructor(source: TlsSource, onError: (message: string) => void) {
-    super(source, onError, nativeRules);
+    super(source, onError, nativePortRules);
   }
 
   /** The listener's options. Peers without a valid certificate may attempt the handshake. */
@@ -212,7 +212,7 @@ export class TlsCredentials extends ReloadingTls {
 
   /** Returns an error if this side's certificate is unusable. Reloads get the same check. */
   validateOwnCertificate(clusterId: string, serverId: ServerId): string | undefined {
-    return this.require((material) => validateOwner(material, clusterId, serverId));
+    return this.setValidator((material) => validateOwner(material, clusterId, serverId));
   }
 
   #commonOptions() {
@@ -238,12 +238,15 @@ function validateOwner(
 }
 
 /** Returns an error if a server's certificate or key is empty, or the certificate has expired. */
-export function validateKeyPair({ options, chain: [own] }: TlsMaterial): string | undefined {
+export function validateKeyPair({
+  options,
+  chain: [ownCertificate],
+}: TlsMaterial): string | undefined {
   const subject = describePart(options, 'cert');
-  if (own === undefined) return `${subject} is empty`;
+  if (ownCertificate === undefined) return `${subject} is empty`;
   if (options.key === '') return `${describePart(options, 'key')} is empty`;
-  if (Date.parse(own.validTo) >= Date.now()) return undefined;
-  return `${subject} expired on ${own.validTo}; give this server a newer one`;
+  if (Date.parse(ownCertificate.validTo) >= Date.now()) return undefined;
+  return `${subject} expired on ${ownCertificate.validTo}; give this server a newer one`;
 }
 
 function wrapError(context: string, cause: unknown): Error {

@@ -56,8 +56,8 @@ export class Workers {
     const { history, seed, pauseMs } = this.#options;
     for (let count = 0; !this.#isStopped && (await appender.whenReady()); count++) {
       const random = draw(seed, randomStreams.key, workerIndex, count);
-      const sent = history.recordSend(name, tagKeys[random % tagKeyCount]!);
-      history.recordOutcome(sent, await appender.append(sent.key, sent.tag));
+      const sentTag = history.recordSend(name, tagKeys[random % tagKeyCount]!);
+      history.recordOutcome(sentTag, await appender.append(sentTag.key, sentTag.tag));
       if (pauseMs > 0) await sleep(pauseMs);
     }
   }

@@ -2,7 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { type BigKey, bigValue, verifyBigKeys } from './killCases.js';
 
 /** Writes 2 and 3 were acknowledged; the outcomes of 1 and 4 are unknown. */
-const bigKey: BigKey = { key: 'big:0', sent: 4, acknowledged: 3, unknown: new Set([1, 4]) };
+const bigKey: BigKey = {
+  key: 'big:0',
+  lastSentWrite: 4,
+  lastAcknowledgedWrite: 3,
+  unknownWrites: new Set([1, 4]),
+};
 
 function verify(value: string | undefined): readonly string[] {
   return verifyBigKeys([bigKey], new Map(value === undefined ? [] : [['big:0', value]]));
@@ -22,9 +27,9 @@ describe('a big value', () => {
   it('must be acknowledged at least once', () => {
     const unacknowledgedKey: BigKey = {
       key: 'big:1',
-      sent: 1,
-      acknowledged: 0,
-      unknown: new Set([1]),
+      lastSentWrite: 1,
+      lastAcknowledgedWrite: 0,
+      unknownWrites: new Set([1]),
     };
     expect(verifyBigKeys([unacknowledgedKey], new Map())).toEqual([
       'no big value was acknowledged',

@@ -63,18 +63,23 @@ const pauseMs = 1_000;
 export interface BigKey {
   readonly key: string;
   /** The number of the last write sent, or 0. */
-  sent: number;
+  lastSentWrite: number;
   /** The number of the last acknowledged write, or 0. */
-  acknowledged: number;
+  lastAcknowledgedWrite: number;
   /** The numbers of the writes with unknown outcome, which may take effect at any time or never. */
-  readonly unknown: Set<number>;
+  readonly unknownWrites: Set<number>;
 }
 
 /** Writes big values through a follower, while clients request them and never read the replies. */
 async function startBigValues(context: BackgroundContext): Promise<BackgroundLoad> {
   const bigKeys = Array.from(
     { length: writerCount },
-    (_, i): BigKey => ({ key: `big:${i}`, sent: 0, acknowledged: 0, unknown: new Set() }),
+    (_, i): BigKey => ({
+      key: `big:${i}`,
+      lastSentWrite: 0,
+      lastAcknowledgedWrite: 0,
+      unknownWrites: new Set(),
+    }),
   );
   const keys = bigKeys.map(({ key }) => key);
   let isStopped = false;
@@ -121,11 +126,11 @@ async function writeNextBigValue(
   port: number,
   bigKey: BigKey,
 ): Promise<void> {
-  const writeNumber = ++bigKey.sent;
-  bigKey.unknown.add(writeNumber);
+  const writeNumber = ++bigKey.lastSentWrite;
+  bigKey.unknownWrites.add(writeNumber);
   await client.set(port, bigKey.key, bigValue(bigKey.key, writeNumber));
-  bigKey.unknown.delete(writeNumber);
-  bigKey.acknowledged = writeNumber;
+  bigKey.unknownWrites.delete(writeNumber);
+  bigKey.lastAcknowledgedWrite = writeNumber;
 }
 
 /** Returns the value of the write with this number; 0 is the empty initial value. */
@@ -139,10 +144,10 @@ export function verifyBigKeys(
   bigKeys: readonly BigKey[],
   values: ReadonlyMap<string, string>,
 ): readonly string[] {
-  if (bigKeys.every(({ acknowledged }) => acknowledged === 0)) {
+  if (bigKeys.every(({ lastAcknowledgedWrite: acknowledged }) => acknowledged === 0)) {
     return ['no big value was acknowledged'];
   }
-  return bigKeys.flatMap(({ key, acknowledged, unknown }) => {
+  return bigKeys.flatMap(({ key, lastAcknowledgedWrite: acknowledged, unknownWrites: unknown }) => {
     const allowedWrites = [acknowledged, ...unknown];
     const value = values.get(key) ?? '';
     if (allowedWrites.some((writeNumber) => value === bigValue(key, writeNumber))) return [];
@@ -192,7 +197,7 @@ export const killCases = {
     preload: new URL(`slowSyncs.js?ms=${syncDelayMs}`, import.meta.url),
     etcd: () =>
       canTrace()
-        ? { wrapperCommand: slowSyncsByStrace }
+        ? { wrapperCommand: slowDiskStraceCommand }
         : { unsupportedReason: 'strace is not installed, or may not trace', isUnfair: true },
   },
   'clock-jumps': {
@@ -217,14 +222,14 @@ export type CaseName = keyof typeof killCases;
  * The strace command that emulates a slow disk by delaying the return of each sync. With `-D`, the
  * spawned process is etcd and strace is its child, so signals reach etcd.
  */
-const slowSyncsByStrace = [
+const slowDiskStraceCommand = [
   'strace -D -f --seccomp-bpf -qq -o /dev/null -e trace=fsync,fdatasync',
   `-e inject=fsync,fdatasync:delay_exit=${syncDelayMs * 1_000}`,
 ].flatMap((args) => args.split(' '));
 
 /** Returns whether strace is installed and permitted to trace. */
 function canTrace(): boolean {
-  const [command, ...args] = slowSyncsByStrace;
+  const [command, ...args] = slowDiskStraceCommand;
   return spawnSync(command!, [...args, process.execPath, '--version']).status === 0;
 }
 

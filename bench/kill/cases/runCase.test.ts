@@ -18,7 +18,7 @@ function trial(...gaps: readonly (readonly [number, number])[]) {
     endedMs: 4_000,
   };
   const longest = { fromMs: 0, toMs: 0 };
-  return { history: { acknowledgedMs }, gaps: [{ round, longest, reported: [] }] };
+  return { history: { acknowledgedMs }, gaps: [{ round, longestGap: longest, reportedGaps: [] }] };
 }
 
 describe('the interruptions of a trial', () => {

@@ -10,7 +10,7 @@ import { addAppenders, addEtcdAppenders, tagKeys, type Workers } from '../append
 import { gapMs, gapsWithin } from '../availabilityGaps.js';
 import { takeReadings } from '../readFinalValues.js';
 import { runTrial, type TrialOptions, type TrialResult } from '../trial.js';
-import { type Reading, verifyReadings } from '../verify.js';
+import { type ValuesReading, verifyReadings } from '../verify.js';
 import { EtcdClient } from './etcdClient.js';
 import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCases.js';
 
@@ -62,7 +62,7 @@ async function runRaftchartTrial(
       await background?.stop();
     }
     const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
-    const verifyBackground = ({ source, values }: Reading) =>
+    const verifyBackground = ({ source, values }: ValuesReading) =>
       background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
     const violations = [
       ...verifyReadings(result.history.sent, readings.map(withOnlyTagKeys)),
@@ -73,7 +73,7 @@ async function runRaftchartTrial(
 }
 
 /** Keeps only the keys that the workers appended to, and drops those of the background load. */
-function withOnlyTagKeys({ source, values }: Reading): Reading {
+function withOnlyTagKeys({ source, values }: ValuesReading): ValuesReading {
   return { source, values: new Map([...values].filter(([key]) => tagKeys.includes(key))) };
 }
 

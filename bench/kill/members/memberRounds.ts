@@ -30,7 +30,7 @@ export function memberStep(index: number): MemberStep {
   const kind = kindOf(index);
   if (kind === 'add') return { joining: joiningCounts.add };
   const earlierKinds = Array.from({ length: index }, (_, i) => kindOf(i));
-  const earlierRemovals = earlierKinds.filter((earlier) => earlier !== 'add');
+  const earlierRemovals = earlierKinds.filter((earlierKind) => earlierKind !== 'add');
   const leaving = earlierRemovals.length % 2 === 0 ? 'leader' : 'follower';
   return { joining: joiningCounts[kind], leaving };
 }
@@ -133,12 +133,12 @@ export function verifyMemberGaps(
 ): readonly string[] {
   return rounds.flatMap((round) => {
     const noiseMs = Math.max(noiseFactor * baselineGapMs, round.stallMs);
-    const excessMs = longestGapMsOf(round, acknowledgedMs) - noiseMs;
+    const gapBeyondNoiseMs = longestGapMsOf(round, acknowledgedMs) - noiseMs;
     const limitMs = gapMsMax[round.removedLeader ? 'leader' : 'follower'];
-    if (round.withKills || excessMs < limitMs) return [];
+    if (round.withKills || gapBeyondNoiseMs < limitMs) return [];
     const noiseText = `beyond ${noiseMs.toFixed(0)} ms of machine noise`;
     return [
-      `"${round.command}": a gap of ${excessMs.toFixed(0)} ` +
+      `"${round.command}": a gap of ${gapBeyondNoiseMs.toFixed(0)} ` +
         `ms ${noiseText}; it must be below ${limitMs}`,
     ];
   });

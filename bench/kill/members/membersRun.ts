@@ -89,7 +89,7 @@ async function runChanges(context: RunContext, options: KillOptions) {
   } finally {
     await killer.stop();
   }
-  print(`${killer.kills} kills`);
+  print(`${killer.killCount} kills`);
   await cluster.waitUntilCaughtUp();
   return { baselineGapMs, rounds, violations: await verifyClientsRecover(context) };
 }
@@ -106,20 +106,25 @@ async function measureBaselineGap({ acknowledgedMs }: AppendHistory): Promise<nu
 async function runChange(context: RunContext, stepIndex: number) {
   const { cluster, folder, stallMonitor } = context;
   const step = memberStep(stepIndex);
-  const joining = await cluster.startJoiningServers(step.joining);
+  const joiningServers = await cluster.startJoiningServers(step.joining);
   const leader = serverIndexOf((await cluster.leader()).id);
   const follower = cluster.otherMembers(leader)[0] ?? leader;
-  const leaving = step.leaving && { leader, follower }[step.leaving];
+  const leavingServer = step.leaving && { leader, follower }[step.leaving];
   stallMonitor.takeLongestMs();
   const beganMs = performance.now();
-  const args = memberArgs({ joining, leaving }, (server) => cluster.addressOf(server));
+  const args = memberArgs({ joining: joiningServers, leaving: leavingServer }, (server) =>
+    cluster.addressOf(server),
+  );
   const errors = await retryCommand(args, cluster.memberPorts, folder, `change${stepIndex}`);
-  cluster.setMembers([...cluster.members.filter((server) => server !== leaving), ...joining]);
-  if (leaving !== undefined) await cluster.waitForExit(leaving);
+  cluster.setMembers([
+    ...cluster.members.filter((server) => server !== leavingServer),
+    ...joiningServers,
+  ]);
+  if (leavingServer !== undefined) await cluster.waitForExit(leavingServer);
   return {
     command: args.join(' ').replaceAll(/=[\d.:]+/gu, ''),
     memberCount: cluster.members.length,
-    removedLeader: leaving === leader,
+    removedLeader: leavingServer === leader,
     beganMs,
     endedMs: performance.now(),
     errors,

@@ -38,20 +38,20 @@ export async function runShards(options: KillOptions, folder: string, print: Pri
     const onAcknowledged = () => void acknowledgedMs.push(performance.now());
     const clientOptions = { ports, counters, clients: clientCount, seed, pauseMs, onAcknowledged };
     const counterClients = new CounterClients(clientOptions);
-    const accounts = new BankWorkload(ports, seed, pauseMs);
+    const bank = new BankWorkload(ports, seed, pauseMs);
     print(`${clientCount} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
     try {
       await waitFor('an acknowledgement', waitTimeoutMs, () => acknowledgedMs[0]);
       await moveRepeatedly(cluster, options, folder, acknowledgedMs, print);
     } finally {
-      await Promise.all([counterClients.stop(), accounts.stop()]);
+      await Promise.all([counterClients.stop(), bank.stop()]);
     }
     const { done, notDone, unknown } = counters.counts;
     print(`${done} acknowledged, ${notDone} not done, ${unknown} unknown`);
-    print(accounts.summary);
+    print(bank.summary);
     // The process that was killed last may not be listening yet.
     await cluster.waitUntilCaughtUp();
-    const violations = [...accounts.violations];
+    const violations = [...bank.violations];
     for (const port of ports) pushAll(violations, counters.verify(await readCounters(port)));
     return [...new Set(violations)];
   });
@@ -88,7 +88,7 @@ async function moveRepeatedly(
   } finally {
     await killer.stop();
   }
-  print(`${killer.kills} kills; ${movedSlots} slots were moved`);
+  print(`${killer.killCount} kills; ${movedSlots} slots were moved`);
 }
 
 /** Picks a random slot range, and a destination group that does not own its first slot. */

@@ -10,7 +10,7 @@ import { ConnectionError, RedisConnection, replyError } from '../redisClient.js'
 import { textOf } from '../resp.js';
 import type { ServersOptions } from '../serverReports.js';
 import { sizeText } from '../shards/shardsTable.js';
-import { interruptibly, isPipe, openInput, Progress, writeOutput } from './streams.js';
+import { isPipe, openInput, Progress, runInterruptible, writeOutput } from './streams.js';
 
 export interface BackupCommandOptions extends ServersOptions {
   /** Whether to verify an existing backup file instead of taking a backup. */
@@ -33,14 +33,16 @@ class BackupInterrupted extends CliError {}
 export async function backUp(file: string, options: BackupCommandOptions): Promise<void> {
   if (options.verify === true) return verify(file);
   const isPiped = await isPipe(file);
-  const download = await interruptibly((signal) => tryProcesses(file, isPiped, options, signal));
+  const download = await runInterruptible((signal) =>
+    downloadFromAny(file, isPiped, options, signal),
+  );
   const summary = `${file}: ${download.summary()}`;
   if (isPiped) console.error(summary);
   else console.log(summary);
 }
 
 /** Tries the `--connect` addresses in turn, until a backup succeeds or none can start a backup. */
-async function tryProcesses(
+async function downloadFromAny(
   file: string,
   isPiped: boolean,
   options: ServersOptions,
@@ -59,14 +61,16 @@ async function tryProcesses(
       return download;
     } catch (error) {
       if (signal.aborted || !(error instanceof CliError)) throw error;
-      const isLost = error instanceof ConnectionError;
+      const isConnectionLost = error instanceof ConnectionError;
       // If the backup did not start, try the next process, which may be able to reach all groups.
       if (download.bytes === 0) {
         if (startErrors.push(error) < addresses.length) continue;
         throw startErrors.find((other) => !(other instanceof ConnectionError)) ?? startErrors[0]!;
       }
-      if (!isLost && !(error instanceof BackupInterrupted)) throw error;
-      const cause = isLost ? `${addressText(address)} failed (${error.reason})` : error.message;
+      if (!isConnectionLost && !(error instanceof BackupInterrupted)) throw error;
+      const cause = isConnectionLost
+        ? `${addressText(address)} failed (${error.reason})`
+        : error.message;
       if (isPiped || ++restartCount > restartsMax)
         throw new CliError(`the backup was interrupted: ${cause}; run the command again`);
       download.progress.clear();

@@ -73,11 +73,14 @@ function fileValue(text: string): string {
   return text;
 }
 
-function placementValue(text: string, earlier: RestoreOptions['place']): RestoreOptions['place'] {
+function placementValue(
+  text: string,
+  previousPlacements: RestoreOptions['place'],
+): RestoreOptions['place'] {
   const [, group, list] = /^([^:=]+):(.*)$/su.exec(text) ?? [];
   if (group === undefined)
     throw new InvalidArgumentError('Name a group and its servers: main/2:s4=127.0.0.1:7104.');
-  if (Object.hasOwn(earlier ?? {}, group))
+  if (Object.hasOwn(previousPlacements ?? {}, group))
     throw new InvalidArgumentError(`Group ${group} is placed twice.`);
-  return { ...earlier, [groupValue(group)]: serversValue(list!) };
+  return { ...previousPlacements, [groupValue(group)]: serversValue(list!) };
 }

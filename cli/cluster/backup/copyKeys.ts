@@ -17,7 +17,7 @@ import {
   collectionReaders,
   KeySkipped,
   pageTimeoutMs,
-  readError,
+  toSkipError,
   wordsOf,
 } from './readCollection.js';
 import { Progress } from './streams.js';
@@ -84,7 +84,7 @@ export class KeyCopier {
         await this.#copyNode(node).finally(() => node.close());
       }
       if ((await clusterNodes(connection))?.layout !== nodes.layout)
-        this.#omit('keys may be missing, because slots changed nodes during the copy');
+        this.#recordOmission('keys may be missing, because slots changed nodes during the copy');
     } finally {
       this.progress.clear();
     }
@@ -103,7 +103,7 @@ export class KeyCopier {
   async #copyNode(node: RedisConnection): Promise<void> {
     const { database, match } = this.#source;
     if (database !== 0) await requestOrFail(node, ['SELECT', String(database)]);
-    const hasExpireTime = await this.#survey(node);
+    const supportsExpireTime = await this.#inspectNode(node);
     const filter = match === undefined ? [] : ['MATCH', match];
     let cursor = '0';
     do {
@@ -111,7 +111,11 @@ export class KeyCopier {
       const [nextCursor, page] = itemsOf(await requestOrFail(node, command));
       if (nextCursor === undefined)
         throw new CliError('the source replied to SCAN without a cursor');
-      const keys = await this.#describe(node, distinct(wordsOf(page)), hasExpireTime);
+      const keys = await this.#fetchKeyMetadata(
+        node,
+        uniqueKeys(wordsOf(page)),
+        supportsExpireTime,
+      );
       await this.#copyStrings(
         node,
         keys.filter(({ type }) => type === 'string'),
@@ -128,41 +132,46 @@ export class KeyCopier {
    * Records the node's data that cannot be copied, such as other databases. Returns whether the
    * node supports PEXPIRETIME.
    */
-  async #survey(node: RedisConnection): Promise<boolean> {
+  async #inspectNode(node: RedisConnection): Promise<boolean> {
     const [keyspace, libraries, expireTime] = await node.send([
       ['INFO', 'keyspace'],
       ['FUNCTION', 'LIST'],
       ['PEXPIRETIME', 'key'],
     ]);
     if (keyspace!.type === 'error')
-      this.#omit(`other databases, if there are any: INFO replied ${textOf(keyspace)}`);
+      this.#recordOmission(`other databases, if there are any: INFO replied ${textOf(keyspace)}`);
     for (const [line, number, keys] of textOf(keyspace).matchAll(/^db(\d+):keys=(\d+).*/gmu)) {
       if (Number(number) !== this.#source.database)
-        this.#omit(`database ${number}, which has ${countText(Number(keys), 'key')}`);
-      else if (/subexpiry=[1-9]/u.test(line)) this.#omit('the expiries of single hash fields');
+        this.#recordOmission(`database ${number}, which has ${countText(Number(keys), 'key')}`);
+      else if (/subexpiry=[1-9]/u.test(line))
+        this.#recordOmission('the expiries of single hash fields');
     }
-    if (itemsOf(libraries).length > 0) this.#omit('libraries of functions');
+    if (itemsOf(libraries).length > 0) this.#recordOmission('libraries of functions');
     return !/^(?:ERR unknown command|NOPERM.*command)/u.test(textOf(expireTime));
   }
 
   /** Returns the type and the expiry of each key that still exists. */
-  async #describe(
+  async #fetchKeyMetadata(
     node: RedisConnection,
     keys: readonly Uint8Array[],
-    hasExpireTime: boolean,
+    supportsExpireTime: boolean,
   ): Promise<readonly ScannedKey[]> {
     const commands = keys.flatMap((key) => [
       ['TYPE', key],
-      [hasExpireTime ? 'PEXPIRETIME' : 'PTTL', key],
+      [supportsExpireTime ? 'PEXPIRETIME' : 'PTTL', key],
     ]);
-    const originMs = hasExpireTime ? 0n : BigInt(Date.now());
+    const expiryBaseMs = supportsExpireTime ? 0n : BigInt(Date.now());
     const replies = await node.send(commands, pageTimeoutMs);
     return keys.flatMap((key, position) => {
       const pair = replies.slice(2 * position, 2 * position + 2);
-      if (pair.some((reply) => this.#isError(reply, key))) return [];
+      if (pair.some((reply) => this.#recordIfError(reply, key))) return [];
       const [type = '', time = ''] = pair.map(textOf);
       if (type === 'none' || time === '-2') return [];
-      return { key, type, expiresAt: time === '-1' ? undefined : String(originMs + BigInt(time)) };
+      return {
+        key,
+        type,
+        expiresAt: time === '-1' ? undefined : String(expiryBaseMs + BigInt(time)),
+      };
     });
   }
 
@@ -172,26 +181,26 @@ export class KeyCopier {
       keys.map(({ key }) => ['STRLEN', key]),
       pageTimeoutMs,
     );
-    const sized = keys.flatMap((scanned, position) => {
-      if (this.#isError(lengths[position]!, scanned.key)) return [];
+    const sizedKeys = keys.flatMap((scannedKey, position) => {
+      if (this.#recordIfError(lengths[position]!, scannedKey.key)) return [];
       const bytes = Number(textOf(lengths[position]));
-      if (bytes <= stringBytesMax) return { ...scanned, bytes };
-      this.#omit(`strings of more than ${stringBytesMax} bytes`, scanned.key);
+      if (bytes <= stringBytesMax) return { ...scannedKey, bytes };
+      this.#recordOmission(`strings of more than ${stringBytesMax} bytes`, scannedKey.key);
       return [];
     });
-    for (const batch of batchesOf(sized, ({ bytes }) => bytes)) {
+    for (const batch of batchesOf(sizedKeys, ({ bytes }) => bytes)) {
       const values = await node.send(
         batch.map(({ key }) => ['GET', key]),
         pageTimeoutMs,
       );
       const commands = batch.flatMap(({ key, expiresAt }, position): RedisCommand[] => {
         const value = values[position]!;
-        if (this.#isError(value, key) || value.type !== 'bytes') return [];
+        if (this.#recordIfError(value, key) || value.type !== 'bytes') return [];
         return [['SET', key, value.bytes, ...(expiresAt === undefined ? [] : ['PXAT', expiresAt])]];
       });
       const rejections = await withRetries(() => this.#sink.write(commands));
       for (const [position, reason] of rejections)
-        this.#omit(reason, commands[position]![1] as Uint8Array);
+        this.#recordOmission(reason, commands[position]![1] as Uint8Array);
       this.#count(commands.length - rejections.size);
     }
   }
@@ -199,17 +208,19 @@ export class KeyCopier {
   async #copyCollections(node: RedisConnection, keys: readonly ScannedKey[]): Promise<void> {
     const queue = keys.values();
     const work = async (): Promise<void> => {
-      for (const scanned of queue) await withRetries(() => this.#copyCollection(node, scanned));
+      for (const scannedKey of queue)
+        await withRetries(() => this.#copyCollection(node, scannedKey));
     };
     await Promise.all(Array.from({ length: concurrency }, work));
   }
 
-  async #copyCollection(connection: RedisConnection, scanned: ScannedKey): Promise<void> {
-    const { key, type, expiresAt } = scanned;
+  async #copyCollection(connection: RedisConnection, scannedKey: ScannedKey): Promise<void> {
+    const { key, type, expiresAt } = scannedKey;
     const read = collectionReaders.get(type);
-    if (read === undefined) return this.#omit(`the type ${type}, which raftchart lacks`, key);
+    if (read === undefined)
+      return this.#recordOmission(`the type ${type}, which raftchart lacks`, key);
     const omittedParts: string[] = [];
-    let isStarted = false;
+    let hasPartialCopy = false;
     const write = async (commands: readonly RedisCommand[]): Promise<void> => {
       const [reason] = (await this.#sink.write(commands)).values();
       if (reason !== undefined) throw new KeySkipped(reason);
@@ -222,20 +233,20 @@ export class KeyCopier {
         key,
         onOmitted: (what) => omittedParts.push(what),
       })) {
-        isStarted = page !== undefined;
+        hasPartialCopy = page !== undefined;
         if (page !== undefined) await write(page);
         page = page === undefined ? [['DEL', key], ...next] : next;
       }
       if (page === undefined) return;
-      isStarted = true;
+      hasPartialCopy = true;
       await write(expiresAt === undefined ? page : [...page, ['PEXPIREAT', key, expiresAt]]);
     } catch (error) {
       if (!(error instanceof KeySkipped)) throw error;
       // Delete a partly copied collection, which would otherwise look complete.
-      if (isStarted) await this.#sink.write([['DEL', key]]);
-      return this.#omit(error.message, key);
+      if (hasPartialCopy) await this.#sink.write([['DEL', key]]);
+      return this.#recordOmission(error.message, key);
     }
-    for (const what of omittedParts) this.#omit(what, key);
+    for (const what of omittedParts) this.#recordOmission(what, key);
     this.#count(1);
   }
 
@@ -246,12 +257,12 @@ export class KeyCopier {
   }
 
   /** If a read's reply is an error, records the key as not copied and returns true. */
-  #isError(reply: RedisReply, key: Uint8Array): boolean {
-    if (reply.type === 'error') this.#omit(readError(reply).message, key);
+  #recordIfError(reply: RedisReply, key: Uint8Array): boolean {
+    if (reply.type === 'error') this.#recordOmission(toSkipError(reply).message, key);
     return reply.type === 'error';
   }
 
-  #omit(reason: string, key?: Uint8Array): void {
+  #recordOmission(reason: string, key?: Uint8Array): void {
     const omission = this.#omissions.get(reason) ?? { count: 0, examples: [] };
     this.#omissions.set(reason, omission);
     if (key !== undefined && omission.count++ < examplesMax) omission.examples.push(quoted(key));
@@ -304,7 +315,7 @@ export function nodeAddress(host: string, port: string, via: Address): Address {
 }
 
 /** Removes duplicate keys. SCAN may repeat a key, and concurrent copies would corrupt a list. */
-function distinct(keys: readonly Uint8Array[]): readonly Uint8Array[] {
+function uniqueKeys(keys: readonly Uint8Array[]): readonly Uint8Array[] {
   return [...new Map(keys.map((key) => [Buffer.from(key).toString('latin1'), key])).values()];
 }
 

@@ -5,7 +5,7 @@ import { connectToAny } from '../redisClient.js';
 import { encodeCommands } from '../resp.js';
 import type { ServersOptions } from '../serverReports.js';
 import { KeyCopier, type KeySink } from './copyKeys.js';
-import { interruptibly, writeOutput } from './streams.js';
+import { runInterruptible, writeOutput } from './streams.js';
 
 export interface ExportOptions extends ServersOptions {
   readonly match?: string;
@@ -15,7 +15,7 @@ const noRejections: ReadonlyMap<number, string> = new Map();
 
 /** Writes all keys to `file`. Rejects with a `CliError` on failure or if the copy is incomplete. */
 export function exportKeys(file: string, options: ExportOptions): Promise<void> {
-  return interruptibly(async (signal) => {
+  return runInterruptible(async (signal) => {
     const connection = await connectToAny(options.connect, options, signal);
     const output = new PassThrough();
     const sink: KeySink = {

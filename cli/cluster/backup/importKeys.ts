@@ -19,7 +19,7 @@ import { type RedisCommand, textOf } from '../resp.js';
 import type { ServersOptions } from '../serverReports.js';
 import { KeyCopier, type KeySink, nodeAddress, WriteUncertain } from './copyKeys.js';
 import { pageTimeoutMs } from './readCollection.js';
-import { interruptibly } from './streams.js';
+import { runInterruptible } from './streams.js';
 
 export interface ImportOptions extends ServersOptions {
   readonly match?: string;
@@ -33,7 +33,7 @@ export interface ImportOptions extends ServersOptions {
 /** Copies the keys from `url`. Rejects with a {@link CliError} on failure or an incomplete copy. */
 export async function importKeys(url: string, options: ImportOptions): Promise<void> {
   const { address, access, database } = await parseSource(url, options);
-  await interruptibly(async (signal) => {
+  await runInterruptible(async (signal) => {
     const connection = await connectToAny([address], access, signal).catch((error: unknown) => {
       if (!(error instanceof ConnectionError)) throw error;
       throw new CliError(`cannot reach the source at ${addressText(address)}: ${error.reason}`);
@@ -72,8 +72,8 @@ async function parseSource(
     url.hostname !== '' &&
     /^\/?\d{0,9}$/u.test(url.pathname + url.search + url.hash);
   if (!isValid) {
-    const form = 'redis://[[user]:password@]host[:port][/database]';
-    throw usageError(`give the source as ${form}, with special characters percent-encoded`);
+    const urlFormat = 'redis://[[user]:password@]host[:port][/database]';
+    throw usageError(`give the source as ${urlFormat}, with special characters percent-encoded`);
   }
   const [user, password] = [url.username, url.password].map(
     (part) => percentDecoded(part) || undefined,
@@ -105,13 +105,13 @@ class ClusterSink implements KeySink {
   readonly stringBytesMax = stringBytesMax;
   readonly #options: ServersOptions;
   readonly #signal: AbortSignal;
-  #default: Promise<RedisConnection>;
+  #defaultConnectionPromise: Promise<RedisConnection>;
   /** The connections to the processes that MOVED redirects have named. */
-  readonly #bySlot = new Map<number, RedisConnection>();
-  readonly #byAddress = new Map<string, RedisConnection>();
+  readonly #connectionsBySlot = new Map<number, RedisConnection>();
+  readonly #connectionsByAddress = new Map<string, RedisConnection>();
 
   constructor(connection: RedisConnection, options: ServersOptions, signal: AbortSignal) {
-    this.#default = Promise.resolve(connection);
+    this.#defaultConnectionPromise = Promise.resolve(connection);
     this.#options = options;
     this.#signal = signal;
   }
@@ -126,7 +126,9 @@ class ClusterSink implements KeySink {
         continue;
       }
       const owner =
-        this.#bySlot.size === 0 ? undefined : this.#bySlot.get(keySlot(command[1] as Uint8Array));
+        this.#connectionsBySlot.size === 0
+          ? undefined
+          : this.#connectionsBySlot.get(keySlot(command[1] as Uint8Array));
       const connection = owner?.isClosed === false ? owner : fallback;
       const positions = positionsByConnection.get(connection) ?? [];
       positionsByConnection.set(connection, positions);
@@ -161,35 +163,37 @@ class ClusterSink implements KeySink {
       reply.type === 'error' ? [[position, textOf(reply)] as const] : [],
     );
     const texts = errors.map(([, text]) => text);
-    const fatal = texts.find((text) => fatalError.test(text));
-    if (fatal !== undefined) throw replyError(connection.address, fatal);
-    const transient = texts.find((text) => transientError.test(text));
-    if (transient === undefined) return errors;
+    const fatalMessage = texts.find((text) => fatalError.test(text));
+    if (fatalMessage !== undefined) throw replyError(connection.address, fatalMessage);
+    const transientMessage = texts.find((text) => transientError.test(text));
+    if (transientMessage === undefined) return errors;
     for (const text of texts) this.#learnRedirect(text, connection.address);
-    if (!transient.startsWith('MOVED')) await sleep(retryDelayMs);
-    throw new WriteUncertain(replyError(connection.address, transient).message);
+    if (!transientMessage.startsWith('MOVED')) await sleep(retryDelayMs);
+    throw new WriteUncertain(replyError(connection.address, transientMessage).message);
   }
 
   #learnRedirect(text: string, via: Address): void {
     const [, slot, host, port] = /^MOVED (\d+) (.*):(\d+)$/u.exec(text) ?? [];
     if (slot === undefined) return;
     const address = nodeAddress(host!, port!, via);
-    const known = this.#byAddress.get(addressText(address));
+    const knownConnection = this.#connectionsByAddress.get(addressText(address));
     const connection =
-      known?.isClosed === false ? known : new RedisConnection(address, this.#options, this.#signal);
-    this.#byAddress.set(addressText(address), connection);
-    this.#bySlot.set(Number(slot), connection);
+      knownConnection?.isClosed === false
+        ? knownConnection
+        : new RedisConnection(address, this.#options, this.#signal);
+    this.#connectionsByAddress.set(addressText(address), connection);
+    this.#connectionsBySlot.set(Number(slot), connection);
   }
 
   #defaultConnection(): Promise<RedisConnection> {
     const { connect } = this.#options;
-    this.#default = this.#default.then((connection) =>
+    this.#defaultConnectionPromise = this.#defaultConnectionPromise.then((connection) =>
       connection.isClosed
         ? connectToAny(connect, this.#options, this.#signal).catch((error: Error) => {
             throw new CliError(error.message);
           })
         : connection,
     );
-    return this.#default;
+    return this.#defaultConnectionPromise;
   }
 }

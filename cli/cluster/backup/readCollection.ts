@@ -9,7 +9,7 @@ export interface CollectionSource {
   readonly connection: RedisConnection;
   readonly key: Uint8Array;
   /** Reports that a part of the key's value is not copied. */
-  readonly onOmitted: (what: string) => void;
+  readonly onOmitted: (description: string) => void;
 }
 
 type Words = readonly Uint8Array[];
@@ -46,7 +46,7 @@ async function* scan(
     const reply = await request(source, [scanCommand, source.key, cursor, 'COUNT', String(count)]);
     const [nextCursor, page] = itemsOf(reply);
     const elements = elementsOf(wordsOf(page));
-    if (elements.length > 0) yield writeCommands(writeCommand, source.key, elements);
+    if (elements.length > 0) yield buildWriteCommands(writeCommand, source.key, elements);
     [cursor, count] = [textOf(nextCursor), nextPageSize(elements)];
   } while (cursor !== '0');
 }
@@ -56,7 +56,7 @@ async function* readList(source: CollectionSource): AsyncGenerator<readonly Redi
     const range = [String(start), String(start + count - 1)];
     const page = wordsOf(await request(source, ['LRANGE', source.key, ...range]));
     const elements = page.map((word) => [word]);
-    if (elements.length > 0) yield writeCommands('RPUSH', source.key, elements);
+    if (elements.length > 0) yield buildWriteCommands('RPUSH', source.key, elements);
     if (elements.length < count) return;
     [start, count] = [start + count, nextPageSize(elements)];
   }
@@ -74,7 +74,7 @@ async function* readStream(source: CollectionSource): AsyncGenerator<readonly Re
     const elements = entries.map(([, fields]) => wordsOf(fields));
     yield entries.map(([id], position) => ['XADD', key, textOf(id), ...elements[position]!]);
     lastId = textOf(entries.at(-1)![0]);
-    start = entries.length < count ? undefined : idAfter(lastId);
+    start = entries.length < count ? undefined : nextStreamId(lastId);
     count = nextPageSize(elements);
   }
   const [infoReply] = await source.connection.send([['XINFO', 'STREAM', key]], pageTimeoutMs);
@@ -93,7 +93,7 @@ async function* readStream(source: CollectionSource): AsyncGenerator<readonly Re
 }
 
 /** Returns the next possible stream id, if any. Redis before 6.2 has no exclusive ranges. */
-function idAfter(id: string): string | undefined {
+function nextStreamId(id: string): string | undefined {
   const [time = 0n, sequence = 0n] = id.split('-').map(BigInt);
   if (sequence < idPartMax) return `${time}-${sequence + 1n}`;
   return time < idPartMax ? `${time + 1n}-0` : undefined;
@@ -101,12 +101,12 @@ function idAfter(id: string): string | undefined {
 
 async function request({ connection }: CollectionSource, command: RedisCommand) {
   const [reply] = await connection.send([command], pageTimeoutMs);
-  if (reply!.type === 'error') throw readError(reply!);
+  if (reply!.type === 'error') throw toSkipError(reply!);
   return reply!;
 }
 
 /** Converts the error reply of a read into the reason why the key is skipped. */
-export function readError(reply: RedisReply): KeySkipped {
+export function toSkipError(reply: RedisReply): KeySkipped {
   const text = textOf(reply);
   if (text.startsWith('WRONGTYPE')) return new KeySkipped('the type changed during the copy');
   const hasMoved = /^(?:MOVED|ASK) /u.test(text);
@@ -116,7 +116,7 @@ export function readError(reply: RedisReply): KeySkipped {
 }
 
 /** Returns commands that write the elements, each command of about {@link batchBytes}. */
-function writeCommands(
+function buildWriteCommands(
   name: string,
   key: Uint8Array,
   elements: readonly Words[],

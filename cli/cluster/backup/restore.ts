@@ -21,7 +21,7 @@ import { CliError, throwAsCliError } from '../../cliError.js';
 import { groupAddresses } from '../groups/groupPorts.js';
 import type { InitOptions } from '../init.js';
 import { describeBackup } from './backup.js';
-import { interruptibly, isPipe, openInput, Progress } from './streams.js';
+import { isPipe, openInput, Progress, runInterruptible } from './streams.js';
 
 type Servers = InitOptions['servers'];
 
@@ -31,7 +31,7 @@ export interface RestoreOptions extends Omit<InitOptions, 'groups'> {
 }
 
 /** A group of the new cluster. */
-interface PlacedGroup {
+interface RestoredGroup {
   readonly oldName: string;
   readonly name: string;
   readonly servers: Servers;
@@ -42,7 +42,7 @@ const stagingName = 'restore.part';
 /** Restores a backup. On failure, rejects with a {@link CliError} and changes nothing. */
 export async function restore(file: string, options: RestoreOptions): Promise<void> {
   await assertEmpty(options.data);
-  await interruptibly(async (signal) => {
+  await runInterruptible(async (signal) => {
     if (!(await isPipe(file))) return restoreFile(file, file, options, signal);
     // Copy the pipe to a file, since the backup is read twice: to verify it, and to restore it.
     const folder = await mkdtemp(join(tmpdir(), 'raftchart-restore-'));
@@ -79,13 +79,13 @@ async function restoreFile(
   const backup = await inspectBackup(read('verified')).catch((error: Error) => {
     throw new CliError(`${label}: ${error.message}; nothing was written`);
   });
-  const groups = placeGroups(backup.header, options);
-  const hosted = groups.filter(({ servers }) => Object.hasOwn(servers, id));
-  if (hosted.length === 0) throw new CliError(`no group is placed on server ${id}`);
+  const groups = assignGroupServers(backup.header, options);
+  const hostedGroups = groups.filter(({ servers }) => Object.hasOwn(servers, id));
+  if (hostedGroups.length === 0) throw new CliError(`no group is placed on server ${id}`);
   await createAtomically(data, (staging) =>
     writeRestored(read('restored'), {
       backup,
-      targets: hosted.map(({ oldName, name, servers }, position) => {
+      targets: hostedGroups.map(({ oldName, name, servers }, position) => {
         const store = directoryStore(groupFolder(staging, position === 0 ? 1 : groupNumber(name)));
         return { group: oldName, id, cluster: name, servers, store };
       }),
@@ -95,7 +95,7 @@ async function restoreFile(
         Object.values(groups.find(({ oldName }) => oldName === name)?.servers ?? {}).sort(),
     }),
   );
-  const names = hosted.map(({ name }) => name);
+  const names = hostedGroups.map(({ name }) => name);
   const clusterOption = names[0] === 'main' ? '' : ` --cluster ${names[0]}`;
   console.log(`${label} holds ${describeBackup(backup.header)}`);
   console.log(`restored server ${id} of cluster ${names.join(', ')} in ${data}`);
@@ -126,13 +126,16 @@ async function* readWithProgress(
  * Assigns each group of the backup its new name and servers, in order of group number. Groups keep
  * their numbers, and get the same ports as with `init`.
  */
-function placeGroups(header: BackupHeader, options: RestoreOptions): readonly PlacedGroup[] {
+function assignGroupServers(
+  header: BackupHeader,
+  options: RestoreOptions,
+): readonly RestoredGroup[] {
   const { cluster, servers, place = {} } = options;
   if (header.service !== 'kv')
     throw new CliError("this is the backup of a program's state machine; use restoreServer");
   const groups = header.groups
     .toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name))
-    .map(({ name: oldName }, position): PlacedGroup => {
+    .map(({ name: oldName }, position): RestoredGroup => {
       const name = groupName(cluster, groupNumber(oldName));
       if (Object.hasOwn(place, name)) return { oldName, name, servers: place[name]! };
       const portOrdinal = position === 0 ? 1 : groupNumber(name);
@@ -146,13 +149,13 @@ function placeGroups(header: BackupHeader, options: RestoreOptions): readonly Pl
   return groups;
 }
 
-function assertDistinctAddresses(groups: readonly PlacedGroup[]): void {
+function assertDistinctAddresses(groups: readonly RestoredGroup[]): void {
   const owners = new Map<string, string>();
   for (const { name, servers } of groups) {
     for (const [id, address] of Object.entries(servers)) {
-      const [owner, rival] = [`${id} in ${name}`, owners.get(address.toLowerCase())];
-      if (rival !== undefined)
-        throw new CliError(`${address} would be the address of ${rival} and of ${owner}`);
+      const [owner, otherOwner] = [`${id} in ${name}`, owners.get(address.toLowerCase())];
+      if (otherOwner !== undefined)
+        throw new CliError(`${address} would be the address of ${otherOwner} and of ${owner}`);
       owners.set(address.toLowerCase(), owner);
     }
   }
@@ -173,10 +176,10 @@ async function createAtomically(
     if (firstCreated !== undefined) await rmdir(data).catch(() => {});
     throw error;
   }
-  const moveUp = (name: string) => rename(join(staging, name), join(data, name));
-  for (const name of await readdir(staging)) if (name !== identityName) await moveUp(name);
+  const moveIntoPlace = (name: string) => rename(join(staging, name), join(data, name));
+  for (const name of await readdir(staging)) if (name !== identityName) await moveIntoPlace(name);
   await syncFolder(data);
-  await moveUp(identityName);
+  await moveIntoPlace(identityName);
   await rmdir(staging);
   await syncFolder(data);
   if (firstCreated !== undefined) await syncFolder(dirname(data));

@@ -40,7 +40,7 @@ function flushStdout(): Promise<void> {
 }
 
 /** Turns Ctrl-C and SIGTERM into an abort, so that `run` can remove its temporary files. */
-export async function interruptibly<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export async function runInterruptible<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
   const { signal } = controller;
   const abort = () => controller.abort(new CliError('interrupted'));

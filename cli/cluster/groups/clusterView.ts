@@ -24,7 +24,7 @@ export interface ProcessResult extends ReportResult {
   /** The membership of the process's first group. Undefined for release 0.1.0. */
   readonly members: MembersReport | undefined;
   /** Whether the process was given with `--connect`. */
-  readonly isNamed: boolean;
+  readonly isFromConnectOption: boolean;
 }
 
 /** One server of a group. */
@@ -40,12 +40,12 @@ export interface GroupView {
   readonly name: string;
   readonly servers: readonly GroupServer[];
   /** Whether the group was removed from the cluster, although some of its servers run. */
-  readonly hasLeft: boolean;
+  readonly isRemoved: boolean;
 }
 
 export interface ClusterView {
   /** The processes given with `--connect`, in that order. */
-  readonly named: readonly ProcessResult[];
+  readonly seedProcesses: readonly ProcessResult[];
   /** The cluster's Raft groups. Empty if the cluster is not sharded. */
   readonly groups: readonly GroupView[];
 }
@@ -61,8 +61,13 @@ export async function fetchClusterView(
   options: ServersOptions,
   timeoutMs = defaultReplyTimeoutMs,
 ): Promise<ClusterView> {
-  const named = await queryProcesses(options, true, timeoutMs);
-  return completeView(options, named, await fetchDirectory(options, named), timeoutMs);
+  const seedProcesses = await queryProcesses(options, true, timeoutMs);
+  return completeView(
+    options,
+    seedProcesses,
+    await fetchDirectory(options, seedProcesses),
+    timeoutMs,
+  );
 }
 
 export function queryProcesses(
@@ -75,7 +80,7 @@ export function queryProcesses(
       fetchReports({ ...options, connect: [address] }, timeoutMs),
       fetchJson<MembersReport>(address, 'MEMBERS', options, timeoutMs),
     ]);
-    return { ...result!, members, isNamed };
+    return { ...result!, members, isFromConnectOption: isNamed };
   };
   return Promise.all(options.connect.map(query));
 }
@@ -83,16 +88,16 @@ export function queryProcesses(
 /** Fetches the list of groups from the first process that has it. Release 0.2.0 has none. */
 export async function fetchDirectory(
   options: ServersOptions,
-  named: readonly ProcessResult[],
+  seedProcesses: readonly ProcessResult[],
 ): Promise<Directory> {
-  for (const { address } of named.filter(({ report }) => report !== undefined)) {
+  for (const { address } of seedProcesses.filter(({ report }) => report !== undefined)) {
     const directory = await fetchJson<GroupDirectory>(address, 'GROUPS', options);
     if (directory === undefined || directory.groups.length === 0) continue;
-    const usable = (front: string | null) =>
+    const usableAddress = (front: string | null) =>
       front !== null && isUsableFrom(addressText(address), front) ? front : null;
     const groups = directory.groups.map((group) => ({
       ...group,
-      servers: group.servers.map((server) => ({ ...server, front: usable(server.front) })),
+      servers: group.servers.map((server) => ({ ...server, front: usableAddress(server.front) })),
     }));
     return { ...directory, groups };
   }
@@ -102,55 +107,67 @@ export async function fetchDirectory(
 /** Queries the remaining processes in `directory`, and returns all servers arranged by group. */
 export async function completeView(
   options: ServersOptions,
-  named: readonly ProcessResult[],
+  seedProcesses: readonly ProcessResult[],
   directory: Directory,
   timeoutMs: number,
 ): Promise<ClusterView> {
-  const { groups: listed = [], left = [] } = directory ?? {};
-  const fronts = listed.flatMap(({ name, servers }) =>
+  const { groups: listedGroups = [], left: removedGroups = [] } = directory ?? {};
+  const redisAddresses = listedGroups.flatMap(({ name, servers }) =>
     servers.flatMap(({ id, front }) =>
-      front === null || findProcess(named, name, id, front) !== undefined ? [] : front,
+      front === null || findProcess(seedProcesses, name, id, front) !== undefined ? [] : front,
     ),
   );
-  const connect = [...new Set(fronts)].map((front) => parseAddress(front)!);
-  const others = await queryProcesses({ ...options, connect }, false, timeoutMs);
-  const processes = [...named, ...others.map((other) => rejectForeign(other, directory!))];
-  const names = new Set([...listed.map(({ name }) => name), ...processes.flatMap(hostedGroups)]);
-  if (directory === undefined && names.size <= 1) return { named, groups: [] };
+  const connect = [...new Set(redisAddresses)].map((front) => parseAddress(front)!);
+  const otherProcesses = await queryProcesses({ ...options, connect }, false, timeoutMs);
+  const processes = [
+    ...seedProcesses,
+    ...otherProcesses.map((other) => markIfOtherCluster(other, directory!)),
+  ];
+  const names = new Set([
+    ...listedGroups.map(({ name }) => name),
+    ...processes.flatMap(hostedGroups),
+  ]);
+  if (directory === undefined && names.size <= 1) return { seedProcesses, groups: [] };
   const groups = [...names].map((name): GroupView => {
-    const members = (listed.find((group) => group.name === name)?.servers ?? []).map(
+    const members = (listedGroups.find((group) => group.name === name)?.servers ?? []).map(
       ({ id, front }) => ({
         id: id ?? undefined,
         process: findProcess(processes, name, id, front),
       }),
     );
     // Add the servers that the directory lacks: those still joining, or in an unplanned group.
-    const unlisted = processes
+    const unlistedServers = processes
       .filter((process) => hostedGroups(process).includes(name))
       .filter((process) => !members.some((member) => member.process === process))
       .map((process) => ({ id: reportOf(process, name)!.id, process }));
-    const servers = [...members, ...unlisted].map((server) => ({
+    const servers = [...members, ...unlistedServers].map((server) => ({
       ...server,
       report: server.process && reportOf(server.process, name),
     }));
-    return { name, servers, hasLeft: left.includes(name) };
+    return { name, servers, isRemoved: removedGroups.includes(name) };
   });
-  return { named, groups: groups.toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name)) };
+  return {
+    seedProcesses,
+    groups: groups.toSorted((a, b) => groupNumber(a.name) - groupNumber(b.name)),
+  };
 }
 
 /** Returns the group called `name`. Throws a {@link CliError} if none of its servers responds. */
-export function respondingGroup({ named, groups }: ClusterView, name: string): GroupView {
-  if (named.every(({ report }) => report === undefined)) throw firstError(named)!;
+export function respondingGroup({ seedProcesses, groups }: ClusterView, name: string): GroupView {
+  if (seedProcesses.every(({ report }) => report === undefined)) throw firstError(seedProcesses)!;
   const group = groups.find((candidate) => candidate.name === name);
   if (group === undefined) {
-    const names = groups.length > 0 ? groups.map((it) => it.name) : named.flatMap(hostedGroups);
+    const names =
+      groups.length > 0
+        ? groups.map((groupView) => groupView.name)
+        : seedProcesses.flatMap(hostedGroups);
     throw new CliError(`${name} is no group here; these are: ${[...new Set(names)].join(', ')}`);
   }
   if (group.servers.some(({ report }) => report !== undefined)) return group;
-  throw silentGroupError(group);
+  throw unresponsiveGroupError(group);
 }
 
-export function silentGroupError({ name, servers }: GroupView): CliError {
+export function unresponsiveGroupError({ name, servers }: GroupView): CliError {
   const cause = servers.find(({ process }) => process?.error)?.process?.error?.message;
   const remedy = 'start its servers, or give the Redis address of one with --connect';
   return new CliError(`no server of ${name} responds: ${cause ?? remedy}`);
@@ -188,12 +205,15 @@ function findProcess(
 }
 
 /** Marks a process of another cluster as unreachable. It may reuse a stopped server's port. */
-function rejectForeign(process: ProcessResult, { groups, left }: GroupDirectory): ProcessResult {
+function markIfOtherCluster(
+  process: ProcessResult,
+  { groups, left: removedGroups }: GroupDirectory,
+): ProcessResult {
   const { members, address } = process;
-  if (members === undefined || left.includes(members.cluster)) return process;
+  if (members === undefined || removedGroups.includes(members.cluster)) return process;
   const group = groups.find(({ name }) => name === members.cluster);
-  const foundings = [group?.founding, members.founding];
-  if (group !== undefined && (!foundings.every(Boolean) || foundings[0] === foundings[1]))
+  const fingerprints = [group?.founding, members.founding];
+  if (group !== undefined && (!fingerprints.every(Boolean) || fingerprints[0] === fingerprints[1]))
     return process;
   const error = new CliError(`the server at ${addressText(address)} belongs to another cluster`);
   return { ...process, report: undefined, members: undefined, error };

@@ -31,7 +31,8 @@ export async function selectGroups<T extends GroupOptions>(
   change?: MembersChange,
 ): Promise<readonly T[]> {
   const view = await fetchClusterView(options, replyTimeoutMs);
-  if (view.named.every(({ report }) => report === undefined)) throw firstError(view.named)!;
+  if (view.seedProcesses.every(({ report }) => report === undefined))
+    throw firstError(view.seedProcesses)!;
   if (view.groups.length === 0) return [options];
   const optionsFor = (group: GroupView): T => ({
     ...options,
@@ -39,7 +40,7 @@ export async function selectGroups<T extends GroupOptions>(
     connect: addressesOfGroup(group),
   });
   if (options.group !== undefined) return [optionsFor(respondingGroup(view, options.group))];
-  const groups = view.groups.filter((group) => !group.hasLeft || ownsFolders(group));
+  const groups = view.groups.filter((group) => !group.isRemoved || isFirstHostedGroup(group));
   if (change === undefined) return groups.map(optionsFor);
   return groupsToChange({ ...view, groups }, change).map(({ name }) =>
     optionsFor(respondingGroup(view, name)),
@@ -47,7 +48,7 @@ export async function selectGroups<T extends GroupOptions>(
 }
 
 /** Whether a group is the first group of its processes. Such a group runs until they exit. */
-function ownsFolders({ name, servers }: GroupView): boolean {
+function isFirstHostedGroup({ name, servers }: GroupView): boolean {
   return servers.some(({ process }) => process !== undefined && hostedGroups(process)[0] === name);
 }
 
@@ -63,14 +64,16 @@ function groupsToChange(
   const ids = [...remove, ...Object.keys(move)];
   const knowsServer = ({ servers }: GroupView) =>
     servers.some(({ id = '', process }) =>
-      [id, ...(process?.members?.retired ?? [])].some((known) => ids.includes(known)),
+      [id, ...(process?.members?.retired ?? [])].some((serverId) => ids.includes(serverId)),
     );
-  const isNamed = ({ servers }: GroupView) =>
-    servers.some(({ process, report }) => process?.isNamed && report !== undefined);
-  const sets = colocatedGroups(groups);
-  const named = sets.filter((set) => set.some(isNamed));
-  const candidates = [named, sets].map((some) => some.filter((set) => set.some(knowsServer)));
-  const selected = candidates.find((some) => some.length > 0) ?? named;
+  const hasSeedProcess = ({ servers }: GroupView) =>
+    servers.some(({ process, report }) => process?.isFromConnectOption && report !== undefined);
+  const groupSets = colocatedGroups(groups);
+  const seedSets = groupSets.filter((set) => set.some(hasSeedProcess));
+  const candidates = [seedSets, groupSets].map((setList) =>
+    setList.filter((set) => set.some(knowsServer)),
+  );
+  const selected = candidates.find((setList) => setList.length > 0) ?? seedSets;
   if (selected.length === 1) return selected[0]!;
   const names = selected.flat().map(({ name }) => name);
   throw new CliError(`this could mean any of ${names.join(', ')}: name the group with --group`);
@@ -79,10 +82,17 @@ function groupsToChange(
 /** Partitions the groups into sets that have no process in common. */
 function colocatedGroups(groups: readonly GroupView[]): readonly (readonly GroupView[])[] {
   const sharesProcess = (a: GroupView, b: GroupView) =>
-    a.servers.some(({ process }) => process && b.servers.some((it) => it.process === process));
-  return groups.reduce<readonly (readonly GroupView[])[]>((sets, group) => {
-    const joined = sets.filter((set) => set.some((other) => sharesProcess(group, other)));
-    return [...sets.filter((set) => !joined.includes(set)), [...joined.flat(), group]];
+    a.servers.some(
+      ({ process }) => process && b.servers.some((server) => server.process === process),
+    );
+  return groups.reduce<readonly (readonly GroupView[])[]>((groupSets, group) => {
+    const overlappingSets = groupSets.filter((set) =>
+      set.some((other) => sharesProcess(group, other)),
+    );
+    return [
+      ...groupSets.filter((set) => !overlappingSets.includes(set)),
+      [...overlappingSets.flat(), group],
+    ];
   }, []);
 }
 

@@ -41,9 +41,9 @@ const retryDelayMs = 50;
  */
 export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
-  const others = await fetchColocatedGroups(options, report, plan);
-  const otherGroups = others.map(({ groupOptions }) => groupOptions);
-  const reports = [report, ...others.map((other) => other.report)];
+  const colocatedGroups = await fetchColocatedGroups(options, report, plan);
+  const otherGroups = colocatedGroups.map(({ groupOptions }) => groupOptions);
+  const reports = [report, ...colocatedGroups.map((other) => other.report)];
   const allGroups = [options, ...otherGroups];
   for (const [i, groupOptions] of allGroups.entries()) {
     const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
@@ -75,8 +75,11 @@ async function fetchColocatedGroups(
     }),
   );
   const groups = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
-  const newer = groups.find((group) => group.plan !== undefined && supersedes(group.plan, plan));
-  if (newer !== undefined) return fetchColocatedGroups(options, report, newer.plan);
+  const groupWithNewerPlan = groups.find(
+    (group) => group.plan !== undefined && supersedes(group.plan, plan),
+  );
+  if (groupWithNewerPlan !== undefined)
+    return fetchColocatedGroups(options, report, groupWithNewerPlan.plan);
   const failure = results.find((result) => result.status === 'rejected');
   if (failure !== undefined) throw failure.reason;
   return groups;

@@ -9,7 +9,7 @@ import { repeatUntilAborted } from '../../polling.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';
-import { sendRedisCommands, undecidedExitCode } from '../redisClient.js';
+import { sendRedisCommands, unknownOutcomeExitCode } from '../redisClient.js';
 import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
 import {
   fetchMembersView,
@@ -91,12 +91,14 @@ async function changeGroup(
   groupLabel: string | undefined,
 ): Promise<MembersView> {
   const viewBefore = await fetchMembersView(options);
-  const isRequested = reflectsChange(viewBefore, change);
-  const index = isRequested ? viewBefore.index : await startChange(change, viewBefore, options);
+  const isAlreadyRequested = reflectsChange(viewBefore, change);
+  const index = isAlreadyRequested
+    ? viewBefore.index
+    : await startChange(change, viewBefore, options);
   const viewAfter = await waitUntilSettled(index, options, signal);
   if (!reflectsChange(viewAfter, change))
     throw new CliError(`the change was reverted: ${describeMembers(viewAfter)}`);
-  const outcome = isRequested && isSettled(viewBefore) ? 'already done' : 'done';
+  const outcome = isAlreadyRequested && isSettled(viewBefore) ? 'already done' : 'done';
   const parts = [groupLabel || [], outcome, describeMembers(viewAfter)].flat();
   if (options.json !== true) console.log(parts.join(': '));
   return viewAfter;
@@ -168,6 +170,6 @@ async function waitUntilSettled(
   if (finalView !== undefined) return finalView;
   const advice = 'see "raftchart member list", or repeat the command to wait for it';
   throw new CliError(`the change continues in the background; ${advice}`, {
-    exitCode: undecidedExitCode,
+    exitCode: unknownOutcomeExitCode,
   });
 }

@@ -37,11 +37,11 @@ export interface RecoverOptions {
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
   const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
   const folders = [data, ...groups.map(({ folder }) => folder)];
-  const surveys: SurveyedFolder[] = [];
+  const surveys: InspectedFolder[] = [];
   for (const folder of folders) {
     surveys.push({
       folder,
-      survey: await surveyRecoverable(folder),
+      survey: await inspectRecoverableFolder(folder),
       writtenMs: await lastWrittenMs(folder),
     });
   }
@@ -61,15 +61,15 @@ function printLines(lines: readonly string[]): void {
 }
 
 async function recoverGroup(
-  surveyed: SurveyedFolder,
+  inspectedFolder: InspectedFolder,
   acceptLoss: boolean,
   print: (lines: readonly string[]) => void,
 ): Promise<void> {
-  const { folder, survey } = surveyed;
-  print(surveyLines(surveyed));
+  const { folder, survey } = inspectedFolder;
+  print(surveyLines(inspectedFolder));
   if (!isSoleMember(survey)) {
-    print(lossLines(surveyed));
-    if (!acceptLoss) return print(adviceLines(surveyed));
+    print(lossLines(inspectedFolder));
+    if (!acceptLoss) return print(adviceLines(inspectedFolder));
   }
   // Recover even if this is the only member. Its folder may be an old copy, in which case its slots
   // must be reconciled with the other groups.
@@ -78,7 +78,7 @@ async function recoverGroup(
       throwAsCliError,
     );
   }
-  print(nextStepLines(surveyed));
+  print(nextStepLines(inspectedFolder));
 }
 
 /** Whether the server has not run since an earlier recovery. */
@@ -86,7 +86,7 @@ function isAwaitingRestart(survey: FolderSurvey): boolean {
   return isSoleMember(survey) && survey.lastKinds.join() === 'recovery,configuration';
 }
 
-async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
+async function inspectRecoverableFolder(folder: string): Promise<FolderSurvey> {
   // Check for an empty or missing folder first, because `surveyFolder` would create a missing one.
   const content = await readFolderContent(folder);
   const survey =
@@ -109,13 +109,13 @@ async function lastWrittenMs(folder: string): Promise<number> {
 }
 
 /** An inspected data folder: its path, its Raft state and its modification time. */
-export interface SurveyedFolder {
+export interface InspectedFolder {
   readonly folder: string;
   readonly survey: FolderSurvey;
   readonly writtenMs: number;
 }
 
-function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
+function surveyLines({ folder, survey, writtenMs }: InspectedFolder): string[] {
   const { identity, currentTerm, last, commitIndex, configuration } = survey;
   return [
     `server ${identity.serverId} of cluster ${identity.clusterId}, in ${folder}`,
@@ -128,7 +128,7 @@ function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
 }
 
 /** Describes which data is lost if the surviving server becomes the only member. */
-function lossLines({ survey }: SurveyedFolder): string[] {
+function lossLines({ survey }: InspectedFolder): string[] {
   const { identity, last, commitIndex } = survey;
   const id = identity.serverId;
   const firstUncertainIndex = commitIndex + 1;
@@ -159,7 +159,7 @@ function lossLines({ survey }: SurveyedFolder): string[] {
 }
 
 /** Lists what the operator should check before repeating the command with `--accept-loss`. */
-function adviceLines({ survey }: SurveyedFolder): string[] {
+function adviceLines({ survey }: InspectedFolder): string[] {
   const id = survey.identity.serverId;
   return [
     '',
@@ -178,7 +178,7 @@ function adviceLines({ survey }: SurveyedFolder): string[] {
   ];
 }
 
-function nextStepLines({ survey }: SurveyedFolder): string[] {
+function nextStepLines({ survey }: InspectedFolder): string[] {
   return [
     '',
     ...wrapText(
@@ -193,9 +193,9 @@ function bulletLines(text: string): string[] {
 }
 
 /** Returns the JSON form of the report. `isAlone` is true if the server is now the only member. */
-function recoveryDocument(surveyed: SurveyedFolder, isAlone: boolean): object {
-  const { folder, writtenMs } = surveyed;
-  const { identity, currentTerm, last, commitIndex, configuration } = surveyed.survey;
+function recoveryDocument(inspectedFolder: InspectedFolder, isAlone: boolean): object {
+  const { folder, writtenMs } = inspectedFolder;
+  const { identity, currentTerm, last, commitIndex, configuration } = inspectedFolder.survey;
   return {
     cluster: identity.clusterId,
     server: identity.serverId,

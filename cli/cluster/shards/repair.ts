@@ -5,7 +5,7 @@ import type { RepairRequest } from '../../../services/kv/hosting/repairRequests.
 import type { CheckReport } from '../../../services/kv/hosting/shardsCheck.js';
 import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { undecidedExitCode } from '../redisClient.js';
+import { unknownOutcomeExitCode } from '../redisClient.js';
 import type { ServersOptions } from '../serverReports.js';
 import { requestJson, withAdminClient } from './shards.js';
 
@@ -39,7 +39,7 @@ export async function repairShards(
     throw new CliError(`found ${length} ${length === 1 ? 'problem' : 'problems'}`);
   if (request?.type === 'repair' && isReconciling(report)) {
     const message = 'the repair continues in the background; see "raftchart shards check"';
-    throw new CliError(message, { exitCode: undecidedExitCode });
+    throw new CliError(message, { exitCode: unknownOutcomeExitCode });
   }
 }
 
@@ -74,10 +74,12 @@ function isReconciling({ problems }: CheckReport): boolean {
 
 function checkLines({ ids, problems, losses }: CheckReport, { connect }: ServersOptions): string[] {
   const connectOption = `--connect ${connect.map(addressText).join(',')}`;
-  const anonymous = Object.keys(ids).filter((name) => ids[name] === null);
+  const groupsWithoutId = Object.keys(ids).filter((name) => ids[name] === null);
   const idAdvice = 'a group gets one once its servers and those of the planner are upgraded';
   return [
-    ...(anonymous.length === 0 ? [] : [`No identity yet: ${anonymous.join(', ')}; ${idAdvice}.`]),
+    ...(groupsWithoutId.length === 0
+      ? []
+      : [`No identity yet: ${groupsWithoutId.join(', ')}; ${idAdvice}.`]),
     ...(losses.length === 0 ? [] : ['At the last reconciliation:']),
     ...losses.map((loss) => `- ${loss}`),
     ...problems.flatMap(({ text, repair }) => [text, `  ${repair} ${connectOption}`]),

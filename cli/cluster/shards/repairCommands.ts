@@ -28,11 +28,16 @@ export function addRepairCommands(
       (text, previous?: ShardGroups) => ({ ...previous, ...parseGroup(text) }),
     )
     .option('--without <group...>', 'groups that are not running at any address', parseNames)
-    .action((given: ShardGroups, options: RepairOptions & { without?: readonly string[] }) => {
-      const { without = [], ...rest } = options;
-      const groups = { ...given, ...Object.fromEntries(without.map((name) => [name, []])) };
-      return actions.repairShards({ type: 'locate', groups }, rest);
-    });
+    .action(
+      (locatedGroups: ShardGroups, options: RepairOptions & { without?: readonly string[] }) => {
+        const { without = [], ...rest } = options;
+        const groups = {
+          ...locatedGroups,
+          ...Object.fromEntries(without.map((name) => [name, []])),
+        };
+        return actions.repairShards({ type: 'locate', groups }, rest);
+      },
+    );
   addSubcommand('repair', 'make groups reconcile their slots with all others, as after "recover"')
     .argument('<group...>', 'the groups that "shards check" names', parseNames)
     .option('--accept-loss', 'drop outdated copies of slots, and start lost slots empty')

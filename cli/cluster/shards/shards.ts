@@ -20,7 +20,7 @@ import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
-import { sendRedisCommands, undecidedExitCode } from '../redisClient.js';
+import { sendRedisCommands, unknownOutcomeExitCode } from '../redisClient.js';
 import type { ServersOptions } from '../serverReports.js';
 import { outcomeLines, previewTable, progressText, shardsTable } from './shardsTable.js';
 
@@ -48,8 +48,9 @@ export async function changeShards(request: PlanRequest, options: ShardsOptions)
   await withAdminClient(options, async (client) => {
     if (dryRun === true) {
       const preview = await fetchPreview(client, request);
-      const limited = rate === undefined ? preview : { ...preview, bytesPerSecond: rate || null };
-      return print(limited, previewTable(limited), options);
+      const previewWithRate =
+        rate === undefined ? preview : { ...preview, bytesPerSecond: rate || null };
+      return print(previewWithRate, previewTable(previewWithRate), options);
     }
     if (rate !== undefined) {
       // Fetch a preview first, so that an invalid change fails before the rate limit is set.
@@ -134,6 +135,6 @@ async function runProcedure(
     stopSignals.signal.addEventListener('abort', () => procedure.interrupt());
   }).finally(() => stopSignals.dispose());
   if (outcome.type === 'done') return outcome;
-  const exitCode = outcome.type === 'undecided' ? undecidedExitCode : 1;
+  const exitCode = outcome.type === 'undecided' ? unknownOutcomeExitCode : 1;
   throw new CliError(outcome.message, { exitCode });
 }

@@ -26,14 +26,14 @@ export function addShardsCommands(
       '--json',
       'print the final state as one JSON document',
     );
-  const addChange = (name: string, description: string): Command =>
+  const addChangeCommand = (name: string, description: string): Command =>
     addSubcommand(name, description)
       .option('--dry-run', 'print which slots and how many bytes would move, and change nothing')
       .option('--rate <size>', 'first set the rate limit, as "shards limit" does', rateValue);
   addSubcommand('status', 'show the groups, their slots and the moves in progress').action(
     (options: ShardsOptions) => actions.showShards(options),
   );
-  addChange('add', 'add a running group, and rebalance the slots')
+  addChangeCommand('add', 'add a running group, and rebalance the slots')
     .argument(
       '<name=addresses>',
       'the group and its servers: main/2=host:port,host:port,...',
@@ -42,19 +42,25 @@ export function addShardsCommands(
     .action((groups: AddressesByGroup, options: ShardsOptions) =>
       actions.changeShards({ type: 'join', groups }, options),
     );
-  addChange('remove', 'move all slots of a group to the others, remove it, and stop its servers')
+  addChangeCommand(
+    'remove',
+    'move all slots of a group to the others, remove it, and stop its servers',
+  )
     .argument('<group...>', 'name of the group, such as main/2, or several', groupsValue)
     .option('--accept-loss', 'the group is permanently lost: abandon its keys')
     .action((groups: readonly string[], { acceptLoss, ...options }: RemoveOptions) =>
       actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups }, options),
     );
-  addChange('move', 'move slots to another group; adding or removing a group rebalances all slots')
+  addChangeCommand(
+    'move',
+    'move slots to another group; adding or removing a group rebalances all slots',
+  )
     .argument('<slots>', 'a slot or a range, such as 0-99', slotsValue)
     .argument('<group>', 'the destination group', groupValue)
     .action((slots: Shards, group: string, options: ShardsOptions) =>
       actions.changeShards({ type: 'move', ...slots, group }, options),
     );
-  addChange('rebalance', 'divide the slots evenly, with the fewest possible moves').action(
+  addChangeCommand('rebalance', 'divide the slots evenly, with the fewest possible moves').action(
     (options: ShardsOptions) => actions.changeShards({ type: 'rebalance' }, options),
   );
   addSubcommand('cancel', 'cancel the remaining moves; slots that have moved stay where they are')

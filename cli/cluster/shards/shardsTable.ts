@@ -59,11 +59,13 @@ function blockedTransactionLines(groups: readonly ShardGroupReport[]): string[] 
   const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
   return groups.flatMap(({ name, waiting }) =>
     waiting.map(({ slots, forMs, groups: participants }) => {
-      const others = participants.filter((group) => group !== name);
-      const unreachableOthers = others.filter((group) => unreachable.has(group));
+      const otherGroups = participants.filter((group) => group !== name);
+      const unreachableOthers = otherGroups.filter((group) => unreachable.has(group));
       const seconds = countText(Math.floor(forMs / 1_000), 'second');
       const lockText = `${countText(slots, 'slot')} of ${name} locked for ${seconds}`;
-      const awaitedText = (unreachableOthers.length > 0 ? unreachableOthers : others).join(' and ');
+      const awaitedText = (unreachableOthers.length > 0 ? unreachableOthers : otherGroups).join(
+        ' and ',
+      );
       return `${lockText} by a transaction, which waits for ${awaitedText}`;
     }),
   );
@@ -76,7 +78,7 @@ export function progressText(report: ShardsReport, totalSlots: number, elapsedMs
   if (!areSlotsMoving(report)) {
     const causes = groups.flatMap(({ error, leaving }) => [
       error,
-      ...leaving.map((it) => it.paused),
+      ...leaving.map((move) => move.paused),
     ]);
     const cause = causes.find(Boolean);
     if (cause) return `${countText(remainingSlots, 'slot')} to move; ${cause}`;
@@ -130,20 +132,22 @@ export function previewTable({ moves, bytesPerSecond }: MovesPreview): string[] 
     (title) =>
       ({ title, align: ['SLOTS', 'KEYS', 'BYTES'].includes(title) ? 'right' : 'left' }) as const,
   );
-  const [moved, lost] = [false, true].map((isLost) => moves.filter((it) => it.isLost === isLost));
-  const slotsOf = (some: typeof moves) =>
+  const [moved, lost] = [false, true].map((isLost) =>
+    moves.filter((move) => move.isLost === isLost),
+  );
+  const slotCountText = (subset: typeof moves) =>
     countText(
-      some.reduce((sum, it) => sum + it.slots, 0),
+      subset.reduce((sum, move) => sum + move.slots, 0),
       'slot',
     );
   const bytes = moved!.reduce((sum, move) => sum + (move.bytes ?? 0), 0);
   const size = `${moved!.some((move) => move.bytes === null) ? 'at least ' : ''}${sizeText(bytes)}`;
-  const timeAt = (rate: number) =>
+  const durationText = (rate: number) =>
     `, in about ${countText(Math.ceil(bytes / rate), 'second')} at ${sizeText(rate)}/s`;
-  const duration = bytesPerSecond ? timeAt(bytesPerSecond) : '';
+  const duration = bytesPerSecond ? durationText(bytesPerSecond) : '';
   const effects = [
-    ...(moved!.length > 0 ? [`${slotsOf(moved!)} with ${size} would move${duration}`] : []),
-    ...(lost!.length > 0 ? [`${slotsOf(lost!)} would start empty`] : []),
+    ...(moved!.length > 0 ? [`${slotCountText(moved!)} with ${size} would move${duration}`] : []),
+    ...(lost!.length > 0 ? [`${slotCountText(lost!)} would start empty`] : []),
   ];
   return [...textTable(columns, rows), `dry run: ${effects.join('; ')}; nothing was changed`];
 }

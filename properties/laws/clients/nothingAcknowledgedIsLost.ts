@@ -20,7 +20,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   readonly #terms: number[] = [];
   #newestTerm = 0;
   /** The highest index acknowledged to a client, and the cluster's highest term at that moment. */
-  #acknowledged = { index: 0, since: 0 };
+  #lastAcknowledged = { index: 0, since: 0 };
 
   applied(_server: ServerId, { entry }: Applied): undefined {
     this.#terms[entry.index] ??= entry.term;
@@ -33,14 +33,15 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   client(event: ObservedClientEvent): undefined {
     if (event.type !== 'settled' || event.outcome !== 'done') return;
     const { index = 0 } = event;
-    if (index > this.#acknowledged.index) this.#acknowledged = { index, since: this.#newestTerm };
+    if (index > this.#lastAcknowledged.index)
+      this.#lastAcknowledged = { index, since: this.#newestTerm };
   }
 
   step(server: ServerId, { before, after }: ServerStep): string | undefined {
     const { currentTerm, log } = after.context;
     this.#newestTerm = Math.max(this.#newestTerm, currentTerm);
     if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
-    const { index, since } = this.#acknowledged;
+    const { index, since } = this.#lastAcknowledged;
     // A leader of an older term can be elected late. It is allowed to lack the entry.
     if (index === 0 || currentTerm <= since) return undefined;
     this.sometimes['a leader was elected after an acknowledgement']++;

@@ -22,7 +22,7 @@ class OncePerRequestWatch implements Watch {
   /** For requests that were sent under several ids, maps each id to the request's number. */
   readonly #requestNumbers = new Map<string, number>();
   /** For each request that was sent under several ids, the id under which it was executed. */
-  readonly #executedAs = new Map<number, string>();
+  readonly #executedIdByRequest = new Map<number, string>();
   #requestCount = 0;
 
   executed(server: ServerId, index: number): undefined {
@@ -54,8 +54,8 @@ class OncePerRequestWatch implements Watch {
   #recordExecution(name: string): string | undefined {
     const requestNumber = this.#requestNumbers.get(name);
     if (requestNumber === undefined) return undefined;
-    const earlierName = this.#executedAs.get(requestNumber) ?? name;
-    this.#executedAs.set(requestNumber, earlierName);
+    const earlierName = this.#executedIdByRequest.get(requestNumber) ?? name;
+    this.#executedIdByRequest.set(requestNumber, earlierName);
     return earlierName === name
       ? undefined
       : `one request was executed as ${earlierName} and as ${name}`;
@@ -88,8 +88,8 @@ class HonestAcknowledgementsWatch implements Watch {
   applied(_server: ServerId, { entry }: Applied): undefined {
     const { kind, sessionId, firstUnacknowledged } = entry;
     if (kind !== 'command' || sessionId === 0) return;
-    const before = this.#firstUnacknowledged.get(sessionId) ?? 1;
-    if (firstUnacknowledged <= before) return;
+    const previousWatermark = this.#firstUnacknowledged.get(sessionId) ?? 1;
+    if (firstUnacknowledged <= previousWatermark) return;
     this.sometimes['a client acknowledged an answer']++;
     this.#firstUnacknowledged.set(sessionId, firstUnacknowledged);
   }

@@ -3,7 +3,7 @@ import type { Leadership } from '../../../machines/leadership.js';
 import type { Progress } from '../../../machines/progress.js';
 import { initialProgress } from '../../../machines/progress.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
-import { trueProgress } from './accurateProgress.js';
+import { accurateProgress } from './accurateProgress.js';
 
 /** A leader's state, with its own durable index and its progress for `b`. */
 function leaderState(
@@ -16,7 +16,7 @@ function leaderState(
 
 /** Server `a` has three entries of term 1 on its disk, and `b` two of them. */
 function runWithLogs(): ScriptedDiskRun {
-  const run = new ScriptedDiskRun(trueProgress);
+  const run = new ScriptedDiskRun(accurateProgress);
   run.starts('a', { log: [1, 1, 1] });
   run.starts('b', { log: [1, 1] });
   return run;

@@ -12,14 +12,14 @@ import type { Progress } from '../../../machines/progress.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { DurableDisks } from './diskModel.js';
 
-export const trueProgress: Law = {
+export const accurateProgress: Law = {
   name: 'True Progress',
   sentence:
     'Entries that a leader counts as durable are durable, stay counted, and are not resent.',
-  watch: () => new TrueProgressWatch(),
+  watch: () => new AccurateProgressWatch(),
 };
 
-class TrueProgressWatch implements Watch {
+class AccurateProgressWatch implements Watch {
   readonly sometimes = { 'a leader learned what a follower has': 0 };
   readonly #disks = new DurableDisks();
   /** Servers that have lost data from their disks through an injected fault. */
@@ -39,10 +39,10 @@ class TrueProgressWatch implements Watch {
     const { leadership, currentTerm } = step.after.context;
     const { leadership: previous, currentTerm: previousTerm } = step.before!.context;
     if (leadership === undefined || leadership === previous) return undefined;
-    const before = currentTerm === previousTerm ? previous : undefined;
+    const sameTermLeadership = currentTerm === previousTerm ? previous : undefined;
     return (
       this.#checkOwnEntries(server, step, leadership) ??
-      this.#checkFollowers(server, before, step.after.context)
+      this.#checkFollowers(server, sameTermLeadership, step.after.context)
     );
   }
 
@@ -57,11 +57,11 @@ class TrueProgressWatch implements Watch {
     return `${server} counts its own entries up to ${durableIndex}, and has ${lastIndex} on disk`;
   }
 
-  #checkFollowers(server: ServerId, before: Leadership | undefined, context: ServerContext) {
+  #checkFollowers(server: ServerId, oldLeadership: Leadership | undefined, context: ServerContext) {
     const { progress } = context.leadership!;
     for (const follower in progress) {
       const current = progress[follower]!;
-      const previous = before?.progress[follower];
+      const previous = oldLeadership?.progress[follower];
       if (current === previous) continue;
       const violation = this.#checkProgress(follower, previous, current, context);
       if (violation !== undefined) return `${server} about ${follower}: ${violation}`;

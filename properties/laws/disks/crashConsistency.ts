@@ -13,7 +13,7 @@ import { DurableDisk, DurableDisks } from './diskModel.js';
 export const wholeRecovery: Law = {
   name: 'Whole Recovery',
   sentence: 'A server restarts from a prefix of its writes that includes all durable ones.',
-  watch: () => new WholeRecoveryWatch(),
+  watch: () => new CrashConsistencyWatch(),
 };
 
 /** The part of a server's starting state that comes from its disk. */
@@ -21,7 +21,7 @@ interface RecoveredState extends Pick<ServerContext, 'currentTerm' | 'votedFor' 
   readonly snapshot: { readonly base: LogBase };
 }
 
-class WholeRecoveryWatch implements Watch {
+class CrashConsistencyWatch implements Watch {
   readonly sometimes = {
     'a crash lost what was written and not synced': 0,
     'a server starts with what it had not been told to be durable': 0,

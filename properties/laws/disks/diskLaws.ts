@@ -1,8 +1,13 @@
 /** The durability invariants: state is durable before others rely on it, and survives restarts. */
 import type { Law } from '../../../sim/law.js';
-import { trueProgress } from './accurateProgress.js';
+import { accurateProgress } from './accurateProgress.js';
 import { wholeRecovery } from './crashConsistency.js';
 import { durableCommits } from './durableCommits.js';
 import { durableVotes } from './durableVotes.js';
 
-export const diskLaws: readonly Law[] = [durableVotes, durableCommits, trueProgress, wholeRecovery];
+export const diskLaws: readonly Law[] = [
+  durableVotes,
+  durableCommits,
+  accurateProgress,
+  wholeRecovery,
+];

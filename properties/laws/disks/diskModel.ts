@@ -99,9 +99,9 @@ export class DurableDisks {
 
   /** Records a server's start. Returns the model of its disk before the restart, if known. */
   started(server: ServerId, { after }: ServerStep): DurableDisk | undefined {
-    const before = this.#damagedServers.delete(server) ? undefined : this.#disks.get(server);
+    const previousDisk = this.#damagedServers.delete(server) ? undefined : this.#disks.get(server);
     this.#disks.set(server, DurableDisk.recovered(after.context));
-    return before;
+    return previousDisk;
   }
 
   /** Marks a disk as damaged, but keeps its model, because a running server still writes to it. */
@@ -122,9 +122,12 @@ export class DurableDisks {
     const disk = this.#disks.get(server);
     if (disk === undefined) return noWrites;
     const firstPending = disk.pending.findIndex((write) => write.number > writeNumber);
-    const durable = disk.pending.splice(0, firstPending < 0 ? disk.pending.length : firstPending);
-    for (const write of durable) disk.apply(write);
-    return durable;
+    const durableWrites = disk.pending.splice(
+      0,
+      firstPending < 0 ? disk.pending.length : firstPending,
+    );
+    for (const write of durableWrites) disk.apply(write);
+    return durableWrites;
   }
 
   #diskOf(server: ServerId, context: ServerContext): DurableDisk {

@@ -30,9 +30,9 @@ class DurableCommitsWatch implements Watch {
   readonly #damagedServers = new Set<ServerId>();
 
   started(server: ServerId, step: ServerStep): string | undefined {
-    const before = this.#disks.started(server, step);
+    const previousDisk = this.#disks.started(server, step);
     const { lastIndex } = step.after.context.log;
-    if (before === undefined || lastIndex >= before.lastIndex) return undefined;
+    if (previousDisk === undefined || lastIndex >= previousDisk.lastIndex) return undefined;
     return this.#checkDurableFrom(lastIndex + 1);
   }
 

@@ -47,8 +47,9 @@ class DurableVotesWatch implements Watch {
     const isCandidate = previous.votedFor === server && previous.currentTerm === currentTerm;
     if (!isCandidate) return undefined;
     if (votesGranted !== previous.votesGranted && countsRealVotes(step)) {
-      const unsaved = votesGranted.find((id) => !this.#hasVoted(id, currentTerm, server));
-      if (unsaved !== undefined) return `${server} counts a vote that ${unsaved} has not saved`;
+      const unsavedVoter = votesGranted.find((id) => !this.#hasVoted(id, currentTerm, server));
+      if (unsavedVoter !== undefined)
+        return `${server} counts a vote that ${unsavedVoter} has not saved`;
     }
     if (leadership === undefined || previous.leadership !== undefined) return undefined;
     this.sometimes['a quorum of saved votes elected a leader']++;

@@ -11,7 +11,7 @@ import { voterSetsOf } from './voterSets.js';
  * id and lists it as retired. Otherwise a late response from the old server could be mistaken for
  * one from a new server with the same id.
  */
-const retiredForGood: Law = {
+const idsAreNeverReused: Law = {
   name: 'Retired for Good',
   sentence: 'The id of a removed server never becomes a member again.',
   watch: () => new RetiredIdsWatch(),
@@ -55,7 +55,7 @@ class RetiredIdsWatch implements Watch {
  * leader changes (§6). There is no time limit for a change that is still waiting for a learner to
  * catch up.
  */
-const changesEnd: Law = {
+const changesComplete: Law = {
   name: 'Changes End',
   sentence: 'An undisturbed cluster does not stay in a joint configuration.',
   watch() {
@@ -163,6 +163,6 @@ const onlyVotersLead: Law = {
 export const memberLaws: readonly Law[] = [
   onlyVotersLead,
   oneChangeAtATime,
-  changesEnd,
-  retiredForGood,
+  changesComplete,
+  idsAreNeverReused,
 ];

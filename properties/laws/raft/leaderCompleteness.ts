@@ -9,7 +9,7 @@ import type { Law } from '../../../sim/law.js';
 interface CommittedEntry {
   readonly entryTerm: number;
   /** The term in which the entry was first committed. It may be later than the entry's own term. */
-  readonly inTerm: number;
+  readonly commitTerm: number;
 }
 
 export const leaderCompleteness: Law = {
@@ -26,19 +26,19 @@ export const leaderCompleteness: Law = {
           const entryTerm = log.termAt(index);
           // Skip entries that arrived in a snapshot. They were recorded when another server
           // committed them.
-          if (entryTerm !== undefined) committed[index] ??= { entryTerm, inTerm: currentTerm };
+          if (entryTerm !== undefined) committed[index] ??= { entryTerm, commitTerm: currentTerm };
         }
         if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
         // Find the last entry that was committed in an earlier term. By Log Matching, a log that
         // has this entry also has all earlier entries.
         let index = committed.length - 1;
-        while (index > 0 && (committed[index]?.inTerm ?? currentTerm) >= currentTerm) index--;
+        while (index > 0 && (committed[index]?.commitTerm ?? currentTerm) >= currentTerm) index--;
         if (index <= 0) return undefined;
         sometimes['a leader was elected after a commit']++;
         const isCompacted = index < log.base.index;
         if (isCompacted || log.termAt(index) === committed[index]!.entryTerm) return undefined;
-        const missing = `entry ${index} of term ${committed[index]!.entryTerm}`;
-        return `${server} leads term ${currentTerm} without ${missing}`;
+        const missingEntryText = `entry ${index} of term ${committed[index]!.entryTerm}`;
+        return `${server} leads term ${currentTerm} without ${missingEntryText}`;
       },
     };
   },

@@ -13,8 +13,8 @@ import {
   committedEntriesMatch,
   electionTimeouts,
   faithfulMessages,
-  fitLeaders,
   obeysTimeoutNow,
+  unhealthyLeadersHandOver,
 } from './messageLaws.js';
 
 const append = {
@@ -193,7 +193,7 @@ describe('Fit Leaders', () => {
   }
 
   it('breaks when a leader with a bad disk keeps leading although a voter responds', () => {
-    const run = new ScriptedDiskRun(fitLeaders);
+    const run = new ScriptedDiskRun(unhealthyLeadersHandOver);
     run.steps('a', leaderState('full', 950));
     expect(run.steps('a', {}, heartbeat)).toContain('a disk that is full');
   });
@@ -204,14 +204,14 @@ describe('Fit Leaders', () => {
       leaderState('ok', 950),
       leaderState('full', 950, 5),
     ]) {
-      const run = new ScriptedDiskRun(fitLeaders);
+      const run = new ScriptedDiskRun(unhealthyLeadersHandOver);
       run.steps('a', state);
       expect(run.steps('a', {}, heartbeat)).toBeUndefined();
     }
   });
 
   it('holds if the leader starts a transfer', () => {
-    const run = new ScriptedDiskRun(fitLeaders);
+    const run = new ScriptedDiskRun(unhealthyLeadersHandOver);
     const { leadership } = leaderState('stalled', 950);
     run.steps('a', leaderState('stalled', 950));
     const transfer = { to: 'b', sinceMs: 1_000, isTold: false };

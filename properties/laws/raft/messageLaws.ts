@@ -228,15 +228,15 @@ class ChunksInOrderWatch implements Watch {
  * leader must try to transfer leadership to a responsive voter (thesis §3.10). The transfer need
  * not succeed.
  */
-export const fitLeaders: Law = {
+export const unhealthyLeadersHandOver: Law = {
   name: 'Fit Leaders',
   sentence:
     'A leader that has committed in its term, and whose disk is not working, starts a ' +
     'transfer at its next heartbeat if a voter is responsive.',
-  watch: () => new FitLeadersWatch(),
+  watch: () => new UnhealthyLeaderWatch(),
 };
 
-class FitLeadersWatch implements Watch {
+class UnhealthyLeaderWatch implements Watch {
   readonly sometimes = { 'a leader with a bad disk was about to hand over': 0 };
 
   step(server: ServerId, { event, before, after }: ServerStep): string | undefined {

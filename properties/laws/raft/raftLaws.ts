@@ -1,6 +1,6 @@
 /** The protocol invariants: the five of Figure 3, and others that every server must satisfy. */
 import type { Law } from '../../../sim/law.js';
-import { unreachableLines } from '../../search/unreachableTransitions.js';
+import { unreachableAreNotTaken } from '../../search/unreachableTransitions.js';
 import { configurationFollowsTheLog } from './configurationFollowsTheLog.js';
 import { electionSafety } from './electionSafety.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
@@ -12,8 +12,8 @@ import {
   committedEntriesMatch,
   electionTimeouts,
   faithfulMessages,
-  fitLeaders,
   obeysTimeoutNow,
+  unhealthyLeadersHandOver,
 } from './messageLaws.js';
 import { monotonicIndexes } from './monotonicIndexes.js';
 import { monotonicTerm } from './monotonicTerm.js';
@@ -40,6 +40,6 @@ export const raftLaws: readonly Law[] = [
   obeysTimeoutNow,
   committedEntriesMatch,
   chunksInOrder,
-  fitLeaders,
-  unreachableLines,
+  unhealthyLeadersHandOver,
+  unreachableAreNotTaken,
 ];

@@ -178,9 +178,9 @@ function hasQuorumSince(
   sinceMs: number,
 ) {
   return configuration.voters.every((voters) => {
-    const acknowledging = voters.filter(
+    const acknowledgingVoters = voters.filter(
       (voter) => voter === id || (leader.acknowledgedSentMs.get(voter) ?? -1) >= sinceMs,
     );
-    return acknowledging.length > voters.length / 2;
+    return acknowledgingVoters.length > voters.length / 2;
   });
 }

@@ -7,10 +7,10 @@ import type { Law, Watch } from '../../../sim/law.js';
 export const successorIsReady: Law = {
   name: 'Successor Is Ready',
   sentence: 'A server that is sent TimeoutNow has the whole log of its leader.',
-  watch: () => new SuccessorIsReadyWatch(),
+  watch: () => new TransferTargetWatch(),
 };
 
-class SuccessorIsReadyWatch implements Watch {
+class TransferTargetWatch implements Watch {
   readonly sometimes = { 'a successor was told': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
   /** Servers that restarted with a new data folder. Messages from their peers do not reach them. */

@@ -30,7 +30,7 @@ export function statusView(shardCount: number): ShardView {
 }
 
 /** Tracks each group's newest shard status, from the server with the highest applied index. */
-export class NewestStates {
+export class NewestShardStatuses {
   readonly #view: ShardView;
   readonly #groups = new Map<string, { readonly index: number; readonly status: ShardStatus }>();
 
@@ -55,8 +55,8 @@ export class NewestStates {
   /** Whether a group owns a shard, or the shard is being moved to that group. */
   isHeldBy(group: string, shard: number): boolean {
     return this.all.some(([name, { owned, open }]) => {
-      const held = name === group ? owned : open.filter(({ to }) => to === group);
-      return held.some(({ first, last }) => first <= shard && shard <= last);
+      const heldRanges = name === group ? owned : open.filter(({ to }) => to === group);
+      return heldRanges.some(({ first, last }) => first <= shard && shard <= last);
     });
   }
 
@@ -82,41 +82,42 @@ class OneOwnerWatch implements GroupsWatch {
     'two moves were under way at once': 0,
   };
   readonly #view: ShardView;
-  readonly #states: NewestStates;
+  readonly #states: NewestShardStatuses;
   /** The shards that each group serves. */
   readonly #serving = new Map<string, readonly Shards[]>();
   /** The groups that have served each shard. Only the first shard of each range is tracked. */
   readonly #pastOwners = new Map<number, Set<string>>();
   /** Groups that were restored after losing their majority, and have yet to apply the recovery. */
-  readonly #unawareGroups = new Set<string>();
+  readonly #rolledBackGroups = new Set<string>();
   /** Whether any group has lost its majority. Shards may then be unowned until the faults end. */
-  #hasLoss = false;
+  #hasLostGroup = false;
 
   constructor(view: ShardView) {
     this.#view = view;
-    this.#states = new NewestStates(view);
+    this.#states = new NewestShardStatuses(view);
   }
 
   groupLost(loss: GroupLoss): void {
-    this.#hasLoss = true;
+    this.#hasLostGroup = true;
     this.#states.forget(loss);
     this.#serving.delete(loss.group);
-    this.#unawareGroups.add(loss.group);
+    this.#rolledBackGroups.add(loss.group);
   }
 
   appliedIn(applied: AppliedInGroup): string | undefined {
     if (!this.#states.record(applied)) return undefined;
     const { group, machine } = applied;
-    if (this.#view.statusOf(machine).recovery !== undefined) this.#unawareGroups.delete(group);
-    if (this.#unawareGroups.has(group)) return undefined;
+    if (this.#view.statusOf(machine).recovery !== undefined) this.#rolledBackGroups.delete(group);
+    if (this.#rolledBackGroups.has(group)) return undefined;
     const serving = this.#servedShards(machine);
-    const before = this.#serving.get(group) ?? [];
+    const previousShards = this.#serving.get(group) ?? [];
     this.#serving.set(group, serving);
     this.#countMoves();
     for (const { first } of serving)
-      if (rangeContaining(before, first) === undefined) this.#countOwner(first, group);
+      if (rangeContaining(previousShards, first) === undefined) this.#countOwner(first, group);
     const conflict = describeOverlap([...this.#serving], 'serve');
-    if (conflict !== undefined || this.#hasLoss || this.#pastOwners.size === 0) return conflict;
+    if (conflict !== undefined || this.#hasLostGroup || this.#pastOwners.size === 0)
+      return conflict;
     const orphan = this.#firstOrphan();
     return orphan === undefined
       ? orphan
@@ -148,7 +149,7 @@ class OneOwnerWatch implements GroupsWatch {
   #firstOrphan(): number | undefined {
     const owned = this.#states.all.flatMap(([, status]) => status.owned);
     const all = [{ first: 0, last: this.#view.shardCount - 1 }];
-    return without(all, owned)[0]?.first;
+    return subtractRanges(all, owned)[0]?.first;
   }
 
   #countMoves(): void {
@@ -168,13 +169,13 @@ class OneOwnerWatch implements GroupsWatch {
   }
 }
 
-function without(ranges: readonly Shards[], others: readonly Shards[]): readonly Shards[] {
+function subtractRanges(ranges: readonly Shards[], others: readonly Shards[]): readonly Shards[] {
   return others.reduce((rest, other) => subtractRange(rest, other), ranges);
 }
 
 /** Returns the shards that a group owns and is not moving away. */
 function settledShards({ owned, open }: ShardStatus): readonly Shards[] {
-  return without(owned, open);
+  return subtractRanges(owned, open);
 }
 
 function describeOverlap(
@@ -195,14 +196,14 @@ function describeOverlap(
 }
 
 /** The invariant that each group ends up with exactly the shards that the newest plan gives it. */
-export function planComesTrue(view: ShardView): GroupsLaw {
+export function planIsCarriedOut(view: ShardView): GroupsLaw {
   return {
     name: 'The Plan Comes True',
     sentence:
       'Once the faults are over, each group has the shards that the newest plan assigns it.',
     watch() {
       const sometimes = { 'a plan came true': 0 };
-      const states = new NewestStates(view);
+      const states = new NewestShardStatuses(view);
       return {
         sometimes,
         appliedIn: (applied) => void states.record(applied),
@@ -227,12 +228,12 @@ function describePlanMismatch(
   );
   if (plan.number === 0) return undefined;
   for (const [groupName, { owned }] of statuses) {
-    const wanted = plan.ranges.filter(({ group }) => group === groupName).map(rangeText);
+    const plannedRanges = plan.ranges.filter(({ group }) => group === groupName).map(rangeText);
     const actual = owned.map(rangeText);
-    if (wanted.join() === actual.join()) continue;
+    if (plannedRanges.join() === actual.join()) continue;
     return (
       `${groupName} has shards ${actual.join() || 'none'} ` +
-      `instead of ${wanted.join() || 'none'}`
+      `instead of ${plannedRanges.join() || 'none'}`
     );
   }
   return undefined;
@@ -248,7 +249,7 @@ export function movesFinish(view: ShardView): GroupsLaw {
     sentence: 'Once the faults are over, no shard stays in migration.',
     watch() {
       const sometimes = { 'all moves had ended when groups were left alone': 0 };
-      const states = new NewestStates(view);
+      const states = new NewestShardStatuses(view);
       const openMoves = () =>
         states.all.flatMap(([group, { open }]) => open.map((move) => ({ ...move, group })));
       return {

@@ -4,7 +4,7 @@ import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 
-export const planBecomesTrue: GroupsLaw = {
+export const planConvergence: GroupsLaw = {
   name: 'The Plan Becomes True',
   sentence: 'Once the faults are over, every shard is in the group that the plan assigns it to.',
   watch: () => new PlanConvergenceWatch(),

@@ -66,11 +66,11 @@ export const firstGroupPlanner: PlannerAdapter = {
 /** A client of the cluster that stores the shard plan. It makes one call at a time. */
 export class LabController {
   readonly #client: LabClient;
-  readonly #planning: PlannerAdapter;
+  readonly #planner: PlannerAdapter;
 
   constructor(client: LabClient, planning: PlannerAdapter) {
     this.#client = client;
-    this.#planning = planning;
+    this.#planner = planning;
   }
 
   /** Adds the groups in one change, and returns the new configuration. */
@@ -89,7 +89,7 @@ export class LabController {
 
   /** Returns the configuration with the given number, or the latest. */
   *query(number?: number): Task<ShardConfiguration> {
-    const configurations = yield* this.#request('query', this.#planning.query);
+    const configurations = yield* this.#request('query', this.#planner.query);
     if (number === undefined) return configurations.at(-1)!;
     const match = configurations.find((configuration) => configuration.number === number);
     assertThat(match !== undefined, `configuration ${number} is forgotten`);
@@ -97,12 +97,12 @@ export class LabController {
   }
 
   *#change(event: ShardsEvent): Task<ShardConfiguration> {
-    const configurations = yield* this.#request('command', this.#planning.commandOf(event));
+    const configurations = yield* this.#request('command', this.#planner.commandOf(event));
     return configurations.at(-1)!;
   }
 
   *#request(kind: 'command' | 'query', input: unknown): Task<readonly ShardConfiguration[]> {
-    const { codec, configurationsIn } = this.#planning;
+    const { codec, configurationsIn } = this.#planner;
     const outcome = yield* this.#client.sendRequest(kind, codec.encode(input));
     const reason = () => (outcome.type === 'threw' ? outcome.message : outcome.type);
     assertThat(outcome.type === 'done', () => `the plan: ${reason()}`);
@@ -135,12 +135,12 @@ export class LabPlan {
 
   /** Adds the groups in one change. */
   join(...groups: readonly number[]): void {
-    this.#lab.finish(this.joining(...groups));
+    this.#lab.finish(this.joinTask(...groups));
   }
 
   /** Removes the groups in one change. */
   leave(...groups: readonly number[]): void {
-    this.#lab.finish(this.leaving(...groups));
+    this.#lab.finish(this.leaveTask(...groups));
   }
 
   /** Fetches the latest configuration. */
@@ -148,11 +148,11 @@ export class LabPlan {
     this.#latest = this.#lab.finish(this.#controller.query());
   }
 
-  joining(...groups: readonly number[]): Task {
+  joinTask(...groups: readonly number[]): Task {
     return this.#recordChange(this.#controller.join(...groups));
   }
 
-  leaving(...groups: readonly number[]): Task {
+  leaveTask(...groups: readonly number[]): Task {
     return this.#recordChange(this.#controller.leave(...groups));
   }
 

@@ -45,7 +45,7 @@ export class ExpectedValues {
   append(length: number): void {
     const reader = this.#clerks.clerk();
     for (const key of this.keys) {
-      this.#lab.finish(this.checking(key, reader));
+      this.#lab.finish(this.checkTask(key, reader));
       const text = this.#randomText(length);
       this.#values.set(key, this.#values.get(key)! + text);
       this.#lab.finish(this.#clerk.append(key, text));
@@ -60,11 +60,11 @@ export class ExpectedValues {
   check(...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
     for (const key of keys.length === 0 ? this.keys : keys) {
-      this.#lab.finish(this.checking(key, clerk));
+      this.#lab.finish(this.checkTask(key, clerk));
     }
   }
 
-  *checking(key: string, clerk: Clerk): Task {
+  *checkTask(key: string, clerk: Clerk): Task {
     const value = yield* clerk.get(key);
     const expected = this.#values.get(key);
     assertThat(value === expected, () => `${key} is ${value}, not ${expected}`);

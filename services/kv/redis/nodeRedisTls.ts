@@ -28,7 +28,7 @@ export function loadRedisTls(
 ): ReloadingTls {
   const tls = new ReloadingTls(source, onError, redisRules);
   const needsClientCertificate = tls.material.clientCas !== undefined;
-  const error = tls.require((material) => {
+  const error = tls.setValidator((material) => {
     const { options, chain, clientCas } = material;
     if (options.cert === undefined || options.key === undefined)
       return 'it needs both cert and key';

@@ -11,7 +11,7 @@ const decoder = new TextDecoder();
 /** The number of bytes scanned at a time. The buffer grows for longer words. */
 const scanBytes = 16 * 1024;
 /** The newline byte, which terminates each stored word. */
-const lineEnd = 10;
+const lineFeed = 10;
 /** The layout of an entry: the word's hash, its offset in the word buffer, and its count. */
 const [hashField, offsetField, countField, entryWidth] = [0, 1, 2, 3];
 
@@ -136,7 +136,7 @@ export class WordTable {
     const words = this.#words;
     let offset = begin;
     for (let next = from; next < to; next++) if (words[offset++] !== text[next]) return false;
-    return words[offset] === lineEnd;
+    return words[offset] === lineFeed;
   }
 
   #insertEntry(from: number, to: number, hash: number): void {
@@ -144,7 +144,7 @@ export class WordTable {
     const end = begin + to - from;
     while (this.#words.length <= end) this.#words = withDoubledCapacity(this.#words);
     this.#words.set(this.#scanBuffer.subarray(from, to), begin);
-    this.#words[end] = lineEnd;
+    this.#words[end] = lineFeed;
     this.#wordsLength = end + 1;
     const entryOffset = entryWidth * this.#entryCount;
     if (this.#entries.length < entryOffset + entryWidth)

@@ -79,15 +79,15 @@ async function* withHead(
 ): AsyncGenerator<Uint8Array> {
   const iterator = input[Symbol.asyncIterator]();
   const chunks: Uint8Array[] = [];
-  let buffered = 0;
+  let bufferedBytes = 0;
   const peek = async (length: number): Promise<Buffer> => {
-    while (buffered < length) {
+    while (bufferedBytes < length) {
       const { done, value } = await iterator.next();
       if (done === true) break;
       chunks.push(value);
-      buffered += value.length;
+      bufferedBytes += value.length;
     }
-    return Buffer.concat(chunks, Math.min(length, buffered));
+    return Buffer.concat(chunks, Math.min(length, bufferedBytes));
   };
   async function* wholeInput(): AsyncGenerator<Uint8Array> {
     yield* chunks.splice(0);

@@ -21,14 +21,14 @@ export async function* decompress(
   name: string,
 ): AsyncGenerator<Uint8Array> {
   const stream = compression === 'gzip' ? zlib.createGunzip() : createZstd(name);
-  const feeding = feedDecompressor(
+  const feedPromise = feedDecompressor(
     compression === 'gzip' ? input : splitAtZstdFrames(input),
     stream,
   );
-  feeding.catch((error: Error) => stream.destroy(error));
+  feedPromise.catch((error: Error) => stream.destroy(error));
   try {
     yield* stream;
-    await feeding;
+    await feedPromise;
   } catch (cause) {
     const { code = '', message } = cause as NodeJS.ErrnoException;
     if (!(cause instanceof CorruptInput || /^(?:Z|ERR_Z)/u.test(code))) throw cause;
@@ -50,8 +50,8 @@ async function feedDecompressor(input: Bytes, stream: zlib.Gunzip): Promise<void
   for await (const chunk of input) {
     if (stream.destroyed && !stream.readableEnded) return;
     if (stream.bytesWritten === offset) await write(stream, chunk);
-    const unused = chunk.subarray(Math.max(0, stream.bytesWritten - offset));
-    if (unused.some((byte) => byte !== 0)) throw unexpectedDataError(stream.bytesWritten);
+    const unusedBytes = chunk.subarray(Math.max(0, stream.bytesWritten - offset));
+    if (unusedBytes.some((byte) => byte !== 0)) throw unexpectedDataError(stream.bytesWritten);
     offset += chunk.length;
   }
   stream.end();

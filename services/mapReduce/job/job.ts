@@ -19,9 +19,9 @@ import {
   completeAttempt,
   enterStage,
   expireAttempts,
-  isAttempt,
+  hasAttempt,
+  msUntilFirstDeadline,
   submitJob,
-  untilFirstDeadline,
 } from './jobTasks.js';
 
 const initialContext: JobContext = {
@@ -47,11 +47,11 @@ const jobSetup = setup({
   types: { context: {} as JobContext, events: {} as JobEvent },
   guards: {
     isAttempt: ({ context, event }) =>
-      isAttempt(context, (event as JobEventOf<'report' | 'failed'>).token),
+      hasAttempt(context, (event as JobEventOf<'report' | 'failed'>).token),
     allDone: ({ context }) => context.doneCount === context.tasks.length,
     hasFailed: ({ context }) => context.failure !== undefined,
   },
-  delays: { firstDeadline: ({ context }) => untilFirstDeadline(context) },
+  delays: { firstDeadline: ({ context }) => msUntilFirstDeadline(context) },
   actions: {
     submit: assign(({ event }) => submitJob(initialContext, (event as JobEventOf<'submit'>).plan)),
     giveOut: assign(({ context, event }) =>

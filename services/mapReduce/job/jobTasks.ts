@@ -31,12 +31,12 @@ export function enterStage(
   }
 }
 
-export function isAttempt({ attempts }: JobContext, token: number): boolean {
+export function hasAttempt({ attempts }: JobContext, token: number): boolean {
   return attempts.some((attempt) => attempt.token === token);
 }
 
 /** Returns the worker's current attempt, unless it has none or the attempt has timed out. */
-export function attemptOf({ attempts }: JobContext, worker: string): Attempt | undefined {
+export function currentAttemptOf({ attempts }: JobContext, worker: string): Attempt | undefined {
   return attempts.find((attempt) => attempt.worker === worker && !attempt.isLate);
 }
 
@@ -69,7 +69,8 @@ function nextRetry(context: JobContext): number | undefined {
 /** Assigns a requeued or new task to a worker, unless the worker is busy or no task is left. */
 export function assignTask(context: JobContext, worker: string): Partial<JobContext> {
   const { plan, again: retryQueue, tasks, attempts, reissues } = context;
-  if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
+  if (currentAttemptOf(context, worker) !== undefined || !hasAssignableTask(context))
+    return context;
   const retryTask = nextRetry(context);
   const remainingRetries = retryQueue.filter((task) => task !== retryTask);
   const next = retryTask === undefined ? context.next + 1 : context.next;
@@ -129,7 +130,7 @@ export function expireAttempts(context: JobContext): Partial<JobContext> {
 }
 
 /** The time until the earliest deadline, in ms of log time. At most one day. */
-export function untilFirstDeadline({ attempts }: JobContext): number {
+export function msUntilFirstDeadline({ attempts }: JobContext): number {
   const remainingMs = attempts
     .filter(({ isLate }) => !isLate)
     .map(({ untilMs }) => untilMs - now());

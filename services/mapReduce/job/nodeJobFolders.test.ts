@@ -15,7 +15,12 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import { JobFolder } from './jobFolder.js';
 import { JobRefused } from './jobRefused.js';
-import { clearOutFolder, makeJobFolder, readJobOwner, removeJobFolder } from './nodeJobFolders.js';
+import {
+  makeJobFolder,
+  readJobOwner,
+  removeJobFolder,
+  removeOrphanedFolders,
+} from './nodeJobFolders.js';
 
 let outFolder: string;
 beforeEach(() => {
@@ -78,20 +83,20 @@ describe('the folder of a job', () => {
 
 describe('an existing folder in the output folder', () => {
   it('needs no cleanup if the output folder does not exist', () => {
-    expect(clearOutFolder(path.join(outFolder, 'none'))).toEqual([]);
+    expect(removeOrphanedFolders(path.join(outFolder, 'none'))).toEqual([]);
   });
 
   it('is left alone if it is not a job folder', () => {
     mkdirSync(path.join(outFolder, '.git'));
     writeFileSync(path.join(outFolder, 'notes'), '');
-    expect(clearOutFolder(outFolder)).toEqual([]);
+    expect(removeOrphanedFolders(outFolder)).toEqual([]);
     expect(readdirSync(outFolder)).toEqual(['.git', 'notes']);
   });
 
   it('is removed and reported if its owner has exited', async () => {
     const pid = await exitedPid();
     const folder = createOwnedFolder('old', { pid });
-    expect(clearOutFolder(outFolder)).toEqual([
+    expect(removeOrphanedFolders(outFolder)).toEqual([
       `removed ${folder}: its owner, process ${pid}, has exited`,
     ]);
     expect(readdirSync(outFolder)).toEqual([]);
@@ -101,7 +106,7 @@ describe('an existing folder in the output folder', () => {
     'is removed if the pid of its owner has been reused',
     () => {
       createOwnedFolder('old', { begun: '1' });
-      expect(clearOutFolder(outFolder)).toHaveLength(1);
+      expect(removeOrphanedFolders(outFolder)).toHaveLength(1);
       expect(readdirSync(outFolder)).toEqual([]);
     },
   );
@@ -117,14 +122,14 @@ describe('an existing folder in the output folder', () => {
     const stat = readFileSync(`/proc/${zombiePid}/stat`, 'utf8');
     const begun = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
     createOwnedFolder('old', { pid: zombiePid, begun });
-    expect(clearOutFolder(outFolder)).toHaveLength(1);
+    expect(removeOrphanedFolders(outFolder)).toHaveLength(1);
     parent.kill('SIGKILL');
     await once(parent, 'exit');
   });
 
   it('is removed if its removal was interrupted', () => {
     mkdirSync(path.join(outFolder, '.mapreduce-old.gone/full'), { recursive: true });
-    expect(clearOutFolder(outFolder)).toEqual([]);
+    expect(removeOrphanedFolders(outFolder)).toEqual([]);
     expect(readdirSync(outFolder)).toEqual([]);
   });
 
@@ -144,14 +149,14 @@ describe('an existing folder in the output folder', () => {
     ['its owner record is invalid', () => createOwnedFolder('other', { pid: 'one' })],
   ])('stays and blocks a new job if %s', async (_, createFolder) => {
     const folder = await createFolder();
-    expect(() => clearOutFolder(outFolder)).toThrow(JobRefused);
-    expect(() => clearOutFolder(outFolder)).toThrow(folder);
+    expect(() => removeOrphanedFolders(outFolder)).toThrow(JobRefused);
+    expect(() => removeOrphanedFolders(outFolder)).toThrow(folder);
     expect(existsSync(folder)).toBe(true);
   });
 
   it('does not block the job that it belongs to', () => {
     makeJobFolder(folderOf('own'), true);
-    expect(clearOutFolder(outFolder, 'own')).toEqual([]);
+    expect(removeOrphanedFolders(outFolder, 'own')).toEqual([]);
     expect(existsSync(folderOf('own').path)).toBe(true);
   });
 });

@@ -60,7 +60,7 @@ export function readJobOwner(folder: string): JobOwner | undefined {
 }
 
 /** Whether the process that owns a job folder has certainly exited; false if in doubt. */
-function isCertainlyGone({ machine: ownerMachine, pid, begun }: JobOwner): boolean {
+function hasCertainlyExited({ machine: ownerMachine, pid, begun }: JobOwner): boolean {
   if (ownerMachine !== machineIdentity()) return false;
   if (!isRunning(pid)) return true;
   const currentStartTime = startTimeOf(pid);
@@ -80,8 +80,10 @@ function isRunning(pid: number): boolean {
 
 /** Identifies the host, the boot and the pid namespace, which differs between containers. */
 function machineIdentity(): string {
-  const boot = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
-  return [hostname(), boot, readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))].join(' ').trim();
+  const bootId = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
+  return [hostname(), bootId, readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))]
+    .join(' ')
+    .trim();
 }
 
 function startTimeOf(pid: number): string {
@@ -156,14 +158,14 @@ function removeWithRetries(folder: string): void {
  * JobRefused} if another job may be using the output folder, because the outputs of the two jobs
  * would mix.
  */
-export function clearOutFolder(outFolder: string, ownName?: string): string[] {
+export function removeOrphanedFolders(outFolder: string, ownName?: string): string[] {
   const removalMessages: string[] = [];
   for (const name of listFolder(outFolder)) {
     if (!name.startsWith(jobFolderPrefix) || name === `${jobFolderPrefix}${ownName}`) continue;
     const folder = path.join(outFolder, name);
     const owner = readJobOwner(folder);
     if (name.endsWith(removalSuffix)) removeIfPossible(folder);
-    else if (owner === undefined || !isCertainlyGone(owner)) throw occupiedError(folder, owner);
+    else if (owner === undefined || !hasCertainlyExited(owner)) throw occupiedError(folder, owner);
     else {
       removeJobFolder({ outFolder }, name.slice(jobFolderPrefix.length));
       removalMessages.push(`removed ${folder}: its owner, process ${owner.pid}, has exited`);

@@ -24,8 +24,8 @@ export async function loadApp(app: string, parameters: Parameters = {}): Promise
   const isBuiltIn = (builtInApps as readonly string[]).includes(app);
   const url = isBuiltIn ? new URL(`../apps/${app}.js`, import.meta.url) : pathToFileURL(app);
   if (!isBuiltIn) assertLoadable(app);
-  const loading = isBuiltIn ? import(url.href) : importModule(app);
-  const module = await loading.catch(async (cause: unknown) => {
+  const importPromise = isBuiltIn ? import(url.href) : importModule(app);
+  const module = await importPromise.catch(async (cause: unknown) => {
     throw new AppRefused(
       isTypeScriptUnsupported(cause)
         ? typeScriptUnsupportedMessage(app)
@@ -33,8 +33,11 @@ export async function loadApp(app: string, parameters: Parameters = {}): Promise
       { cause },
     );
   });
-  const { default: defaultExport, ...named } = module as { readonly default?: unknown };
-  const exported = validateApp(named) === undefined ? named : (defaultOf(defaultExport) ?? named);
+  const { default: defaultExport, ...namedExports } = module as { readonly default?: unknown };
+  const exported =
+    validateApp(namedExports) === undefined
+      ? namedExports
+      : (defaultOf(defaultExport) ?? namedExports);
   const candidate =
     typeof exported === 'function' ? createApp(app, exported as MakeApp, parameters) : exported;
   const validationError = validateApp(candidate);

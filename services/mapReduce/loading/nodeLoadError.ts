@@ -15,8 +15,9 @@ const timeoutMs = 20_000;
 
 /** Describes in one line why a module cannot be loaded, with the source location if known. */
 export function describeLoadError(file: string, cause: unknown): string {
-  const located = addErrorLocation(cause);
-  if (located !== cause || !(cause instanceof SyntaxError)) return errorMessageOf(located);
+  const locatedError = addErrorLocation(cause);
+  if (locatedError !== cause || !(cause instanceof SyntaxError))
+    return errorMessageOf(locatedError);
   const location = syntaxErrorLocation(pathToFileURL(file).href);
   return location === undefined ? cause.message : `${cause.message} (${location})`;
 }

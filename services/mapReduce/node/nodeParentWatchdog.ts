@@ -21,7 +21,7 @@ const watchdogSource = `
 const minimalResources = { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
 
 /** Starts the watchdog. `parentPid` is passed in, because the parent may have died already. */
-export function endWithParent(parentPid: number): void {
+export function startParentWatchdog(parentPid: number): void {
   // The watchdog needs none of this process's flags or loaders.
   const options = {
     eval: true,

@@ -196,16 +196,16 @@ class Run implements MapReduceRun {
     const { connection, workers, memoryBytes } = this.#context;
     const watch = this.#watch();
     const { signal } = this.#workersAbortController;
-    const working = runWorkersAt(connection, { workers, memoryBytes, signal });
+    const workersFinished = runWorkersAt(connection, { workers, memoryBytes, signal });
     let finalSnapshot: JobSnapshot | undefined;
     try {
       // The workers finish before the job has ended only if they fail.
-      finalSnapshot = await Promise.race([watch.ended, working.then(() => undefined)]);
+      finalSnapshot = await Promise.race([watch.ended, workersFinished.then(() => undefined)]);
       return this.#result(finalSnapshot);
     } finally {
       watch.stop();
       this.#workersAbortController.abort();
-      await working.catch(() => {});
+      await workersFinished.catch(() => {});
       this.#cleanUp(finalSnapshot);
       await connection.stop();
     }

@@ -1,19 +1,19 @@
 /** Validates a job request, and submits it as a plan. A failure leaves nothing behind. */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
-import { isEncoding } from '../../../actors/textEncoding.js';
+import { isSupportedEncoding } from '../../../actors/textEncoding.js';
 import type { ActorConnection } from '../../replicated/changes/followChanges.js';
 import type { Parameters } from '../job/app.js';
 import { isOutputName, JobFolder } from '../job/jobFolder.js';
 import { type JobPlan, planDefaults, validateJobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import {
-  clearOutFolder,
   discardJobFolder,
   jobsWithFolders,
   listFolder,
   makeJobFolder,
   removeJobFolder,
+  removeOrphanedFolders,
 } from '../job/nodeJobFolders.js';
 import { builtInApps, loadApp } from '../loading/nodeLoadApp.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
@@ -69,7 +69,7 @@ export async function createJobPlan(request: JobRequest, signal?: AbortSignal): 
 function assertTextOptions({ encoding, separator = ' ' }: JobRequest): void {
   if (!/^[^\r\n]+$/u.test(separator))
     throw new JobRefused('separator: must be non-empty, without line breaks');
-  if (isEncoding(encoding)) return;
+  if (isSupportedEncoding(encoding)) return;
   throw new JobRefused(`encoding: ${encoding} is not known; an example is latin1`);
 }
 
@@ -108,7 +108,7 @@ export async function submit(
       for (const line of await removeEndedJobFolders(connection, outFolder)) onCleared(line);
     // Check for other jobs only after creating this job's folder, so that two concurrent
     // submissions detect each other.
-    for (const line of clearOutFolder(outFolder, name)) onCleared(line);
+    for (const line of removeOrphanedFolders(outFolder, name)) onCleared(line);
     await submitAndEnqueue(connection, plan, name, signal);
   } catch (error) {
     discardJobFolder(plan, name);

@@ -8,7 +8,7 @@ import type { ByteRange } from '../job/jobPlan.js';
 import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { CrashNote, crashNoteDescriptor } from '../tasks/nodeCrashNote.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
-import { endWithParent } from './nodeParentWatchdog.js';
+import { startParentWatchdog } from './nodeParentWatchdog.js';
 
 /** A message from the parent: the task to run. */
 export interface TaskRequest {
@@ -66,4 +66,4 @@ process.once('disconnect', () => process.exit());
 process.on('uncaughtException', exitWithError);
 process.on('message', (request) => void runTask(request as TaskRequest));
 sendToParent({ type: 'ready' });
-endWithParent(Number(process.argv[2]));
+startParentWatchdog(Number(process.argv[2]));

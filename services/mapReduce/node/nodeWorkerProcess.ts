@@ -47,7 +47,7 @@ export function takeWorkerProcess(): WorkerProcess {
 interface CurrentTask {
   readonly token: number;
   readonly done: () => void;
-  readonly failed: (reason: Error) => void;
+  readonly fail: (reason: Error) => void;
 }
 
 export class WorkerProcess {
@@ -92,7 +92,7 @@ export class WorkerProcess {
   /** Runs a task; only one may run at a time. Rejects if the task fails or the process ends. */
   perform(request: TaskRequest): Promise<void> {
     return new Promise((done, failed) => {
-      this.#currentTask = { token: request.assignment.token, done, failed };
+      this.#currentTask = { token: request.assignment.token, done, fail: failed };
       if (this.#endDescription !== undefined) failed(new Error(this.#endDescription));
       // A failed send means that the process has ended, which fails the task.
       else this.#child.send(request, () => {});
@@ -128,7 +128,7 @@ export class WorkerProcess {
   #failCurrentTask(reason: string, token: number | undefined, record: ByteRange | undefined): void {
     if (token !== this.#currentTask?.token) return;
     const error = new Error(reason);
-    this.#currentTask?.failed(record === undefined ? error : new RecordFailure(error, record));
+    this.#currentTask?.fail(record === undefined ? error : new RecordFailure(error, record));
   }
 
   #onEnded(cause: string): string {

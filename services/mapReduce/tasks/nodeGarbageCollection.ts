@@ -7,10 +7,10 @@
 /** Garbage is collected each time this many bytes have been read. */
 const readBytesMax = 8 * 1024 * 1024;
 
-let readBytes = 0;
+let bytesSinceCollection = 0;
 
 export function collectGarbage(): void {
-  readBytes = 0;
+  bytesSinceCollection = 0;
   globalThis.gc?.();
 }
 
@@ -20,8 +20,8 @@ export function collectGarbage(): void {
  * generation by itself.
  */
 export function collectAfterReading(bytes: number): void {
-  readBytes += bytes;
-  if (readBytes > readBytesMax) collectGarbage();
+  bytesSinceCollection += bytes;
+  if (bytesSinceCollection > readBytesMax) collectGarbage();
 }
 
 const retainedInstances = new Map<unknown, object>();

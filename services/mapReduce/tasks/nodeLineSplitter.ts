@@ -1,7 +1,7 @@
 /** Splits byte chunks into lines that end with LF or CRLF. The last line needs no terminator. */
 import { assertUtf8 } from '../input/nodeUtf8.js';
 
-const lineEnd = 10;
+const lineFeed = 10;
 const carriageReturn = 13;
 
 /** The default maximum line length, in bytes. */
@@ -68,7 +68,7 @@ export class LineSplitter {
 
   /** Returns the next line, or undefined if more bytes are needed. Throws if a line is too long. */
   next(): string | undefined {
-    const end = this.#bytes.indexOf(lineEnd, this.#offset);
+    const end = this.#bytes.indexOf(lineFeed, this.#offset);
     if (end < 0) {
       this.#savePartial();
       return undefined;

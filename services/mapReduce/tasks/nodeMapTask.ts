@@ -125,9 +125,9 @@ async function writeMerged(
     files.forEach((file, part) => {
       const spilledPaths = spills.map((spill) => spill[part]!);
       const mergedPath = (index: number) => folder.spill(token, spills.length + index, part);
-      const premerged = premergeRuns(spilledPaths, { order, mergedPath });
-      file.writePairs(mergeRuns([...premerged.paths.map(readRun), bufferedRuns[part]!], order));
-      for (const path of [...spilledPaths, ...premerged.created]) rmSync(path, { force: true });
+      const premergedRuns = premergeRuns(spilledPaths, { order, mergedPath });
+      file.writePairs(mergeRuns([...premergedRuns.paths.map(readRun), bufferedRuns[part]!], order));
+      for (const path of [...spilledPaths, ...premergedRuns.created]) rmSync(path, { force: true });
     });
   });
 }
@@ -234,10 +234,10 @@ async function mapEncoded(
     const output = createWriteStream(decodedPath);
     await pipeline(toPlainUtf8(input, { name, encoding }), output);
     const bytes = output.bytesWritten;
-    const withoutSkips = { ...assignment, leftOut: [] };
+    const assignmentWithoutSkips = { ...assignment, leftOut: [] };
     for (let from = 0; from === 0 || from < bytes; from += splitBytes) {
       const split = { name: decodedPath, from, to: Math.min(bytes, from + splitBytes) };
-      await mapSplit({ name, split }, withoutSkips, context);
+      await mapSplit({ name, split }, assignmentWithoutSkips, context);
     }
   } finally {
     rmSync(decodedPath, { force: true });

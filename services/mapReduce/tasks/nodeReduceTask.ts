@@ -21,15 +21,15 @@ export async function reduceTask(
     mapToken === skippedToken ? [] : [folder.intermediate(map, task, mapToken)],
   );
   const order = keyOrder(app);
-  const premerged = premergeRuns(inputs, {
+  const premergedRuns = premergeRuns(inputs, {
     order,
     mergedPath: (index) => folder.spill(token, index, task),
   });
-  const pairs = mergeRuns(premerged.paths.map(readRun), order);
+  const pairs = mergeRuns(premergedRuns.paths.map(readRun), order);
   await writeFiles([folder.attemptOutput(task, token)], folder.path, ([output]) =>
     reduceInto(output!, pairs, app, plan.separator),
   );
-  for (const path of premerged.created) rmSync(path, { force: true });
+  for (const path of premergedRuns.created) rmSync(path, { force: true });
 }
 
 async function reduceInto(

@@ -11,7 +11,7 @@ const bufferBytes = 64 * 1024;
 /** The maximum line length, in bytes. */
 const lineBytesMax = 256 * 1024 * 1024;
 
-const [lineEnd, tab] = [10, 9];
+const [newlineByte, tab] = [10, 9];
 
 /** A synchronous source of a run's bytes. */
 export interface ByteSource {
@@ -45,7 +45,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
       hasMore = buffer.read();
       // Consume complete lines even at the end of the input, because the lines that follow a very
       // long line may still be in the buffer.
-      const text = buffer.takeThroughLast(lineEnd);
+      const text = buffer.takeThroughLast(newlineByte);
       for (let from = 0; from < text.length; ) {
         const end = text.indexOf('\n', from);
         yield parsePairLine(text.slice(from, end));
@@ -144,7 +144,7 @@ class ReadBuffer {
 
   #consumeLine(onChunk: (part: Buffer) => void): void {
     for (let length = 0; length < lineBytesMax; ) {
-      const end = this.#offsetAfterFirst(lineEnd);
+      const end = this.#offsetAfterFirst(newlineByte);
       const to = end > 0 ? end : this.#length;
       onChunk(this.#bytes.subarray(0, to));
       this.#drop(to);

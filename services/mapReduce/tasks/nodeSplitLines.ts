@@ -14,7 +14,7 @@ import type { TitledSplit } from './nodeSplitReader.js';
 /** The number of bytes read from the file at a time. */
 const chunkBytes = 256 * 1024;
 
-const lineEnd = 10;
+const newlineByte = 10;
 
 export interface SplitLinesOptions {
   /** The byte range to read. Its `name` field holds the file's path. */
@@ -108,7 +108,7 @@ function findFirstLine(descriptor: number, { from, to }: Split): number | undefi
     const length = Math.min(chunk.length, to - 1 - position);
     const count = readSync(descriptor, chunk, 0, length, position);
     if (count === 0) break;
-    const end = chunk.subarray(0, count).indexOf(lineEnd);
+    const end = chunk.subarray(0, count).indexOf(newlineByte);
     if (end >= 0) return position + end + 1;
     position += count;
   }

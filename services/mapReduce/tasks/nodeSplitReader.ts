@@ -9,7 +9,7 @@ const lookaheadBytes = 64 * 1024;
 /** The maximum number of bytes by which a split's last line may extend beyond the split. */
 const lineBytesMax = 128 * 1024 * 1024;
 
-const lineEnd = 10;
+const newlineByte = 10;
 
 /** An input split with an optional display name. Its `name` is the file's path. */
 export interface TitledSplit extends Split {
@@ -26,28 +26,30 @@ export async function readSplit(split: TitledSplit): Promise<string | undefined>
   const file = await open(name, 'r');
   try {
     // A line starts at `from` if the previous byte is a newline.
-    const begin = Math.max(0, from - 1);
-    const length = to - begin;
+    const readOffset = Math.max(0, from - 1);
+    const length = to - readOffset;
     // Read a little beyond the split, so that its last line usually fits without copying to a
     // larger buffer.
     const buffer = Buffer.allocUnsafe(length + lookaheadBytes);
-    const bytes = buffer.subarray(0, await fillBuffer(file, buffer, begin));
-    const first = from === 0 ? 0 : bytes.indexOf(lineEnd) + 1;
+    const bytes = buffer.subarray(0, await fillBuffer(file, buffer, readOffset));
+    const first = from === 0 ? 0 : bytes.indexOf(newlineByte) + 1;
     if (from > 0 && (first === 0 || first >= length)) return undefined;
-    const end = bytes.indexOf(lineEnd, Math.max(0, length - 1)) + 1;
-    const textOf = (source: Buffer, to: number): string =>
-      decodeChecked(source.subarray(first, to), title, begin + first);
-    if (end > 0) return textOf(bytes, end);
+    const end = bytes.indexOf(newlineByte, Math.max(0, length - 1)) + 1;
+    const decodeUpTo = (source: Buffer, to: number): string =>
+      decodeUtf8OrThrow(source.subarray(first, to), title, readOffset + first);
+    if (end > 0) return decodeUpTo(bytes, end);
     const isAtEndOfFile = bytes.length < buffer.length;
-    const extended = isAtEndOfFile ? bytes : await extendToLineEnd(file, bytes, begin, title);
-    return textOf(extended, extended.length);
+    const completeLines = isAtEndOfFile
+      ? bytes
+      : await extendToLineEnd(file, bytes, readOffset, title);
+    return decodeUpTo(completeLines, completeLines.length);
   } finally {
     await file.close();
   }
 }
 
 /** Decodes and validates UTF-8. Checking for pure ASCII first is faster than always decoding. */
-function decodeChecked(bytes: Buffer, name: string, from: number): string {
+function decodeUtf8OrThrow(bytes: Buffer, name: string, from: number): string {
   if (isAscii(bytes)) return bytes.toString('latin1');
   const text = bytes.toString('utf8');
   assertUtf8(text, bytes, name, from);
@@ -56,30 +58,35 @@ function decodeChecked(bytes: Buffer, name: string, from: number): string {
 
 /** Reads until the buffer is full or the file ends, and returns the byte count. */
 async function fillBuffer(file: FileHandle, bytes: Buffer, position: number): Promise<number> {
-  let filled = 0;
-  while (filled < bytes.length) {
-    const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, position + filled);
+  let filledBytes = 0;
+  while (filledBytes < bytes.length) {
+    const { bytesRead } = await file.read(
+      bytes,
+      filledBytes,
+      bytes.length - filledBytes,
+      position + filledBytes,
+    );
     if (bytesRead === 0) break;
-    filled += bytesRead;
+    filledBytes += bytesRead;
   }
-  return filled;
+  return filledBytes;
 }
 
 /** Reads more of the file, until the last line in `bytes` is complete. */
 async function extendToLineEnd(
   file: FileHandle,
   bytes: Buffer<ArrayBuffer>,
-  begin: number,
+  readOffset: number,
   name: string,
 ): Promise<Buffer<ArrayBuffer>> {
   const parts = [bytes];
   for (let length = bytes.length; length - bytes.length < lineBytesMax; ) {
     const nextChunk = Buffer.allocUnsafe(lookaheadBytes);
-    const filled = await fillBuffer(file, nextChunk, begin + length);
-    const end = nextChunk.subarray(0, filled).indexOf(lineEnd) + 1;
-    parts.push(nextChunk.subarray(0, end > 0 ? end : filled));
-    if (end > 0 || filled < nextChunk.length) return Buffer.concat(parts);
-    length += filled;
+    const filledBytes = await fillBuffer(file, nextChunk, readOffset + length);
+    const end = nextChunk.subarray(0, filledBytes).indexOf(newlineByte) + 1;
+    parts.push(nextChunk.subarray(0, end > 0 ? end : filledBytes));
+    if (end > 0 || filledBytes < nextChunk.length) return Buffer.concat(parts);
+    length += filledBytes;
   }
   throw new Error(`${name} has a line of more than ${lineBytesMax} bytes`);
 }

@@ -5,7 +5,7 @@
 import { readSync } from 'node:fs';
 import type { ByteSource } from './nodeSortedRunReader.js';
 
-const lineEnd = 10;
+const newlineByte = 10;
 /** The retry delay for a non-blocking pipe that has no data, in ms. */
 const retryDelayMs = 5;
 
@@ -14,16 +14,16 @@ const retryDelayMs = 5;
  * caller must close it.
  */
 export function pipeSource(descriptor = 0): ByteSource {
-  let lastByte = lineEnd;
+  let lastByte = newlineByte;
   return {
     name: 'the input',
     read(bytes, offset) {
       const count = readSome(descriptor, bytes, offset);
       if (count > 0) lastByte = bytes[offset + count - 1]!;
-      if (count > 0 || lastByte === lineEnd) return count;
+      if (count > 0 || lastByte === newlineByte) return count;
       // The input ended without a final newline, so add one.
-      lastByte = lineEnd;
-      bytes[offset] = lineEnd;
+      lastByte = newlineByte;
+      bytes[offset] = newlineByte;
       return 1;
     },
     close() {},

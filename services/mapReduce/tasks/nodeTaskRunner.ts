@@ -14,7 +14,7 @@ import { reduceTask } from './nodeReduceTask.js';
 /** The default size of the buffer for key-value pairs, in bytes. */
 const bytesMaxDefault = 64 * 1024 * 1024;
 
-export interface PerformOptions {
+export interface TaskRunnerOptions {
   readonly jobName: string;
   /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
@@ -23,13 +23,13 @@ export interface PerformOptions {
 }
 
 /** Returns the function that runs the job's tasks. An app's module is imported only once. */
-export function createTaskRunner(options: PerformOptions): Perform {
+export function createTaskRunner(options: TaskRunnerOptions): Perform {
   return withInputCheck(withErrorLocations((assignment) => runTask(assignment, options)));
 }
 
 async function runTask(
   assignment: Assignment,
-  { jobName, bytesMax = bytesMaxDefault, crashNote }: PerformOptions,
+  { jobName, bytesMax = bytesMaxDefault, crashNote }: TaskRunnerOptions,
 ): Promise<void> {
   const { plan, stage } = assignment;
   const folder = new JobFolder(plan.outFolder, jobName);

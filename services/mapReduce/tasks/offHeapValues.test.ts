@@ -13,7 +13,7 @@ function appendAll(chains: ValueChains, pairs: Pairs): Map<string, number> {
   return heads;
 }
 
-const textsOf = (chains: ValueChains, chain: number) => [...chains.texts(chain)];
+const textsOf = (chains: ValueChains, chain: number) => [...chains.jsonBatches(chain)];
 const parsed = (texts: readonly string[]): unknown[] =>
   texts.flatMap((text) => JSON.parse(`[${text}]`) as unknown[]);
 
@@ -81,7 +81,9 @@ describe('chains of values', () => {
   it('can be read concurrently', () => {
     const chains = new ValueChains();
     const pairs: Pairs = Array.from({ length: 20_000 }, (_, index) => [`k${index % 2}`, index]);
-    const [one, other] = [...appendAll(chains, pairs).values()].map((chain) => chains.texts(chain));
+    const [one, other] = [...appendAll(chains, pairs).values()].map((chain) =>
+      chains.jsonBatches(chain),
+    );
     const texts: string[] = [];
     for (const text of one!) texts.push(text, other!.next().value ?? '');
     const odd = texts.filter((_, index) => index % 2 === 1);

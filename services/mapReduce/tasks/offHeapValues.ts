@@ -44,12 +44,12 @@ export class ValueChains {
   /** Appends a value to a key's chain (linked list), or starts a chain. Returns its new address. */
   append(chain: number | undefined, json: string): number {
     let tail = chain;
-    let rest = json;
-    for (let startFlag = 1; rest !== ''; startFlag = 0) {
+    let unwrittenJson = json;
+    for (let startFlag = 1; unwrittenJson !== ''; startFlag = 0) {
       const chunk = this.#currentChunk();
       const address = this.#nextAddress;
       const from = address % chunkWords;
-      const { read, written } = this.#encode(rest, chunk.bytes, 4 * (from + headerWords));
+      const { read, written } = this.#encode(unwrittenJson, chunk.bytes, 4 * (from + headerWords));
       chunk.words[from + 1] = 2 * written + startFlag;
       if (tail === undefined) chunk.words[from] = address;
       else {
@@ -60,13 +60,13 @@ export class ValueChains {
       }
       tail = address;
       this.#nextAddress += headerWords + Math.ceil(written / 4);
-      rest = read === rest.length ? '' : rest.slice(read);
+      unwrittenJson = read === unwrittenJson.length ? '' : unwrittenJson.slice(read);
     }
     return tail!;
   }
 
   /** Yields the values of a chain (one key's linked list) in order, in comma-separated batches. */
-  *texts(chain: number): Generator<string> {
+  *jsonBatches(chain: number): Generator<string> {
     const text = this.#batchBuilder;
     for (let address = chain; ; ) {
       const previousChunk = this.#chunkAt(address);
@@ -109,9 +109,9 @@ export class ValueChains {
     if (text.length <= Math.min(loopCopyLengthMax, bytes.length - from)) {
       let index = 0;
       for (; index < text.length; index++) {
-        const unit = text.charCodeAt(index);
-        if (unit > 127) break;
-        bytes[from + index] = unit;
+        const codeUnit = text.charCodeAt(index);
+        if (codeUnit > 127) break;
+        bytes[from + index] = codeUnit;
       }
       if (index === text.length) return { read: index, written: index };
     }

@@ -47,12 +47,15 @@ export class PairBuffer {
   readonly add: (key: string, value: Json) => void = (key, value) => {
     assertPair(key, value);
     const { app, bytesMax, spill, onSpilled } = this.#options;
-    const existing = this.#values.get(key);
+    const existingValue = this.#values.get(key);
     if (app.combine === undefined) {
-      const chain = this.#chains.append(existing as number | undefined, jsonOf(key, value));
-      if (existing !== undefined) this.#values.set(key, chain);
+      const chain = this.#chains.append(
+        existingValue as number | undefined,
+        stringifyValue(key, value),
+      );
+      if (existingValue !== undefined) this.#values.set(key, chain);
       else this.#addKey(key, chain);
-    } else this.#combine(app, key, existing, value);
+    } else this.#combine(app, key, existingValue, value);
     if (this.#heapBytes + this.#chains.bytes <= bytesMax) return;
     spill(this.take());
     this.clear();
@@ -90,8 +93,9 @@ export class PairBuffer {
     const isCombining = this.#options.app.combine !== undefined;
     for (const key of keys) {
       const value = values.get(key)!;
-      if (isCombining) yield { key, values: jsonOf(key, value) };
-      else for (const texts of this.#chains.texts(value as number)) yield { key, values: texts };
+      if (isCombining) yield { key, values: stringifyValue(key, value) };
+      else
+        for (const texts of this.#chains.jsonBatches(value as number)) yield { key, values: texts };
     }
   }
 
@@ -100,14 +104,15 @@ export class PairBuffer {
     this.#heapBytes += keyOverheadBytes + 2 * key.length;
   }
 
-  #combine(app: MapReduceApp, key: string, existing: Json | undefined, value: Json): void {
-    const copy = typeof value === 'number' ? value : (JSON.parse(jsonOf(key, value)) as Json);
+  #combine(app: MapReduceApp, key: string, existingValue: Json | undefined, value: Json): void {
+    const copy =
+      typeof value === 'number' ? value : (JSON.parse(stringifyValue(key, value)) as Json);
     // Estimate the memory as if combining saved no space. Numbers are not counted, because a
     // combined number is no larger than before.
-    if (typeof value !== 'number') this.#heapBytes += sizeOf(copy);
-    if (existing === undefined) this.#addKey(key, copy);
+    if (typeof value !== 'number') this.#heapBytes += estimateHeapBytes(copy);
+    if (existingValue === undefined) this.#addKey(key, copy);
     else {
-      const combined: unknown = app.combine!(existing, copy);
+      const combined: unknown = app.combine!(existingValue, copy);
       assertPair(key, combined);
       this.#values.set(key, combined as Json);
     }
@@ -138,7 +143,7 @@ function assertPair(key: unknown, value: unknown): void {
   throw new TypeError(invalidValueMessage(key, value));
 }
 
-function jsonOf(key: string, value: Json): string {
+function stringifyValue(key: string, value: Json): string {
   if (typeof value === 'number') return `${value}`;
   const json = JSON.stringify(value) as string | undefined;
   if (json === undefined) throw new TypeError(invalidValueMessage(key, value));
@@ -150,11 +155,11 @@ function invalidValueMessage(key: string, value: unknown): string {
 }
 
 /** Estimates a value's size on the heap, in bytes. */
-function sizeOf(value: Json): number {
+function estimateHeapBytes(value: Json): number {
   if (typeof value === 'string') return valueOverheadBytes + 2 * value.length;
   if (typeof value !== 'object' || value === null) return valueOverheadBytes;
   const parts: readonly Json[] = Object.values(value as Readonly<Record<string, Json>>);
-  return parts.reduce<number>((size, part) => size + sizeOf(part), valueOverheadBytes);
+  return parts.reduce<number>((size, part) => size + estimateHeapBytes(part), valueOverheadBytes);
 }
 
 function invalidPartitionMessage(key: string, parts: number): string {

@@ -5,7 +5,7 @@ import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 
 /** Encodes a value as JSON data. Throws if it is not serializable or exceeds `stateLengthMax`. */
-export function packBounded(value: unknown, path: string, extension?: Extension): Packed {
+export function packWithSizeLimit(value: unknown, path: string, extension?: Extension): Packed {
   const json = JSON.stringify(pack(value, path, extension));
   const { stateLengthMax } = limits;
   // Return a copy, because the activity may mutate the value before the command is encoded.
@@ -19,18 +19,19 @@ export function packBounded(value: unknown, path: string, extension?: Extension)
  * serialized, such as sockets, are left out.
  */
 export function packThrown(thrown: unknown, keepsErrors: boolean): Packed {
-  const packed = (value: unknown) => packBounded(value, 'error', keepsErrors ? withErrors : asData);
-  const isData = (value: unknown) => attempt(() => packed(value)) !== undefined;
-  const whole = attempt(() => packed(thrown));
-  if (whole !== undefined) return whole;
+  const packValue = (value: unknown) =>
+    packWithSizeLimit(value, 'error', keepsErrors ? withErrors : asData);
+  const isSerializable = (value: unknown) => tryPack(() => packValue(value)) !== undefined;
+  const packedError = tryPack(() => packValue(thrown));
+  if (packedError !== undefined) return packedError;
   if (typeof thrown !== 'object' || thrown === null || thrown instanceof Error) {
     return packError(thrown);
   }
-  const fields = () => Object.entries(thrown).filter(([, value]) => isData(value));
-  return attempt(() => packed(Object.fromEntries(fields()))) ?? packError(thrown);
+  const fields = () => Object.entries(thrown).filter(([, value]) => isSerializable(value));
+  return tryPack(() => packValue(Object.fromEntries(fields()))) ?? packError(thrown);
 }
 
-function attempt(run: () => Packed): Packed | undefined {
+function tryPack(run: () => Packed): Packed | undefined {
   try {
     return run();
   } catch {

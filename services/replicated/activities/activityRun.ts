@@ -18,8 +18,8 @@ import {
   activityDefinitionOf,
   retryDelayMs,
 } from './activity.js';
-import { packBounded, packThrown } from './activityOutcome.js';
-import { findPendingActivity, idOf, type PendingActivity } from './claims.js';
+import { packThrown, packWithSizeLimit } from './activityOutcome.js';
+import { findPendingActivity, idempotencyKeyOf, type PendingActivity } from './claims.js';
 import { runLogic } from './runLogic.js';
 import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
 
@@ -53,16 +53,16 @@ export class ActivityRun {
   readonly #logic: AnyActorLogic | undefined;
   readonly #definition: ActivityDefinition | undefined;
   /** Aborts the current attempt. Undefined while no attempt is running. */
-  #abort: AbortController | undefined;
+  #abortController: AbortController | undefined;
   #cancelTimer: Cancel | undefined;
   /**
    * The number of failed attempts, counted here if the log is too old (below feature level 4) to
    * record them.
    */
-  #localFailures = 0;
+  #localFailureCount = 0;
   #sendToLogic: ((event: EventObject) => void) | undefined;
   readonly #reports: ActivityReport[] = [];
-  #appliedReports = 0;
+  #appliedReportCount = 0;
   #outcome: SettleCommand | undefined;
   #isProposing = false;
   #isStopped = false;
@@ -74,20 +74,23 @@ export class ActivityRun {
     this.#logic = logic;
     this.#definition = activityDefinitionOf(logic);
     this.token = pending.activity.claim!.token;
-    options.leaderContext.clock.defer(() => this.#attempt());
+    options.leaderContext.clock.defer(() => this.#runAttempt());
   }
 
   /** Passes an event to the `receive` listener of a `fromCallback` actor. */
   send(event: EventObject): void {
-    this.#options.leaderContext.clock.defer(() => this.#abort && this.#sendToLogic?.(event));
+    this.#options.leaderContext.clock.defer(
+      () => this.#abortController && this.#sendToLogic?.(event),
+    );
   }
 
   stop(reason: string): void {
-    const abort = this.#abort;
+    const controller = this.#abortController;
     this.#isStopped = true;
-    this.#abort = undefined;
+    this.#abortController = undefined;
     this.#cancelTimer?.();
-    if (abort) this.#options.leaderContext.clock.defer(() => abort.abort(new Error(reason)));
+    if (controller)
+      this.#options.leaderContext.clock.defer(() => controller.abort(new Error(reason)));
   }
 
   /**
@@ -98,22 +101,23 @@ export class ActivityRun {
     return this.#logic !== undefined && this.#definition === undefined;
   }
 
-  get #title(): string {
+  get #displayName(): string {
     return `activity ${this.#pending.activity.id} of ${this.#pending.instance.address}`;
   }
 
-  #attempt(): void {
+  #runAttempt(): void {
     if (this.#isStopped) return;
     const { executor = promiseExecutor, leaderContext } = this.#options;
     const { activity, instance } = this.#pending;
-    const abort = new AbortController();
-    this.#abort = abort;
-    const done = (outcome: ActivityOutcome) => this.#abort === abort && this.#finish(outcome);
+    const controller = new AbortController();
+    this.#abortController = controller;
+    const done = (outcome: ActivityOutcome) =>
+      this.#abortController === controller && this.#finish(outcome);
     if (this.#logic === undefined) {
-      return void done({ error: new Error(`${this.#title} is not defined in this version`) });
+      return void done({ error: new Error(`${this.#displayName} is not defined in this version`) });
     }
     const relay = (delivery: Delivery) =>
-      this.#abort === abort && this.#report('delivery', delivery);
+      this.#abortController === controller && this.#report('delivery', delivery);
     const call: ActivityCall = {
       // Pass a copy, because the stored input is replicated state.
       input:
@@ -121,13 +125,14 @@ export class ActivityRun {
           ? undefined
           : unpackActivityInput(copyOf(activity.input), relay),
       token: this.token,
-      signal: abort.signal,
-      id: idOf(activity, instance),
-      attempt: (activity.attempt ?? 1) + this.#localFailures,
+      signal: controller.signal,
+      id: idempotencyKeyOf(activity, instance),
+      attempt: (activity.attempt ?? 1) + this.#localFailureCount,
     };
     if (this.#definition === undefined) {
       this.#sendToLogic = runLogic(this.#logic, call, {
-        onReport: (kind, value) => this.#abort === abort && this.#report(kind, value),
+        onReport: (kind, value) =>
+          this.#abortController === controller && this.#report(kind, value),
         onDone: (output) => done({ output }),
         onError: (error) => done({ error }),
       });
@@ -136,51 +141,55 @@ export class ActivityRun {
     const { work, timeoutMs } = this.#definition;
     if (timeoutMs !== undefined) {
       this.#cancelTimer = leaderContext.clock.schedule(timeoutMs, () => {
-        const error = new Error(`${this.#title} timed out after ${timeoutMs} ms`);
-        this.#interrupt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
+        const error = new Error(`${this.#displayName} timed out after ${timeoutMs} ms`);
+        this.#failAttempt(Object.assign(error, { name: 'TimeoutError', code: 'ACTIVITY_TIMEOUT' }));
       });
     }
     executor(work, call, done, leaderContext.clock);
   }
 
   /** Fails the current attempt, although the activity's function is still running. */
-  #interrupt(error: unknown): void {
-    const abort = this.#abort;
+  #failAttempt(error: unknown): void {
+    const controller = this.#abortController;
     this.#finish({ error });
-    abort?.abort(error);
+    controller?.abort(error);
   }
 
   #report(kind: ActivityReport['kind'], value: unknown): void {
     try {
       if (this.#reports.length >= waitingReportsMax) {
         throw new Error(
-          `${this.#title} has sent ${waitingReportsMax} events that wait for the log`,
+          `${this.#displayName} has sent ${waitingReportsMax} events that wait for the log`,
         );
       }
-      const path = `an event from ${this.#title}`;
+      const path = `an event from ${this.#displayName}`;
       // A value of kind `delivery` is already encoded as JSON, so it only needs to be copied.
       const packed =
-        kind === 'delivery' ? copyOf(value as Packed) : packBounded(value, path, withErrors);
+        kind === 'delivery' ? copyOf(value as Packed) : packWithSizeLimit(value, path, withErrors);
       this.#reports.push({ kind, value: packed });
     } catch (error) {
-      return this.#interrupt(error);
+      return this.#failAttempt(error);
     }
     this.#proposeNext();
   }
 
   #finish(outcome: ActivityOutcome): void {
-    this.#abort = undefined;
+    this.#abortController = undefined;
     this.#cancelTimer?.();
     const { number, failures = 0 } = this.#pending.activity;
     const { hasLevel4 } = this.#options.getStore();
     const delayMs =
       'error' in outcome
-        ? retryDelayMs(this.#definition?.retry, failures + this.#localFailures + 1, outcome.error)
+        ? retryDelayMs(
+            this.#definition?.retry,
+            failures + this.#localFailureCount + 1,
+            outcome.error,
+          )
         : undefined;
     if (delayMs !== undefined && !hasLevel4) {
-      this.#localFailures++;
+      this.#localFailureCount++;
       this.#cancelTimer = this.#options.leaderContext.clock.schedule(delayMs, () =>
-        this.#attempt(),
+        this.#runAttempt(),
       );
       return;
     }
@@ -202,9 +211,9 @@ export class ActivityRun {
     if (outcome.output === undefined) return {};
     try {
       return {
-        output: packBounded(
+        output: packWithSizeLimit(
           outcome.output,
-          `the output of ${this.#title}`,
+          `the output of ${this.#displayName}`,
           this.#isPlainLogic ? withErrors : undefined,
         ),
       };
@@ -223,7 +232,7 @@ export class ActivityRun {
       // Read the store to see whether the command took effect. It has none while its shard
       // migrates.
       const pending = findPendingActivity(getStore(), this.#pending.activity.number);
-      const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReports;
+      const count = (pending?.activity.claim?.reports ?? 0) - this.#appliedReportCount;
       const resume = () => {
         this.#isProposing = false;
         this.#proposeNext();
@@ -233,7 +242,7 @@ export class ActivityRun {
         return;
       }
       this.#reports.splice(0, count);
-      this.#appliedReports += count;
+      this.#appliedReportCount += count;
       leaderContext.clock.defer(resume);
     });
   }
@@ -248,7 +257,7 @@ export class ActivityRun {
       if (length >= reportsLengthMax) break;
     }
     const { number } = this.#pending.activity;
-    return { duty: 'report', number, token: this.token, after: this.#appliedReports, reports };
+    return { duty: 'report', number, token: this.token, after: this.#appliedReportCount, reports };
   }
 }
 

@@ -58,9 +58,9 @@ export class ActivityRunner {
   /** Aborts activities that are no longer needed, and claims new ones. Called after each entry. */
   reconcile(): void {
     const store = this.#options.getStore();
-    const changed = store.activities.takeChanges();
-    if (changed === undefined || this.#isStopped) return;
-    for (const number of changed) {
+    const changedNumbers = store.activities.takeChanges();
+    if (changedNumbers === undefined || this.#isStopped) return;
+    for (const number of changedNumbers) {
       const pending = findPendingActivity(store, number);
       const task = this.#tasks.get(number);
       if (task !== undefined) {

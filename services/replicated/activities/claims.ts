@@ -48,9 +48,11 @@ export function claimActivities(
     if (!store.isServed(pending.instance.address)) return [];
     const claim = { term, token: index + store.tokenOffset };
     if (!store.hasLevel4) return [replaceActivity(store, pending, { ...pending.activity, claim })];
-    const { notBeforeMs: _, ...activity } = withAttempts(pending.activity, pending.instance);
-    const { uid = `${idOf(activity, pending.instance)}-${at.toString(36)}`, attempt = 0 } =
-      activity;
+    const { notBeforeMs: _, ...activity } = withAttemptFields(pending.activity, pending.instance);
+    const {
+      uid = `${idempotencyKeyOf(activity, pending.instance)}-${at.toString(36)}`,
+      attempt = 0,
+    } = activity;
     return [replaceActivity(store, pending, { ...activity, claim, uid, attempt: attempt + 1 })];
   });
 }
@@ -75,18 +77,28 @@ export function replaceActivity(
  * level 4 on, the key is stored as `uid` with a timestamp, so that it also differs between
  * clusters.
  */
-export function idOf({ uid, number }: Activity, { address }: Pick<Instance, 'address'>): string {
+export function idempotencyKeyOf(
+  { uid, number }: Activity,
+  { address }: Pick<Instance, 'address'>,
+): string {
   return uid ?? `${formatDigest(digestOf(address, ''))}-${number.toString(36)}`;
 }
 
 /** Fills in `uid` and `attempt` if the activity was claimed before the log had feature level 4. */
-export function withAttempts(activity: Activity, instance: Pick<Instance, 'address'>): Activity {
+export function withAttemptFields(
+  activity: Activity,
+  instance: Pick<Instance, 'address'>,
+): Activity {
   if (activity.claim === undefined || activity.uid !== undefined) return activity;
-  return { ...activity, uid: idOf(activity, instance), attempt: 1 };
+  return { ...activity, uid: idempotencyKeyOf(activity, instance), attempt: 1 };
 }
 
 /** Releases the claim of an activity whose attempt failed, so that it is claimed again later. */
 export function scheduleRetry(store: InstanceStore, pending: PendingActivity, notBeforeMs: number) {
-  const { claim: _, failures = 0, ...activity } = withAttempts(pending.activity, pending.instance);
+  const {
+    claim: _,
+    failures = 0,
+    ...activity
+  } = withAttemptFields(pending.activity, pending.instance);
   replaceActivity(store, pending, { ...activity, failures: failures + 1, notBeforeMs });
 }

@@ -93,8 +93,9 @@ export class ChangeFeed {
     // The watcher's version may be ahead of this server's. The watcher may have got it from a
     // server that has applied more entries.
     if (after >= version) return { version: after, changes: [] };
-    const lastChanged = this.#source.store.get(address)?.version;
-    if (lastChanged !== undefined && lastChanged <= after) return { version, changes: [] };
+    const lastChangeVersion = this.#source.store.get(address)?.version;
+    if (lastChangeVersion !== undefined && lastChangeVersion <= after)
+      return { version, changes: [] };
     return this.#changesAfter(address, after);
   }
 
@@ -114,9 +115,9 @@ export class ChangeFeed {
     }
     // The instance is known to be unchanged up to this version. That stays true even if the buffer
     // drops older changes during the wait.
-    const unchangedUpTo = current.version;
+    const unchangedVersion = current.version;
     const cancel = this.#source.watchers.add(address, (version) => {
-      if (version <= unchangedUpTo) return;
+      if (version <= unchangedVersion) return;
       cancel();
       done(this.#responseForChange(address, version));
     });
@@ -136,7 +137,7 @@ export class ChangeFeed {
 
   #changesAfter(address: string, after: number): InstanceChanges {
     const { watchers, store, releaseTag } = this.#source;
-    const recent = watchers.recent.after(address, after);
+    const recent = watchers.recent.changesAfter(address, after);
     if (recent === undefined) return this.#currentState(address);
     const { changes, isTruncated } = recent;
     // The current `releaseTag` fits all buffered changes, because an upgrade clears the buffer.

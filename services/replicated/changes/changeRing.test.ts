@@ -18,7 +18,7 @@ function ringOf(...changes: readonly Change[]): ChangeRing {
 }
 
 function versions(ring: ChangeRing, after: number, address = 'order/1') {
-  return ring.after(address, after)?.changes.map(({ version }) => version);
+  return ring.changesAfter(address, after)?.changes.map(({ version }) => version);
 }
 
 describe('recent changes', () => {
@@ -47,7 +47,7 @@ describe('recent changes', () => {
       change(2, { rejected }),
       change(3, { text: undefined }),
     );
-    expect(ring.after('order/1', 0)?.changes).toEqual([
+    expect(ring.changesAfter('order/1', 0)?.changes).toEqual([
       { version: 1, snapshot: state, emitted: [{ type: 'added', at: { $date: 5 } }] },
       {
         version: 2,
@@ -100,7 +100,7 @@ describe('recent changes', () => {
     const seen: number[] = [];
     const parts: number[] = [];
     for (let isTruncated = true; isTruncated; ) {
-      const part = ring.after('order/1', seen.at(-1) ?? 0)!;
+      const part = ring.changesAfter('order/1', seen.at(-1) ?? 0)!;
       seen.push(...part.changes.map(({ version }) => version));
       parts.push(part.changes.length);
       isTruncated = part.isTruncated;

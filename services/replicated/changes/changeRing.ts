@@ -39,7 +39,7 @@ export interface ChangeBatch {
 }
 
 /** Records that instances migrated here from another group. This buffer lacks their history. */
-export interface Arrival {
+export interface ShardArrival {
   readonly shards: Shards;
   /** This group's version (change counter) just after the instances arrived. */
   readonly version: number;
@@ -49,7 +49,7 @@ export interface Arrival {
 
 export class ChangeRing {
   /** The migrations into this group, oldest first. They expire with the buffered changes. */
-  #arrivals: Arrival[] = [];
+  #arrivals: ShardArrival[] = [];
   #changes: StoredChange[] = [];
   #oldestIndex = 0;
   #totalLength = 0;
@@ -73,7 +73,7 @@ export class ChangeRing {
     return (this.#arrivals.at(-1)?.version ?? 0) > version;
   }
 
-  addArrival(arrival: Arrival): void {
+  addArrival(arrival: ShardArrival): void {
     this.#arrivals.push(arrival);
   }
 
@@ -94,7 +94,7 @@ export class ChangeRing {
    * Returns up to about 1 MiB of an instance's changes that are newer than version `after`. Returns
    * undefined if some of those changes may have been dropped.
    */
-  after(address: string, after: number): ChangeBatch | undefined {
+  changesAfter(address: string, after: number): ChangeBatch | undefined {
     const version = this.#resumeVersion(address, after);
     if (version === undefined) return undefined;
     let isComplete = version >= this.#retainedAfterVersion;
@@ -120,11 +120,11 @@ export class ChangeRing {
   #resumeVersion(address: string, after: number): number | undefined {
     if (this.#arrivals.length === 0) return after;
     const shard = shardOfAddress(address);
-    const missed = this.#arrivals.filter(
+    const missedArrivals = this.#arrivals.filter(
       ({ shards, version }) => version > after && shards.first <= shard && shard <= shards.last,
     );
-    if (missed.length === 0) return after;
-    const arrival = missed.findLast(({ sourceVersions }) => sourceVersions.has(address));
+    if (missedArrivals.length === 0) return after;
+    const arrival = missedArrivals.findLast(({ sourceVersions }) => sourceVersions.has(address));
     const isCurrent = arrival !== undefined && arrival.sourceVersions.get(address)! <= after;
     return isCurrent ? arrival.version : undefined;
   }

@@ -63,7 +63,7 @@ export function subscribeToInstance(
   const queue = new UpdateQueue(clock, subscriber);
   const watchables = localWatchables(connection, query);
   if (watchables.length === 0) return longPoll(connection, query, clock, queue);
-  const cancels = watchables.map((watchable) =>
+  const unsubscribers = watchables.map((watchable) =>
     watchable.observe(query.machine, query.key, (update) => queue.put(update)),
   );
   const { events$ } = connection as { readonly events$?: Stream<unknown> };
@@ -75,7 +75,7 @@ export function subscribeToInstance(
   return () => {
     queue.close();
     events?.unsubscribe();
-    for (const cancel of cancels) cancel();
+    for (const cancel of unsubscribers) cancel();
   };
 }
 
@@ -135,9 +135,9 @@ class UpdateQueue {
     // Skip updates for an instance that does not exist yet. Clear `isCompacted` (changes were
     // skipped) on the first update, because a new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
-    const toDeliver = this.#instanceExists && isCompacted === true ? update : uncompactedUpdate;
+    const queuedUpdate = this.#instanceExists && isCompacted === true ? update : uncompactedUpdate;
     this.#instanceExists = update.state !== undefined;
-    if (this.#pendingUpdates.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
+    if (this.#pendingUpdates.push(queuedUpdate) === 1) this.#clock.defer(() => this.#deliver());
   }
 
   /** Delivers the queued updates, and then reports that the connection has stopped. */

@@ -28,8 +28,8 @@ function outlineOf(root: AnyStateNode): ChartOutline {
   const transitions: OutlineTransition[] = [];
   const visit = (node: AnyStateNode): OutlineState => {
     const from = node.path.join('.');
-    const all = [...transitionsByEvent(node).values(), node.always ?? []].flat();
-    for (const { eventType, target = [] } of all) {
+    const nodeTransitions = [...transitionsByEvent(node).values(), node.always ?? []].flat();
+    for (const { eventType, target = [] } of nodeTransitions) {
       for (const state of target) {
         const to = (state.type === 'history' ? state.parent! : state).path.join('.');
         transitions.push({ from, to, event: eventLabel(eventType) });

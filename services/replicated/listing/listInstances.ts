@@ -39,20 +39,20 @@ export async function listInstances(
   let next = query.after;
   do {
     const limit = query.limit - states.length;
-    const round = { ...query, scan: 'list', limit, after: next } as const;
-    const results = await scanAllShards(connection, round, options);
-    next = earliestNext(results);
-    const found = results
+    const scanQuery = { ...query, scan: 'list', limit, after: next } as const;
+    const results = await scanAllShards(connection, scanQuery, options);
+    next = lowestCursor(results);
+    const listedStates = results
       .flatMap(({ instances, release = 1 }) => instances.map((state) => ({ ...state, release })))
       .filter(({ address }) => next === undefined || address <= next)
       .sort((a, b) => (a.address < b.address ? -1 : 1));
-    if (found.length > limit) next = found[limit - 1]!.address;
-    for (const state of found.slice(0, limit)) states.push(state);
+    if (listedStates.length > limit) next = listedStates[limit - 1]!.address;
+    for (const state of listedStates.slice(0, limit)) states.push(state);
   } while (next !== undefined && states.length < query.limit);
   return { states, next };
 }
 
-function earliestNext(results: readonly ScanResult[]): string | undefined {
+function lowestCursor(results: readonly ScanResult[]): string | undefined {
   return results.flatMap(({ next }) => next ?? []).sort()[0];
 }
 
@@ -65,9 +65,9 @@ export async function countInstances(
   const scan = async (query: ScanQuery): Promise<void> => {
     const results = await scanAllShards(connection, query, options);
     for (const result of results) for (const count of result.counts) counts.push(count);
-    const unfinished = results.filter(({ next }) => next !== undefined);
+    const unfinishedScans = results.filter(({ next }) => next !== undefined);
     await Promise.all(
-      unfinished.map(({ shards, next }) => scan({ ...query, shards, after: next })),
+      unfinishedScans.map(({ shards, next }) => scan({ ...query, shards, after: next })),
     );
   };
   await scan({ ...filter, scan: 'count' });
@@ -109,25 +109,32 @@ async function scanAllShards(
 ): Promise<readonly ScanResult[]> {
   const clock = connection.clock ?? systemClock();
   const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? timeoutMsDefault);
-  const missing = new Set(query.shards ?? Array.from({ length: shardCount }, (_, shard) => shard));
-  const accepted: ScanResult[] = [];
-  for (let { shards } = query; ; shards = [...missing]) {
+  const missingShards = new Set(
+    query.shards ?? Array.from({ length: shardCount }, (_, shard) => shard),
+  );
+  const acceptedResults: ScanResult[] = [];
+  for (let { shards } = query; ; shards = [...missingShards]) {
     const groups = await groupsOf(connection);
-    const answers = await Promise.allSettled(
+    const responses = await Promise.allSettled(
       groups.map((group) => group.query({ ...query, shards } as never, options)),
     );
-    for (const answer of answers) {
-      if (answer.status === 'rejected') continue;
-      const result = answer.value as unknown as ScanResult;
-      if (result.shards.length === 0 || !result.shards.every((one) => missing.has(one))) continue;
-      for (const shard of result.shards) missing.delete(shard);
-      accepted.push(result);
+    for (const response of responses) {
+      if (response.status === 'rejected') continue;
+      const result = response.value as unknown as ScanResult;
+      if (
+        result.shards.length === 0 ||
+        !result.shards.every((scannedShard) => missingShards.has(scannedShard))
+      )
+        continue;
+      for (const shard of result.shards) missingShards.delete(shard);
+      acceptedResults.push(result);
     }
     // A group that did not answer does not matter if the others serve all shards.
-    if (missing.size === 0) return accepted;
-    for (const answer of answers) if (answer.status === 'rejected') throw explained(answer.reason);
+    if (missingShards.size === 0) return acceptedResults;
+    for (const response of responses)
+      if (response.status === 'rejected') throw withClearerMessage(response.reason);
     if (clock.monotonicMs() >= deadlineMs) {
-      const reason = `no group of this connection serves shard ${[...missing][0]}`;
+      const reason = `no group of this connection serves shard ${[...missingShards][0]}`;
       throw new RaftError('RAFT_TIMEOUT', 'notDone', reason);
     }
     await new Promise<void>((resolve) => void clock.schedule(retryDelayMs, resolve));
@@ -135,7 +142,7 @@ async function scanAllShards(
 }
 
 /** Replaces the misleading error with which a server of release 0.2.0 rejects a list query. */
-function explained(cause: unknown): unknown {
+function withClearerMessage(cause: unknown): unknown {
   const { message = '' } = Object(cause) as Partial<Error>;
   if (!/^(?:a key is a text|there is no machine undefined)/u.test(message)) return cause;
   return new RaftError('RAFT_VERSION', 'notDone', `cannot list: ${earlierReleaseReason}`, {

@@ -56,7 +56,7 @@ export interface ScanSource {
 export const listLimitMax = 1_000;
 
 /** The work budget of a query. Examining an instance costs 1, migrating it `migrationCost`. */
-const workMax = 10_000;
+const workBudget = 10_000;
 const migrationCost = 10;
 const responseLengthMax = 1024 * 1024;
 
@@ -91,12 +91,12 @@ export function scanInstances(source: ScanSource, query: ScanQuery): ScanResult 
     .buckets()
     .filter((bucket) => machine === undefined || bucket.machine === machine);
   const areBucketsCurrent = !buckets.some(({ release }) => source.needsMigration(release));
-  const matching = buckets.filter(({ label }) => scan.match(label) !== undefined);
+  const matchingBuckets = buckets.filter(({ label }) => scan.match(label) !== undefined);
   const result = { shards, instances: scan.instances, counts: [], ...releaseTag };
-  if (shards.length === 0 || (areBucketsCurrent && matching.length === 0)) return result;
+  if (shards.length === 0 || (areBucketsCurrent && matchingBuckets.length === 0)) return result;
   const isFromIndex = query.scan === 'count' && prefix === '' && after === undefined;
   if (isFromIndex && areBucketsCurrent && scan.subtractOtherShards()) {
-    for (const bucket of matching) scan.count(bucket.machine, bucket.label, bucket.count);
+    for (const bucket of matchingBuckets) scan.count(bucket.machine, bucket.label, bucket.count);
     return { ...result, counts: scan.counts() };
   }
   const next = scan.run();
@@ -150,14 +150,14 @@ class Scan {
    */
   subtractOtherShards(): boolean {
     const { table } = this.#source.store;
-    const others: Instance[] = [];
+    const excludedInstances: Instance[] = [];
     for (const shard of allShards) {
       if (this.#shards.has(shard)) continue;
       for (const instance of table.instancesOfShard(shard)) {
-        if (others.push(instance) > workMax) return false;
+        if (excludedInstances.push(instance) > workBudget) return false;
       }
     }
-    for (const { address, text } of others) {
+    for (const { address, text } of excludedInstances) {
       this.count(parseAddress(address).machine, labelOf(text), -1);
     }
     return true;
@@ -167,20 +167,22 @@ class Scan {
   run(): string | undefined {
     const source = this.#source;
     const { machine, prefix = '', after = '', limit = listLimitMax, scan } = this.#query;
-    const range = machine === undefined ? '' : `${machine}/${prefix}`;
-    let [work, length, last] = [0, 0, after];
-    for (const address of source.store.index.addresses.from(after > range ? after : range)) {
-      if (!address.startsWith(range)) break;
+    const addressPrefix = machine === undefined ? '' : `${machine}/${prefix}`;
+    let [workSpent, length, last] = [0, 0, after];
+    for (const address of source.store.index.addresses.from(
+      after > addressPrefix ? after : addressPrefix,
+    )) {
+      if (!address.startsWith(addressPrefix)) break;
       if (address === after) continue;
       const isFull = this.instances.length >= Math.min(limit, listLimitMax);
-      if (isFull || length >= responseLengthMax || work++ >= workMax) return last;
+      if (isFull || length >= responseLengthMax || workSpent++ >= workBudget) return last;
       last = address;
       const slash = address.indexOf('/');
       if (!address.startsWith(prefix, slash + 1)) continue;
       if (!this.#shards.has(shardOfAddress(address))) continue;
       const instance = source.store.get(address)!;
       const isMigrated = source.needsMigration(instance.release);
-      if (isMigrated) work += migrationCost;
+      if (isMigrated) workSpent += migrationCost;
       const label = labelOf(isMigrated ? JSON.stringify(source.stateOf(instance)) : instance.text);
       if (scan === 'count') this.count(address.slice(0, slash), label, 1);
       else if (this.match(label) !== undefined) {

@@ -32,7 +32,7 @@ export function isMessageEvent(event: EventObject): event is MessageEvent {
 export class MessageDelivery {
   readonly #receivers: MessageReceivers;
   /** The messages that instances have sent while the current log entry is being applied. */
-  #sent: Message[] = [];
+  #sentMessages: Message[] = [];
   #deliveredCount = 0;
 
   constructor(receivers: MessageReceivers) {
@@ -54,7 +54,7 @@ export class MessageDelivery {
       if (length <= eventLengthMax) return message;
       throw new Error(`a message has ${length} characters; the limit is ${eventLengthMax}`);
     });
-    for (const message of messages) this.#sent.push(message);
+    for (const message of messages) this.#sentMessages.push(message);
   }
 
   /**
@@ -62,16 +62,16 @@ export class MessageDelivery {
    * message that is delivered at once needs no sequence number, because it cannot be duplicated.
    */
   finishEntry(): void {
-    if (this.#sent.length > 0) {
+    if (this.#sentMessages.length > 0) {
       const { store, logTimeMs } = this.#receivers;
       // Deliveries append to the array while it is iterated.
-      for (const message of this.#sent) {
+      for (const message of this.#sentMessages) {
         const [from, to] = [shardOfAddress(message.from), shardOfAddress(message.to)];
         const isDirect = store.serves(to) && !store.outbox.hasWaiting(from, to);
         if (isDirect && this.#hasBudget) this.#deliver(message);
         else store.outbox.add(message, logTimeMs);
       }
-      this.#sent = [];
+      this.#sentMessages = [];
     }
     this.#deliveredCount = 0;
   }
@@ -91,7 +91,7 @@ export class MessageDelivery {
   /** Delivers messages from an outbox, and skips duplicates by their sequence numbers. */
   accept(messages: readonly NumberedMessage[]): void {
     const { outbox } = this.#receivers.store;
-    for (const message of messages) if (outbox.admit(message)) this.#deliver(message);
+    for (const message of messages) if (outbox.markReceived(message)) this.#deliver(message);
   }
 
   /** Removes delivered messages from the outbox, except those of shards that are being moved. */
@@ -119,6 +119,9 @@ export class MessageDelivery {
     const reason = receivers.receive(to, parse());
     if (reason === undefined) return;
     const bounce = { type: '@undelivered', ...parseAddress(to), reason };
-    this.#sent.push({ ...createMessage(to, from, { ...bounce, event: parse() }), isBounce: true });
+    this.#sentMessages.push({
+      ...createMessage(to, from, { ...bounce, event: parse() }),
+      isBounce: true,
+    });
   }
 }

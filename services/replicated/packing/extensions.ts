@@ -47,13 +47,13 @@ export function withActors(
 }
 
 /** The errors that are being serialized. Used to omit fields that would form a cycle. */
-const openErrors = new Set<Error>();
+const errorsBeingPacked = new Set<Error>();
 
 function errorFields(error: Error, path: string, packPart: PackPart): Packed {
-  if (openErrors.has(error)) throw new NotPackable(path, 'a circular error');
+  if (errorsBeingPacked.has(error)) throw new NotPackable(path, 'a circular error');
   const { name, message }: Readonly<Record<'name' | 'message', unknown>> = error;
   const fields: Record<string, Packed> = { name: String(name), message: String(message) };
-  openErrors.add(error);
+  errorsBeingPacked.add(error);
   try {
     for (const name of [...Object.keys(error), 'cause', 'errors']) {
       if (name in fields || name === 'stack' || !(name in error)) continue;
@@ -64,7 +64,7 @@ function errorFields(error: Error, path: string, packPart: PackPart): Packed {
       }
     }
   } finally {
-    openErrors.delete(error);
+    errorsBeingPacked.delete(error);
   }
   return fields;
 }

@@ -101,12 +101,12 @@ let extension: Extension | undefined;
  * in errors. Throws {@link NotPackable}.
  */
 export function pack(value: unknown, path: string, withExtension?: Extension): Packed {
-  const outer = extension;
+  const outerExtension = extension;
   extension = withExtension;
   try {
     return packAt(value, path, 0);
   } finally {
-    extension = outer;
+    extension = outerExtension;
   }
 }
 
@@ -149,8 +149,10 @@ function packObject(value: object, path: string, depth: number): Packed {
     return { $date: Number.isNaN(ms) ? null : ms };
   }
   if (value instanceof Uint8Array) return { $bytes: encodeBase64(value) };
-  const extended = extension?.pack(value, path, (part, partPath) => packAt(part, partPath, depth));
-  if (extended !== undefined) return extended;
+  const packedByExtension = extension?.pack(value, path, (part, partPath) =>
+    packAt(part, partPath, depth),
+  );
+  if (packedByExtension !== undefined) return packedByExtension;
   const name = (value.constructor as { name?: string } | undefined)?.name || 'a class';
   throw new NotPackable(path, `an object of ${name} cannot be replicated; keep its plain fields`);
 }
@@ -223,12 +225,12 @@ const packedDepthMax = 4 * depthMax;
 
 /** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */
 export function unpack(packed: unknown, path: string, withExtension?: Extension): unknown {
-  const outer = extension;
+  const outerExtension = extension;
   extension = withExtension;
   try {
     return unpackAt(packed, path, 0);
   } finally {
-    extension = outer;
+    extension = outerExtension;
   }
 }
 

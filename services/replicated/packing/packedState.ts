@@ -1,7 +1,11 @@
 /** Converts XState snapshots and errors to and from the JSON that instances store. */
 
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import { activeNodes, historyStateIds, snapshotLike } from '../../../machines/xstateInternals.js';
+import {
+  activeNodes,
+  historyStateIds,
+  snapshotFromTemplate,
+} from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import { childLogicsOf, isMachine } from './childLogic.js';
 import { asData, withActors, withErrors } from './extensions.js';
@@ -61,7 +65,7 @@ const templatesMax = 1_000;
 const templatesByMachine = new WeakMap<AnyStateMachine, Map<string, AnyMachineSnapshot>>();
 
 /** Returns a snapshot with this state value and no context. Throws for an unknown state. */
-export function templateOf(machine: AnyStateMachine, value: Packed): AnyMachineSnapshot {
+export function snapshotTemplateOf(machine: AnyStateMachine, value: Packed): AnyMachineSnapshot {
   let templates = templatesByMachine.get(machine);
   if (templates === undefined) templatesByMachine.set(machine, (templates = new Map()));
   const key = typeof value === 'string' ? `"${value}` : JSON.stringify(value);
@@ -85,9 +89,9 @@ export function resolveMachineState(
   state: PackedMachineState,
   { extension, referenceTo }: References,
 ): AnyMachineSnapshot {
-  const template = templateOf(machine, state.value);
+  const template = snapshotTemplateOf(machine, state.value);
   const { childIds, history } = state;
-  return snapshotLike(template, {
+  return snapshotFromTemplate(template, {
     status: template.status === 'done' ? 'done' : state.status,
     context: unpack(state.context, 'context', extension) || {},
     output: unpack(state.output, 'output', extension),
@@ -252,9 +256,12 @@ type NodeError = Error & { readonly code: string };
 
 /** Decodes a stored event to show it to clients. Errors and actors become plain objects. */
 export function describeEvent(event: Packed): EventObject {
-  const withIds = withActors(
+  const withActorIds = withActors(
     () => undefined,
     (number) => ({ sessionId: sessionIdOf(number) }),
   );
-  return unpack(pack(unpack(event, 'event', withIds), 'event', asData), 'event') as EventObject;
+  return unpack(
+    pack(unpack(event, 'event', withActorIds), 'event', asData),
+    'event',
+  ) as EventObject;
 }

@@ -97,7 +97,7 @@ const randomRemedy = 'random() from raftchart';
 interface Replacement {
   readonly holder: GlobalObject;
   readonly name: string;
-  readonly standIn: unknown;
+  readonly substitute: unknown;
 }
 
 /** The original Date constructor, even while the global one is replaced. */
@@ -109,7 +109,7 @@ const dateTraps = new DateTraps(RealDate, (name) =>
 
 /** Creates a date, and makes zone- and locale-dependent methods throw in this or the next step. */
 export function createDate(ms: number): Date {
-  if (current === undefined) dateTraps.noteDate();
+  if (currentStep === undefined) dateTraps.noteDate();
   else switchToUtc();
   return new RealDate(ms);
 }
@@ -185,10 +185,10 @@ export function withTraps<T>(step: () => T): T {
 
 /** Installs the replacements, and returns a function that restores the originals. */
 function replace(replacements: readonly Replacement[]): () => void {
-  const originals = replacements.map(({ holder, name, standIn }) => {
-    const target = holderOf(holder, name);
+  const originals = replacements.map(({ holder, name, substitute }) => {
+    const target = definingObjectOf(holder, name);
     const value = target[name];
-    target[name] = standIn;
+    target[name] = substitute;
     return { target, name, value };
   });
   return () => {
@@ -210,8 +210,10 @@ function replacementsFor(holder: unknown, byName: GlobalObject): Replacement[] {
   if (typeof holder !== 'object' || holder === null) return [];
   const object = holder as GlobalObject;
   return Object.entries(byName)
-    .filter(([name]) => Object.getOwnPropertyDescriptor(holderOf(object, name), name)?.writable)
-    .map(([name, standIn]) => ({ holder: object, name, standIn }));
+    .filter(
+      ([name]) => Object.getOwnPropertyDescriptor(definingObjectOf(object, name), name)?.writable,
+    )
+    .map(([name, substitute]) => ({ holder: object, name, substitute }));
 }
 
 // ---- log time
@@ -224,14 +226,14 @@ interface LogTime {
   undoUtc: (() => void) | undefined;
 }
 
-let current: LogTime | undefined;
+let currentStep: LogTime | undefined;
 
 /**
  * Runs `step` with the clock frozen at `source.at`, and with random values that derive from
  * `source`. With `isUtc`, the time zone is UTC and the default locale of dates is en-US.
  */
 export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T): T {
-  const outer = current;
+  const outerStep = currentStep;
   const context: LogTime = {
     at: source.at,
     bits: new SeededBits(source),
@@ -242,31 +244,31 @@ export function withLogTime<T>(source: SeedSource, isUtc: boolean, step: () => T
   const { Date: date } = platform;
   const { random } = Math;
   const { DateTimeFormat } = Intl;
-  const clock = holderOf(performanceObject, 'now');
-  const generator = holderOf(cryptoObject, 'getRandomValues');
+  const clock = definingObjectOf(performanceObject, 'now');
+  const cryptoHolder = definingObjectOf(cryptoObject, 'getRandomValues');
   const { now } = clock;
-  const { getRandomValues: fill, randomUUID: uuid } = generator;
+  const { getRandomValues: realFill, randomUUID: uuid } = cryptoHolder;
   const { hrtime: highResolutionTime, uptime: processTime } = processObject;
-  current = context;
-  platform['Date'] = logDate;
+  currentStep = context;
+  platform['Date'] = logTimeDate;
   Math.random = seededRandom;
   if (isUtc) Intl.DateTimeFormat = utcDateTimeFormat;
   clock['now'] = nowMs;
-  generator['getRandomValues'] = getRandomValues;
-  generator['randomUUID'] = randomUUID;
+  cryptoHolder['getRandomValues'] = getRandomValues;
+  cryptoHolder['randomUUID'] = randomUUID;
   processObject['hrtime'] = hrtime;
   processObject['uptime'] = uptime;
   try {
     return step();
   } finally {
-    current = outer;
+    currentStep = outerStep;
     context.undoUtc?.();
     platform['Date'] = date;
     Math.random = random;
     Intl.DateTimeFormat = DateTimeFormat;
     clock['now'] = now;
-    generator['getRandomValues'] = fill;
-    generator['randomUUID'] = uuid;
+    cryptoHolder['getRandomValues'] = realFill;
+    cryptoHolder['randomUUID'] = uuid;
     processObject['hrtime'] = highResolutionTime;
     processObject['uptime'] = processTime;
   }
@@ -287,28 +289,28 @@ const processObject = optionalGlobal('process');
  * Returns the object or prototype that defines a method. Patching it there is faster than shadowing
  * it.
  */
-function holderOf(object: GlobalObject, name: string): GlobalObject {
+function definingObjectOf(object: GlobalObject, name: string): GlobalObject {
   return Object.hasOwn(object, name) ? object : Object.getPrototypeOf(object);
 }
 
 /** Makes Date's local-time methods use UTC. Called lazily, since most steps use no date. */
 function switchToUtc(): void {
-  if (current?.isUtc === true) current.undoUtc ??= replace(utcDateMethods);
+  if (currentStep?.isUtc === true) currentStep.undoUtc ??= replace(utcDateMethods);
 }
 
 // Code may keep a reference to a replacement function after the step, for example a module that
 // loads during the step. Outside a step, the replacement therefore falls back to the original.
 const realRandom = Math.random;
-const nowMs = (): number => current?.at ?? RealDate.now();
-const randomWord = (): number => current?.bits.next() ?? Math.floor(realRandom() * 2 ** 32);
+const nowMs = (): number => currentStep?.at ?? RealDate.now();
+const randomWord = (): number => currentStep?.bits.next() ?? Math.floor(realRandom() * 2 ** 32);
 
-const logDate: DateConstructor = new Proxy(RealDate, {
+const logTimeDate: DateConstructor = new Proxy(RealDate, {
   apply: () => createDate(nowMs()).toString(),
   construct(target, args: unknown[], newTarget): object {
     return Reflect.construct(
       target,
       dateArguments(args),
-      newTarget === logDate ? target : newTarget,
+      newTarget === logTimeDate ? target : newTarget,
     );
   },
   get(target, name, receiver) {
@@ -320,7 +322,7 @@ const logDate: DateConstructor = new Proxy(RealDate, {
 function dateArguments(args: readonly unknown[]): readonly unknown[] {
   switchToUtc();
   if (args.length === 0) return [nowMs()];
-  if (current?.isUtc !== true) return args;
+  if (currentStep?.isUtc !== true) return args;
   if (args.length > 1) return [Reflect.apply(RealDate.UTC, undefined, args)];
   return typeof args[0] === 'string' ? [parseDate(args[0])] : args;
 }
@@ -328,7 +330,7 @@ function dateArguments(args: readonly unknown[]): readonly unknown[] {
 function parseDate(value: unknown): number {
   const text = String(value).trim();
   const hasZone = zoneIndependentPattern.test(text) || /\b[ECMP][SD]T$/u.test(text);
-  if (hasZone || current?.isUtc !== true) return RealDate.parse(value as string);
+  if (hasZone || currentStep?.isUtc !== true) return RealDate.parse(value as string);
   return RealDate.parse(/\dT\d/iu.test(text) ? `${text}Z` : `${text} UTC`);
 }
 
@@ -358,7 +360,7 @@ type DateMethod = (this: Date, first?: unknown, second?: unknown) => unknown;
 const realDateMethods = RealDate.prototype as unknown as Readonly<Record<string, DateMethod>>;
 
 /** Returns a version of the local-time Date method `name` that behaves as if the zone were UTC. */
-function inUtc(name: string): DateMethod {
+function utcDateMethod(name: string): DateMethod {
   if (name === 'getTimezoneOffset') {
     return function () {
       return Number.isNaN(this.getTime()) ? Number.NaN : 0;
@@ -367,7 +369,8 @@ function inUtc(name: string): DateMethod {
   if (!name.startsWith('to')) return realDateMethods[name.replace(/^.et/u, '$&UTC')]!;
   const original = realDateMethods[name]!;
   return function (locales, options) {
-    if (name.startsWith('toLocale')) return original.call(this, locales ?? 'en-US', zoned(options));
+    if (name.startsWith('toLocale'))
+      return original.call(this, locales ?? 'en-US', withDefaultUtc(options));
     if (Number.isNaN(this.getTime())) return original.call(this);
     const [weekday, day, month, year, time] = this.toUTCString().split(/,? /u);
     const dateText = `${weekday} ${month} ${day} ${year}`;
@@ -377,15 +380,15 @@ function inUtc(name: string): DateMethod {
   };
 }
 
-function zoned(options: unknown): Intl.DateTimeFormatOptions {
-  const given = options as Intl.DateTimeFormatOptions | undefined;
-  return { ...given, timeZone: given?.timeZone ?? 'UTC' };
+function withDefaultUtc(options: unknown): Intl.DateTimeFormatOptions {
+  const givenOptions = options as Intl.DateTimeFormatOptions | undefined;
+  return { ...givenOptions, timeZone: givenOptions?.timeZone ?? 'UTC' };
 }
 
 const RealDateTimeFormat = Intl.DateTimeFormat;
 
 function createDateTimeFormat([locales, options]: unknown[]): Intl.DateTimeFormat {
-  const formatter = new RealDateTimeFormat((locales as string) ?? 'en-US', zoned(options));
+  const formatter = new RealDateTimeFormat((locales as string) ?? 'en-US', withDefaultUtc(options));
   for (const name of ['format', 'formatToParts'] as const) {
     const format = formatter[name].bind(formatter);
     Object.defineProperty(formatter, name, { value: (date = nowMs()) => format(date) });
@@ -395,7 +398,7 @@ function createDateTimeFormat([locales, options]: unknown[]): Intl.DateTimeForma
 
 const utcDateMethods = replacementsFor(
   RealDate.prototype,
-  Object.fromEntries(localDateMethods.map((name) => [name, inUtc(name)])),
+  Object.fromEntries(localDateMethods.map((name) => [name, utcDateMethod(name)])),
 );
 
 const utcDateTimeFormat = new Proxy(RealDateTimeFormat, {

@@ -9,8 +9,8 @@
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { ShardPiece } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
-import { withAttempts } from '../activities/claims.js';
-import type { Arrival } from '../changes/changeRing.js';
+import { withAttemptFields } from '../activities/claims.js';
+import type { ShardArrival } from '../changes/changeRing.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../instancesSnapshot.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
@@ -59,13 +59,14 @@ export function exportShards(
   const header = { ...counters, lastMessage: outbox.lastNumber, token: lastIndex + tokenOffset };
   const lines = [JSON.stringify(header satisfies ChunkHeader)];
   const chunk = () => encoder.encode(lines.join('\n'));
-  const [firstSection, skipped] = from === undefined ? [0, 0] : (jsonCodec.decode(from) as Cursor);
+  const [firstSection, skippedLines] =
+    from === undefined ? [0, 0] : (jsonCodec.decode(from) as Cursor);
   let length = 0;
   for (const [section, linesOf] of sectionsOf(store, shards).entries()) {
     if (section < firstSection) continue;
     let offset = -1;
     for (const line of linesOf()) {
-      if (++offset < skipped && section === firstSection) continue;
+      if (++offset < skippedLines && section === firstSection) continue;
       if (length >= bytesMax) return { piece: chunk(), next: jsonCodec.encode([section, offset]) };
       lines.push(line());
       length += lines.at(-1)!.length;
@@ -122,7 +123,7 @@ export function importShards(
   store: InstanceStore,
   chunk: Uint8Array,
   index: number,
-): Omit<Arrival, 'version'> {
+): Omit<ShardArrival, 'version'> {
   const [headerLine, ...lines] = decoder.decode(chunk).split('\n');
   const header = JSON.parse(headerLine!) as ChunkHeader;
   adoptCounters(store, header, index);
@@ -134,7 +135,7 @@ export function importShards(
     }
     const instance = parseInstanceLine(line);
     sourceVersions.set(instance.address, instance.version);
-    store.change(renumbered(instance, store.lastNumber));
+    store.change(renumberInstance(instance, store.lastNumber));
   }
   return { shards: header.shards, sourceVersions };
 }
@@ -149,20 +150,24 @@ function adoptCounters(store: InstanceStore, source: ChunkHeader, index: number)
   // groups. The newer version wins, and older instances are adapted as in any upgrade.
   const release = Math.max(store.release, source.release);
   const ownRelease = store.instanceCount > 0 ? store.release : 0;
-  const older = [store.upgradedFrom, source.upgradedFrom, ownRelease, source.release].filter(
-    (version) => version > 0 && version < release,
-  );
+  const olderVersions = [
+    store.upgradedFrom,
+    source.upgradedFrom,
+    ownRelease,
+    source.release,
+  ].filter((version) => version > 0 && version < release);
   store.release = release;
-  store.upgradedFrom = older.length === 0 ? 0 : older.reduce((a, b) => Math.min(a, b));
+  store.upgradedFrom =
+    olderVersions.length === 0 ? 0 : olderVersions.reduce((a, b) => Math.min(a, b));
 }
 
 /** Renumbers an instance's timers and activities after `previousNumber`, and drops its claims. */
-function renumbered(instance: Omit<Instance, 'digest'>, previousNumber: number) {
+function renumberInstance(instance: Omit<Instance, 'digest'>, previousNumber: number) {
   let lastNumber = previousNumber;
   const renumber = (pending: Pick<Instance, 'timers' | 'activities'>) => ({
     timers: pending.timers.map((timer): Timer => ({ ...timer, number: ++lastNumber })),
     activities: pending.activities.map((activity): Activity => {
-      const { claim: _, ...unclaimed } = withAttempts(activity, instance);
+      const { claim: _, ...unclaimed } = withAttemptFields(activity, instance);
       return { ...unclaimed, number: ++lastNumber };
     }),
   });

@@ -18,7 +18,9 @@ export function shardsOfRequest(request: unknown): readonly number[] {
     return [...new Set(command.messages.map((message) => shardOfAddress(String(message?.to))))];
   }
   if (command.duty === 'batch' && Array.isArray(command.commands)) {
-    const shards = command.commands.map((one) => shardOf(String(one?.machine), String(one?.key)));
+    const shards = command.commands.map((item) =>
+      shardOf(String(item?.machine), String(item?.key)),
+    );
     return [...new Set(shards)];
   }
   const isGroupWide = !['send', 'retry', 'forget', undefined].includes(command.duty);

@@ -81,7 +81,7 @@ export interface SendResult extends ReleaseTag {
 export const earlierReleaseReason = 'a server of the cluster runs an earlier release of raftchart';
 
 /** Tells a user why the cluster lacks feature level 4. */
-export const level4Missing =
+export const level4MissingReason =
   'the cluster reaches that level once every server has connected with raftchart 0.3 or ' +
   'newer; start the servers that are down, and upgrade those with an earlier release';
 
@@ -93,7 +93,7 @@ export function isUnsupported(error: unknown): boolean {
   return message.includes(earlierReleaseReason) || message.includes('there is no such duty: ');
 }
 
-export function finalMessage(address: string): string {
+export function instanceEndedMessage(address: string): string {
   return `${address} is final: it accepts no more events`;
 }
 

@@ -73,12 +73,14 @@ export class InstanceIndex {
   readonly addresses = new SortedAddresses();
   /** The instance counts by machine and then by state label. Each machine version has its own. */
   readonly #buckets = new Map<string, Map<string, StateBucket[]>>();
-  #created = 0;
-  #keptAtCleanup = 0;
+  #createdSinceCleanup = 0;
+  #bucketCountAtCleanup = 0;
 
   buckets(): Readonly<StateBucket>[] {
-    const all = [...this.#buckets.values()].flatMap((byLabel) => [...byLabel.values()].flat());
-    return all.filter(({ count }) => count > 0);
+    const allBuckets = [...this.#buckets.values()].flatMap((byLabel) =>
+      [...byLabel.values()].flat(),
+    );
+    return allBuckets.filter(({ count }) => count > 0);
   }
 
   change(before: Instance | undefined, after: Instance | undefined): void {
@@ -96,12 +98,13 @@ export class InstanceIndex {
   }
 
   #bucketOf(machine: string, label: string, release: number): StateBucket {
-    const known = this.#buckets.get(machine)?.get(label);
-    for (const bucket of known ?? []) if (bucket.release === release) return bucket;
+    const labelBuckets = this.#buckets.get(machine)?.get(label);
+    for (const bucket of labelBuckets ?? []) if (bucket.release === release) return bucket;
     const byLabel = this.#buckets.get(machine) ?? new Map<string, StateBucket[]>();
     this.#buckets.set(machine, byLabel);
     // Empty buckets are usually needed again soon, so they are removed only now and then.
-    if (++this.#created > this.#keptAtCleanup + 1_024) this.#removeEmptyBuckets();
+    if (++this.#createdSinceCleanup > this.#bucketCountAtCleanup + 1_024)
+      this.#removeEmptyBuckets();
     // Copy the label, because a slice would keep the whole state in memory.
     const bucket = {
       machine,
@@ -109,18 +112,18 @@ export class InstanceIndex {
       label: JSON.parse(JSON.stringify(label)) as string,
       count: 0,
     };
-    byLabel.set(bucket.label, [...(known ?? []), bucket]);
+    byLabel.set(bucket.label, [...(labelBuckets ?? []), bucket]);
     return bucket;
   }
 
   #removeEmptyBuckets(): void {
-    this.#created = 0;
-    this.#keptAtCleanup = 0;
+    this.#createdSinceCleanup = 0;
+    this.#bucketCountAtCleanup = 0;
     for (const byLabel of this.#buckets.values()) {
       for (const [label, buckets] of byLabel) {
         if (buckets.every(({ count }) => count === 0)) byLabel.delete(label);
       }
-      this.#keptAtCleanup += byLabel.size;
+      this.#bucketCountAtCleanup += byLabel.size;
     }
   }
 }

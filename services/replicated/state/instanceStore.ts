@@ -396,20 +396,20 @@ export class InstanceStore {
 export class ActivityIndex {
   readonly #addresses = new Map<number, string>();
   /** The activities that began, changed or ended since `takeChanges`. Kept on the leader only. */
-  #changed: number[] | undefined;
+  #changedNumbers: number[] | undefined;
 
   /** Starts to record changes. All pending activities count as changed. */
   trackChanges(): void {
-    this.#changed = [...this.#addresses.keys()];
+    this.#changedNumbers = [...this.#addresses.keys()];
   }
 
   stopTracking(): void {
-    this.#changed = undefined;
+    this.#changedNumbers = undefined;
   }
 
   /** Returns the numbers of the changed activities, or undefined if there are none. */
   takeChanges(): readonly number[] | undefined {
-    return this.#changed?.length ? this.#changed.splice(0) : undefined;
+    return this.#changedNumbers?.length ? this.#changedNumbers.splice(0) : undefined;
   }
 
   get size(): number {
@@ -432,12 +432,12 @@ export class ActivityIndex {
     for (const activity of oldActivities) {
       if (newActivities.includes(activity)) continue;
       this.#addresses.delete(activity.number);
-      this.#changed?.push(activity.number);
+      this.#changedNumbers?.push(activity.number);
     }
     for (const activity of newActivities) {
       if (oldActivities.includes(activity)) continue;
       this.#addresses.set(activity.number, after!.address);
-      this.#changed?.push(activity.number);
+      this.#changedNumbers?.push(activity.number);
     }
   }
 }

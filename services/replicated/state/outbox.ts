@@ -122,7 +122,7 @@ export class Outbox {
   }
 
   /** Records a message as received. Returns false if it is a duplicate. */
-  admit({ from, to, number }: NumberedMessage): boolean {
+  markReceived({ from, to, number }: NumberedMessage): boolean {
     const channel = shardOfAddress(to) * shardCount + shardOfAddress(from);
     if (number <= (this.#watermarks.get(channel) ?? 0)) return false;
     this.#watermarks.set(channel, number);

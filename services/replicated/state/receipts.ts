@@ -42,7 +42,11 @@ export class Receipts {
   reserve(logTimeMs: number): void {
     const { keptMsMin, keptMsMax, usualBytesMax, bytesMax } = receiptLimits;
     // Bound the work per entry. A command adds only one receipt, so the queue can still shrink.
-    for (let dropped = 0; dropped < 64 && this.#head < this.#queue.length; dropped++) {
+    for (
+      let droppedCount = 0;
+      droppedCount < 64 && this.#head < this.#queue.length;
+      droppedCount++
+    ) {
       const oldest = this.#queue[this.#head]!;
       if (logTimeMs - oldest.at < (this.#bytes > usualBytesMax ? keptMsMin : keptMsMax)) break;
       this.#unindex(oldest);
@@ -56,16 +60,16 @@ export class Receipts {
   add(receipt: Receipt): void {
     this.#queue.push(receipt);
     this.#byKey.set(keyOf(receipt.address, receipt.id), receipt);
-    this.#bytes += bytesOf(receipt);
+    this.#bytes += estimateBytes(receipt);
   }
 
   removeWhere(isRemoved: (address: string) => boolean): void {
-    const kept: Receipt[] = [];
+    const keptReceipts: Receipt[] = [];
     for (const receipt of this.freeze()) {
       if (isRemoved(receipt.address)) this.#unindex(receipt);
-      else kept.push(receipt);
+      else keptReceipts.push(receipt);
     }
-    this.#replaceQueue(kept);
+    this.#replaceQueue(keptReceipts);
   }
 
   /** Returns an immutable view in constant time. */
@@ -85,12 +89,12 @@ export class Receipts {
 
   #unindex(receipt: Receipt): void {
     this.#byKey.delete(keyOf(receipt.address, receipt.id));
-    this.#bytes -= bytesOf(receipt);
+    this.#bytes -= estimateBytes(receipt);
   }
 }
 
 /** Truncates the error messages in event outcomes, so that the stored receipt stays small. */
-export function shortened(outcomes: readonly EventOutcome[]): readonly EventOutcome[] {
+export function truncateErrors(outcomes: readonly EventOutcome[]): readonly EventOutcome[] {
   return outcomes.map((outcome) =>
     'error' in outcome ? { error: outcome.error.slice(0, receiptLimits.errorLengthMax) } : outcome,
   );
@@ -101,7 +105,7 @@ function keyOf(address: string, id: string): string {
 }
 
 /** Estimates a receipt's size in bytes. Error messages are ignored, as they vary by JS engine. */
-function bytesOf({ address, id, outcomes }: Receipt): number {
+function estimateBytes({ address, id, outcomes }: Receipt): number {
   let bytes = receiptOverheadBytes + 2 * (address.length + id.length);
   for (const outcome of outcomes) bytes += 'error' in outcome ? receiptLimits.errorLengthMax : 16;
   return bytes;

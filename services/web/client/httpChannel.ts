@@ -34,7 +34,7 @@ export class HttpChannel {
   readonly clock: Clock;
   readonly #options: ChannelOptions;
   /** The number of failovers so far. It determines which server's URL is in use. */
-  #epoch = 0;
+  #failoverCount = 0;
   #onServerChange = () => {};
   readonly #calls = new Set<AbortController>();
   #closedError: RaftError | undefined;
@@ -48,11 +48,11 @@ export class HttpChannel {
 
   get url(): URL {
     const { urls } = this.#options;
-    return urls[this.#epoch % urls.length]!;
+    return urls[this.#failoverCount % urls.length]!;
   }
 
   get epoch(): number {
-    return this.#epoch;
+    return this.#failoverCount;
   }
 
   /** Returns the cluster's time in ms. Before the first response, it is the device's time. */
@@ -63,9 +63,9 @@ export class HttpChannel {
   }
 
   /** Fails over to the next server, unless another request has already done so since `epoch`. */
-  leaveServer(epoch: number): void {
-    if (epoch !== this.#epoch) return;
-    this.#epoch++;
+  failOver(epoch: number): void {
+    if (epoch !== this.#failoverCount) return;
+    this.#failoverCount++;
     if (this.#options.urls.length > 1) this.#onServerChange();
   }
 
@@ -86,8 +86,8 @@ export class HttpChannel {
   ): Promise<{ readonly response: ResponseTo<R>; readonly isInDoubt: boolean }> {
     if (this.#closedError !== undefined) throw this.#closedError;
     const controller = new AbortController();
-    const unlink = forwardAbort(signal, controller);
-    const cancelTimer = this.clock.schedule(timeoutMs, () => controller.abort(timedOut));
+    const stopForwarding = forwardAbort(signal, controller);
+    const cancelTimer = this.clock.schedule(timeoutMs, () => controller.abort(timeoutReason));
     // Use the wall clock: timers stop while a device sleeps, but idempotency keys still expire.
     const deadlineMs = this.clock.wallMs() + timeoutMs;
     this.#calls.add(controller);
@@ -96,7 +96,7 @@ export class HttpChannel {
     try {
       if (before !== undefined) await untilAborted(before(), controller.signal);
       for (let failures = 1; ; failures++) {
-        if (isInDoubt && this.clock.wallMs() > deadlineMs) controller.abort(timedOut);
+        if (isInDoubt && this.clock.wallMs() > deadlineMs) controller.abort(timeoutReason);
         controller.signal.throwIfAborted();
         const { epoch } = this;
         try {
@@ -108,23 +108,23 @@ export class HttpChannel {
           if (isAborted || isPermanent(error as RaftError)) throw error;
           lastError = error as RaftError;
         }
-        this.leaveServer(epoch);
+        this.failOver(epoch);
         await this.#sleep(this.backoffMs(failures), controller.signal);
       }
     } catch (error) {
       const outcome = isInDoubt ? 'unknown' : 'notDone';
-      if (error === timedOut) {
+      if (error === timeoutReason) {
         const detail = lastError === undefined ? '' : `: ${lastError.message}`;
         const message = `no server completed the request within ${timeoutMs} ms${detail}`;
         throw new RaftError('RAFT_TIMEOUT', outcome, message, { cause: lastError });
       }
       if (!isInDoubt) throw error;
-      if (error instanceof RaftError) throw inDoubt(error);
+      if (error instanceof RaftError) throw withUnknownOutcome(error);
       throw new RaftError('RAFT_ABORTED', outcome, 'the call was aborted', { cause: error });
     } finally {
       this.#calls.delete(controller);
       cancelTimer();
-      unlink();
+      stopForwarding();
     }
   }
 
@@ -132,15 +132,15 @@ export class HttpChannel {
   async attempt<R extends ClientRequest>(request: R, signal: AbortSignal): Promise<ResponseTo<R>> {
     const { url } = this;
     const controller = new AbortController();
-    const unlink = forwardAbort(signal, controller);
+    const stopForwarding = forwardAbort(signal, controller);
     const timeoutMs = responseTimeoutMs + (request.op === 'poll' ? request.waitMs : 0);
     const onTimeout = () => controller.abort(new Error(`no response within ${timeoutMs} ms`));
     let cancelTimer = this.clock.schedule(timeoutMs, onTimeout);
     let status: number;
     let text: string;
     try {
-      const responding = this.#post(url, request, controller.signal);
-      const response = await untilAborted(responding, controller.signal);
+      const responsePromise = this.#post(url, request, controller.signal);
+      const response = await untilAborted(responsePromise, controller.signal);
       // Allow more time for the body than for the headers, since it may be large and the link slow.
       cancelTimer();
       cancelTimer = this.clock.schedule(4 * responseTimeoutMs, onTimeout);
@@ -151,7 +151,7 @@ export class HttpChannel {
       throw new RaftError('RAFT_TIMEOUT', 'unknown', message, { cause });
     } finally {
       cancelTimer();
-      unlink();
+      stopForwarding();
     }
     const response = parseResponse(url, request, status, text);
     this.#clockOffsetMs = response.at - this.clock.wallMs();
@@ -183,10 +183,10 @@ export class HttpChannel {
   }
 }
 
-const timedOut = Symbol('the call timed out');
+const timeoutReason = Symbol('the call timed out');
 
 /** Changes an error's outcome to unknown, because an earlier attempt may have been applied. */
-export function inDoubt(error: RaftError): RaftError {
+export function withUnknownOutcome(error: RaftError): RaftError {
   return error.outcome === 'notDone' ? new RaftError(error.code, 'unknown', error.message) : error;
 }
 

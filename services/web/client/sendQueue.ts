@@ -13,14 +13,14 @@ import {
   type SendResponse,
   toRaftError,
 } from '../protocol.js';
-import { type HttpChannel, inDoubt } from './httpChannel.js';
+import { type HttpChannel, withUnknownOutcome } from './httpChannel.js';
 import type { Subscriptions } from './subscriptions.js';
 
 export type Submission = Pick<SendRequest, 'start' | 'events'> & {
   readonly id?: string | undefined;
 };
 
-export interface Submitted extends Omit<SendResponse, 'outcomes'> {
+export interface SubmitResult extends Omit<SendResponse, 'outcomes'> {
   /** For each event, whether a transition handled it, or its error. */
   readonly outcomes: readonly (boolean | RaftError)[];
 }
@@ -66,9 +66,12 @@ export class SendQueue {
   /** Queues an event. Calls `onSettled` with its error, or without one once it is applied. */
   send(address: Address, event: Packed, onSettled: (error?: unknown) => void): void {
     const { length } = JSON.stringify(event);
-    const open = this.#queues.get(idOf(address))?.openBatch;
-    const fits = open && open.events.length < eventsMax && open.length + length <= batchLengthMax;
-    const batch = fits ? open : { events: [], callbacks: [], length: 0 };
+    const currentBatch = this.#queues.get(idOf(address))?.openBatch;
+    const fits =
+      currentBatch &&
+      currentBatch.events.length < eventsMax &&
+      currentBatch.length + length <= batchLengthMax;
+    const batch = fits ? currentBatch : { events: [], callbacks: [], length: 0 };
     batch.events.push(event);
     batch.callbacks.push(onSettled);
     batch.length += length;
@@ -91,7 +94,7 @@ export class SendQueue {
     submission: Submission,
     options: CallOptions & { readonly timeoutMs: number },
     batch?: Batch,
-  ): Promise<Submitted> {
+  ): Promise<SubmitResult> {
     const queueId = idOf(address);
     const queue = this.#queues.get(queueId) ?? { tail: Promise.resolve(), size: 0 };
     if (queue.size >= queuedMax) {
@@ -102,7 +105,7 @@ export class SendQueue {
     const closeBatch = () => {
       if (queue.openBatch === batch) queue.openBatch = undefined;
     };
-    const awaitTurn = async () => {
+    const waitForEarlier = async () => {
       await previous;
       // Wait until the subscription is active, so that a new actor sees what this event emits.
       await this.#subscriptions.ready(address);
@@ -110,7 +113,7 @@ export class SendQueue {
     };
     const id = submission.id ?? this.#createId();
     const request = { op: 'send', ...address, ...submission, id } as const;
-    const call = this.#channel.call(request, options, awaitTurn);
+    const call = this.#channel.call(request, options, waitForEarlier);
     const settled = call.then(closeBatch, closeBatch);
     queue.tail = settled.then(() => previous);
     queue.openBatch = batch;
@@ -120,10 +123,12 @@ export class SendQueue {
       if (--queue.size === 0) this.#queues.delete(queueId);
     });
     const { response, isInDoubt } = await call;
-    this.#subscriptions.hurry();
+    this.#subscriptions.pollNow();
     const outcomes = response.outcomes.map((outcome) => {
       if ('handled' in outcome) return outcome.handled;
-      return isInDoubt ? inDoubt(toRaftError(outcome.error)) : toRaftError(outcome.error);
+      return isInDoubt
+        ? withUnknownOutcome(toRaftError(outcome.error))
+        : toRaftError(outcome.error);
     });
     return { ...response, outcomes };
   }

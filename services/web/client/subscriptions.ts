@@ -51,7 +51,7 @@ export class Subscriptions {
   readonly #channel: HttpChannel;
   readonly #onStatus: (status: WebClientStatus) => void;
   /** The subscriptions by address, in the order of the next poll. */
-  readonly #all = new Map<string, Subscription>();
+  readonly #subscriptions = new Map<string, Subscription>();
   #status: WebClientStatus = 'idle';
   #failures = 0;
   /** Cancels the poll in flight, or the pause before the next one. */
@@ -64,7 +64,7 @@ export class Subscriptions {
     this.#channel = channel;
     this.#onStatus = onStatus;
     channel.onServerChange(() => {
-      if (!this.#isPausing) this.#refresh();
+      if (!this.#isPausing) this.#restartPoll();
     });
   }
 
@@ -74,12 +74,12 @@ export class Subscriptions {
 
   /** The latest change that a running actor has received for this instance. */
   latest(address: Address): VisibleChange | undefined {
-    return this.#all.get(idOf(address))?.latest;
+    return this.#subscriptions.get(idOf(address))?.latest;
   }
 
   /** Resolves once the instance's subscription is active, so that no later change is missed. */
   async ready(address: Address): Promise<void> {
-    await this.#all.get(idOf(address))?.ready;
+    await this.#subscriptions.get(idOf(address))?.ready;
   }
 
   /** Adds a listener. If the instance already has a subscription, delivers its state at once. */
@@ -88,7 +88,7 @@ export class Subscriptions {
       const error = this.#closedError;
       return this.#channel.clock.schedule(0, () => listener.onError(error));
     }
-    const subscription = this.#all.get(idOf(address)) ?? this.#create(address);
+    const subscription = this.#subscriptions.get(idOf(address)) ?? this.#create(address);
     subscription.listeners.add(listener);
     if (subscription.latest !== undefined) listener.onChange(subscription.latest, false);
     return () => {
@@ -96,19 +96,19 @@ export class Subscriptions {
       // Unsubscribe later, because React may restart the actor in this tick and needs the same
       // cursor.
       this.#channel.clock.defer(() => {
-        if (subscription.listeners.size === 0 && this.#remove(subscription)) this.#refresh();
+        if (subscription.listeners.size === 0 && this.#remove(subscription)) this.#restartPoll();
       });
     };
   }
 
   /** Cuts short the pause between polls. Called when another request shows that a server is up. */
-  hurry(): void {
-    if (this.#isPausing) this.#refresh();
+  pollNow(): void {
+    if (this.#isPausing) this.#restartPoll();
   }
 
   close(error: RaftError): void {
     this.#closedError = error;
-    for (const subscription of this.#all.values()) this.#fail(subscription, error);
+    for (const subscription of this.#subscriptions.values()) this.#fail(subscription, error);
     this.#poll();
   }
 
@@ -118,19 +118,19 @@ export class Subscriptions {
       markReady = resolve;
     });
     const subscription = { address, listeners: new Set<Listener>(), ready, markReady, failures: 0 };
-    this.#all.set(idOf(address), subscription);
-    this.#refresh();
+    this.#subscriptions.set(idOf(address), subscription);
+    this.#restartPoll();
     return subscription;
   }
 
   #isCurrent(subscription: Subscription): boolean {
-    return this.#all.get(idOf(subscription.address)) === subscription;
+    return this.#subscriptions.get(idOf(subscription.address)) === subscription;
   }
 
   #remove(subscription: Subscription): boolean {
     subscription.markReady();
     subscription.cancelBackoff?.();
-    return this.#isCurrent(subscription) && this.#all.delete(idOf(subscription.address));
+    return this.#isCurrent(subscription) && this.#subscriptions.delete(idOf(subscription.address));
   }
 
   #fail(subscription: Subscription, error: RaftError): void {
@@ -145,7 +145,7 @@ export class Subscriptions {
   }
 
   /** Restarts the long poll with the current subscriptions. Calls within one tick are coalesced. */
-  #refresh(): void {
+  #restartPoll(): void {
     if (this.#isRefreshScheduled) return;
     this.#isRefreshScheduled = true;
     this.#channel.clock.defer(() => {
@@ -162,9 +162,9 @@ export class Subscriptions {
   #poll(): void {
     this.#cancel();
     this.#isPausing = false;
-    if (this.#all.size === 0) return this.#setStatus('idle');
+    if (this.#subscriptions.size === 0) return this.#setStatus('idle');
     if (this.#status === 'idle') this.#setStatus('connecting');
-    const polled = [...this.#all.values()].filter(({ cancelBackoff }) => !cancelBackoff);
+    const polled = [...this.#subscriptions.values()].filter(({ cancelBackoff }) => !cancelBackoff);
     if (polled.length === 0) return;
     const controller = new AbortController();
     const { signal } = controller;
@@ -175,34 +175,34 @@ export class Subscriptions {
     const isRetry = this.#failures > 0 || polled.some(({ failures }) => failures > 0);
     const poll = async (mayWait: boolean) => {
       signal.throwIfAborted();
-      const waits = mayWait && !isRetry;
-      const request = { op: 'poll', waitMs: waits ? waitMs : 0, cursors } as const;
+      const isLongPoll = mayWait && !isRetry;
+      const request = { op: 'poll', waitMs: isLongPoll ? waitMs : 0, cursors } as const;
       return { mayWait, ...(await this.#channel.attempt(request, signal)) };
     };
     withPollSlot(url.host, poll).then(
       ({ mayWait, results }) => {
         if (signal.aborted) return;
         const hasChanges = this.#receive(polled, results, epoch);
-        if (mayWait || hasChanges) this.#refresh();
+        if (mayWait || hasChanges) this.#restartPoll();
         else this.#pause(shortPollMs);
       },
       (error: RaftError) => {
-        if (!signal.aborted) this.#recover(polled, error, epoch);
+        if (!signal.aborted) this.#handlePollFailure(polled, error, epoch);
       },
     );
   }
 
   /** Handles the failure of a whole poll request, as opposed to an error for one instance. */
-  #recover(polled: readonly Subscription[], error: RaftError, epoch: number): void {
+  #handlePollFailure(polled: readonly Subscription[], error: RaftError, epoch: number): void {
     if (isPermanent(error)) {
       // If the poll is too large, only the newest subscription fails, and the others continue.
       const isTooLarge = error.code === 'RAFT_TOO_LARGE';
       const latest = polled.findLast(({ after }) => after === undefined) ?? polled.at(-1)!;
       for (const subscription of isTooLarge ? [latest] : polled) this.#fail(subscription, error);
-      return this.#refresh();
+      return this.#restartPoll();
     }
     this.#pause(this.#channel.backoffMs(++this.#failures));
-    this.#channel.leaveServer(epoch);
+    this.#channel.failOver(epoch);
     this.#setStatus('reconnecting');
   }
 
@@ -216,7 +216,7 @@ export class Subscriptions {
       hasChanges ||= 'changes' in result && result.changes.length > 0;
       this.#deliver(subscription, result, epoch);
     });
-    const isFailing = [...this.#all.values()].some(({ failures }) => failures > 0);
+    const isFailing = [...this.#subscriptions.values()].some(({ failures }) => failures > 0);
     this.#setStatus(isFailing ? 'reconnecting' : 'connected');
     return hasChanges;
   }
@@ -227,9 +227,9 @@ export class Subscriptions {
       const backoffMs = this.#channel.backoffMs(++subscription.failures);
       subscription.cancelBackoff = this.#channel.clock.schedule(backoffMs, () => {
         subscription.cancelBackoff = undefined;
-        this.#refresh();
+        this.#restartPoll();
       });
-      return this.#channel.leaveServer(epoch);
+      return this.#channel.failOver(epoch);
     }
     const isCompacted = result.compacted === true && subscription.after !== undefined;
     subscription.after = result.after;
@@ -238,8 +238,8 @@ export class Subscriptions {
     if (result.changes.length === 0) return;
     // Responses have a size limit, so move a busy instance to the end, lest it starve others.
     const id = idOf(subscription.address);
-    this.#all.delete(id);
-    this.#all.set(id, subscription);
+    this.#subscriptions.delete(id);
+    this.#subscriptions.set(id, subscription);
     for (const change of result.changes) {
       subscription.latest = { state: change.state };
       // Iterate over a copy: listeners that are added meanwhile have already received `latest`.

@@ -81,7 +81,7 @@ export interface WebLogic<M extends AnyStateMachine, Context = PartialContext<M>
   read(options?: WebCallOptions): Promise<WebSnapshot<M, Context>>;
 }
 
-export interface ClientParts {
+export interface ClientServices {
   readonly channel: HttpChannel;
   readonly subscriptions: Subscriptions;
   readonly queue: SendQueue;
@@ -96,12 +96,12 @@ interface PendingEvents {
 const callTimeoutMs = 30_000;
 
 export class WebProxy {
-  readonly #parts: ClientParts;
+  readonly #parts: ClientServices;
   readonly #address: Address;
   readonly #chart: AnyStateMachine | undefined;
   readonly #pending = new WeakMap<ActorSelf, PendingEvents>();
 
-  constructor(parts: ClientParts, address: Address, chart: AnyStateMachine | undefined) {
+  constructor(parts: ClientServices, address: Address, chart: AnyStateMachine | undefined) {
     this.#parts = parts;
     this.#address = address;
     this.#chart = chart;
@@ -132,12 +132,16 @@ export class WebProxy {
       read: async (options: WebCallOptions = {}) => {
         const request = { op: 'read', ...this.#address } as const;
         const call = this.#parts.channel.call(request, withTimeout(options));
-        return this.#snapshotOr((await call).response.state, false);
+        return this.#snapshotOrPlaceholder((await call).response.state, false);
       },
     };
   }
 
-  #snapshotOr(state: VisibleState | undefined, exists: false | undefined, input?: unknown) {
+  #snapshotOrPlaceholder(
+    state: VisibleState | undefined,
+    exists: false | undefined,
+    input?: unknown,
+  ) {
     const chart = this.#chart;
     const snapshot = state ? snapshotOf(state, chart) : placeholderSnapshot(exists, chart, input);
     return withClusterTime(snapshot, this.#parts.channel.clusterNowMs);
@@ -145,7 +149,7 @@ export class WebProxy {
 
   #initialSnapshot(input?: unknown): AnyWebSnapshot {
     const latest = this.#parts.subscriptions.latest(this.#address);
-    return withoutError(this.#snapshotOr(latest?.state, latest && false, input));
+    return withoutError(this.#snapshotOrPlaceholder(latest?.state, latest && false, input));
   }
 
   /** Restores a snapshot from `read` (possibly via JSON) or from `getPersistedSnapshot`. */
@@ -154,14 +158,19 @@ export class WebProxy {
     const { instance, state } = persisted as { instance?: string; state?: VisibleState };
     const ownState = instance === idOf(this.#address) ? state : undefined;
     const restored = instance === undefined ? stateOf(persisted as AnyWebSnapshot) : ownState;
-    return restored ? withoutError(this.#snapshotOr(restored, false)) : this.#initialSnapshot();
+    return restored
+      ? withoutError(this.#snapshotOrPlaceholder(restored, false))
+      : this.#initialSnapshot();
   }
 
   async #start({ input, id, ...options }: { readonly input?: unknown } & WebExecuteOptions = {}) {
     const start = input === undefined ? {} : { input: packCopy(input, 'input') };
     const submission = { start, events: [], id };
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
-    return { snapshot: this.#snapshotOr(result.state, undefined), created: result.created };
+    return {
+      snapshot: this.#snapshotOrPlaceholder(result.state, undefined),
+      created: result.created,
+    };
   }
 
   async #execute(event: EventObject, { id, ...options }: WebExecuteOptions = {}) {
@@ -169,7 +178,7 @@ export class WebProxy {
     const result = await this.#parts.queue.submit(this.#address, submission, withTimeout(options));
     const [handled = false] = result.outcomes;
     if (typeof handled !== 'boolean') throw handled;
-    return { snapshot: this.#snapshotOr(result.state, undefined), handled };
+    return { snapshot: this.#snapshotOrPlaceholder(result.state, undefined), handled };
   }
 
   #send(self: ActorSelf, event: EventObject): void {
@@ -225,7 +234,7 @@ export class WebProxy {
   #updateOf(change: VisibleChange, isCompacted: boolean, input: unknown): ProxyUpdate {
     const events = (change.emitted ?? []).map((event) => unpack(event, 'event') as EventObject);
     try {
-      const snapshot: AnyMachineSnapshot = this.#snapshotOr(change.state, false, input);
+      const snapshot: AnyMachineSnapshot = this.#snapshotOrPlaceholder(change.state, false, input);
       return { emitted: isCompacted ? [{ type: '@compacted' }] : events, snapshot: () => snapshot };
     } catch (error) {
       return failureUpdate(error);

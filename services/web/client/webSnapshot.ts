@@ -49,7 +49,7 @@ export function snapshotOf(
     output: unpack(state.output, 'output'),
     error: state.error === undefined ? undefined : new Error(state.error),
   };
-  if (chart === undefined) return { ...withoutChart, ...fields } as never;
+  if (chart === undefined) return { ...chartlessMethods, ...fields } as never;
   try {
     const { value, context } = fields;
     return { ...chart.resolveState({ value, context: context as never }), ...fields } as never;
@@ -90,7 +90,7 @@ export function placeholderSnapshot(
   }
 }
 
-const withoutChart = {
+const chartlessMethods = {
   children: {},
   matches(this: AnyMachineSnapshot, parent: StateValue): boolean {
     return matchesState(parent, this.value as StateValue);

@@ -12,7 +12,7 @@ import type {
 } from 'xstate';
 import { type Extension, type Packed, pack } from '../../replicated/packing/pack.js';
 import type { MachinesByName } from '../../replicated/replicate.js';
-import { Refusal } from '../clientError.js';
+import { RejectedRequest } from '../clientError.js';
 import type { Address, VisibleState } from '../protocol.js';
 
 /** An HTTP request, independent of the framework. */
@@ -100,19 +100,19 @@ export type Action =
   | { readonly action: 'send'; readonly event: EventObject }
   | { readonly action: 'start'; readonly input: unknown };
 
-type Find = () => Promise<AnyMachineSnapshot | undefined>;
+type FindSnapshot = () => Promise<AnyMachineSnapshot | undefined>;
 
 /** Applies the app's access rules for one user and one instance. */
 export class InstanceAccess {
   readonly #rules: AccessRules<any, unknown>;
   readonly #subject: Subject<string, unknown>;
-  readonly #find: Find;
+  readonly #find: FindSnapshot;
 
   constructor(
     rules: AccessRules<any, unknown>,
     user: unknown,
     { machine, key }: Address,
-    find: Find,
+    find: FindSnapshot,
   ) {
     this.#rules = rules;
     this.#subject = { user, machine, key };
@@ -142,14 +142,14 @@ export class InstanceAccess {
     return true;
   }
 
-  refusal(action: Action): Refusal {
+  refusal(action: Action): RejectedRequest {
     const { machine, key } = this.#subject;
     const verb = action.action === 'send' ? `send ${action.event.type} to` : action.action;
     const hint = this.#rules.authorize === undefined ? ': the handler has no authorize option' : '';
-    return new Refusal('RAFT_FORBIDDEN', `not allowed to ${verb} ${machine}/${key}${hint}`);
+    return new RejectedRequest('RAFT_FORBIDDEN', `not allowed to ${verb} ${machine}/${key}${hint}`);
   }
 
-  async #allows(action: Action, find: Find): Promise<boolean> {
+  async #allows(action: Action, find: FindSnapshot): Promise<boolean> {
     const request = { ...this.#subject, ...action, find };
     const decision: unknown = await this.#rules.authorize?.(request as never);
     return decision === true;
@@ -165,10 +165,10 @@ export class InstanceAccess {
       status,
       value: value as VisibleState['value'],
       tags: [...tags],
-      context: pack(context, 'the context from view()', forClients),
+      context: pack(context, 'the context from view()', clientExtension),
       ...(output === undefined
         ? {}
-        : { output: pack(output, 'the output from view()', forClients) }),
+        : { output: pack(output, 'the output from view()', clientExtension) }),
       ...(status === 'error' ? { error: this.explain(message(), 'has failed') } : {}),
     };
   }
@@ -191,7 +191,7 @@ export class InstanceAccess {
 }
 
 /** Serializes child actors as just their id, and errors as just their name and message. */
-const forClients: Extension = {
+const clientExtension: Extension = {
   pack(value): Packed | undefined {
     if (value instanceof Error) return { name: value.name, message: value.message };
     return 'getSnapshot' in value && 'id' in value ? { id: String(value.id) } : undefined;

@@ -9,12 +9,12 @@ import type { Replicated } from '../../replicated/replicate.js';
 import type { ReplicatedLogic } from '../../replicated/replicatedLogic.js';
 import {
   isUnsupported,
-  level4Missing,
+  level4MissingReason,
   type ReleaseTag,
   type SendCommand,
   type SendResult,
 } from '../../replicated/state/instanceCommand.js';
-import { badRequest, Refusal } from '../clientError.js';
+import { badRequest, RejectedRequest } from '../clientError.js';
 import { decodeEvent, decodeValue } from '../parseRequest.js';
 import {
   type Address,
@@ -34,7 +34,7 @@ export interface Caller {
 }
 
 /** A handle on one instance, with the access rules for one caller. */
-export interface OpenInstance {
+export interface InstanceHandle {
   readonly access: InstanceAccess;
   /** Reads the instance linearizably. Later calls return the cached result. */
   readonly find: () => Promise<AnyMachineSnapshot | undefined>;
@@ -77,16 +77,17 @@ export class ActorService {
   async identify(request: WebRequest): Promise<Caller> {
     if (this.#rules.identify === undefined) return { user: undefined, userId: undefined };
     const user = await this.#rules.identify(request);
-    if (!user && user !== 0) throw new Refusal('RAFT_FORBIDDEN', 'the request has no known user');
+    if (!user && user !== 0)
+      throw new RejectedRequest('RAFT_FORBIDDEN', 'the request has no known user');
     const id = typeof user === 'object' ? (user as { readonly id?: unknown }).id : user;
     const hasId = typeof id === 'string' || typeof id === 'number';
     return { user, userId: hasId ? String(id) : undefined };
   }
 
-  open({ user }: Caller, address: Address): OpenInstance {
+  open({ user }: Caller, address: Address): InstanceHandle {
     const logic = this.#logicOf(address);
-    let found: Promise<AnyMachineSnapshot | undefined> | undefined;
-    const find = () => (found ??= logic.find({ timeoutMs: readTimeoutMs }));
+    let snapshotPromise: Promise<AnyMachineSnapshot | undefined> | undefined;
+    const find = () => (snapshotPromise ??= logic.find({ timeoutMs: readTimeoutMs }));
     const access = new InstanceAccess(this.#rules, user, address, find);
     return { access, find, resolve: (state, tag) => state && logic.resolve(state, tag) };
   }
@@ -121,7 +122,7 @@ export class ActorService {
       return { error: { code: 'RAFT_APPLY_THREW', outcome: 'done', message } };
     });
     const snapshot = instance.resolve(result.snapshot, result);
-    const mayRead = await access.mayRead([snapshot]).catch(markUnknown);
+    const mayRead = await access.mayRead([snapshot]).catch(rethrowAsUnknown);
     return {
       state: mayRead ? snapshot && access.visibleState(snapshot) : undefined,
       created: result.created === true,
@@ -138,9 +139,12 @@ export class ActorService {
       return (await this.connection.execute(command as never, { signal })) as unknown as SendResult;
     } catch (error) {
       if (isUnsupported(error))
-        throw new Refusal('RAFT_VERSION', `sending needs feature level 4: ${level4Missing}`);
+        throw new RejectedRequest(
+          'RAFT_VERSION',
+          `sending needs feature level 4: ${level4MissingReason}`,
+        );
       if (!(error instanceof RaftError) || error.code !== 'RAFT_APPLY_THREW') throw error;
-      throw new Refusal(error.code, access.explain(error.message, 'rejected the request'));
+      throw new RejectedRequest(error.code, access.explain(error.message, 'rejected the request'));
     }
   }
 
@@ -175,7 +179,7 @@ async function authorizeEvents(access: InstanceAccess, request: SendRequest) {
       events.push(pack(event, 'event'));
       refusals.push(undefined);
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof RejectedRequest)) throw error;
       refusals.push({ error: { code: error.code, outcome: 'notDone', message: error.message } });
     }
   }
@@ -200,6 +204,6 @@ function mergeOutcomes(
 }
 
 /** Rethrows an error with its outcome set to `unknown`, because the events were already applied. */
-function markUnknown(error: unknown): never {
+function rethrowAsUnknown(error: unknown): never {
   throw error instanceof RaftError ? new RaftError(error.code, 'unknown', error.message) : error;
 }

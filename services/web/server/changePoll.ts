@@ -7,13 +7,13 @@ import type { EventObject } from 'xstate';
 import type { Clock } from '../../../actors/time/clock.js';
 import { unpack } from '../../replicated/packing/pack.js';
 import type { InstanceChange, InstanceChanges } from '../../replicated/state/instanceCommand.js';
-import { Refusal, toWireError } from '../clientError.js';
+import { RejectedRequest, toWireError } from '../clientError.js';
 import type { Cursor, CursorResult, PollRequest, VisibleChange } from '../protocol.js';
 import type { WebRequest } from './access.js';
 import {
   type ActorService,
   type Caller,
-  type OpenInstance,
+  type InstanceHandle,
   readTimeoutMs,
 } from './actorService.js';
 import type { WatchOutcome } from './sharedWatches.js';
@@ -29,7 +29,7 @@ export interface PollOptions {
 }
 
 /** How many instances are read concurrently. This bounds the memory that one poll needs. */
-const readsAtOnce = 32;
+const concurrentReadsMax = 32;
 
 export class ChangePoll {
   readonly #options: PollOptions;
@@ -39,7 +39,7 @@ export class ChangePoll {
   readonly #results: string[];
   #length = 0;
   /** Whether a result has a change or an error, so that the poll must not wait. */
-  #hasNews = false;
+  #hasResult = false;
   #hasOutage = false;
 
   constructor(options: PollOptions, { cursors, waitMs }: PollRequest) {
@@ -54,15 +54,15 @@ export class ChangePoll {
     const { actorsMax } = this.#options.limits;
     if (this.#cursors.length > actorsMax) {
       const message = `a client may follow ${actorsMax} instances (actorsMax)`;
-      throw new Refusal('RAFT_TOO_LARGE', message);
+      throw new RejectedRequest('RAFT_TOO_LARGE', message);
     }
     await this.#readAll(caller);
-    if (!this.#hasNews && !this.#isFull && this.#waitMs > 0) await this.#wait();
+    if (!this.#hasResult && !this.#isFull && this.#waitMs > 0) await this.#wait();
     return `{"results":[${this.#results.join()}],"at":${this.#options.service.nowMs()}}`;
   }
 
   get #isFull(): boolean {
-    return this.#hasNews && this.#length >= this.#options.limits.responseBytesMax;
+    return this.#hasResult && this.#length >= this.#options.limits.responseBytesMax;
   }
 
   async #readAll(caller: Caller): Promise<void> {
@@ -73,8 +73,8 @@ export class ChangePoll {
         return this.#query(index, this.#cursors[index]!.after === undefined);
       });
     const indexes = [...this.#cursors.keys()];
-    for (let from = 0; from < indexes.length; from += readsAtOnce) {
-      await Promise.all(indexes.slice(from, from + readsAtOnce).map(read));
+    for (let from = 0; from < indexes.length; from += concurrentReadsMax) {
+      await Promise.all(indexes.slice(from, from + concurrentReadsMax).map(read));
       if (this.#isFull || this.#hasOutage) return;
     }
   }
@@ -105,12 +105,12 @@ export class ChangePoll {
       const finish = () => {
         cancelTimer();
         signal.removeEventListener('abort', finish);
-        for (const cancel of cancels) cancel();
+        for (const cancel of cancelWatches) cancel();
         resolve(completed);
       };
       const cancelTimer = clock.schedule(this.#waitMs, finish);
       signal.addEventListener('abort', finish);
-      const cancels = this.#cursors.map((cursor, index) =>
+      const cancelWatches = this.#cursors.map((cursor, index) =>
         service.watches.wait({ ...cursor, after: cursor.after! }, (outcome) => {
           if (completed.set(index, outcome).size === 1) clock.defer(finish);
         }),
@@ -131,7 +131,7 @@ export class ChangePoll {
   async #deliver(
     caller: Caller,
     index: number,
-    load: (instance: OpenInstance) => Promise<InstanceChanges>,
+    load: (instance: InstanceHandle) => Promise<InstanceChanges>,
   ): Promise<void> {
     const { service, signal, onError } = this.#options;
     const cursor = this.#cursors[index]!;
@@ -140,13 +140,13 @@ export class ChangePoll {
       await this.#recordChanges(index, instance, await load(instance));
     } catch (thrown) {
       signal.throwIfAborted();
-      this.#hasNews = true;
-      this.#hasOutage ||= !(thrown instanceof Refusal);
+      this.#hasResult = true;
+      this.#hasOutage ||= !(thrown instanceof RejectedRequest);
       this.#record(index, { error: toWireError(thrown, onError) });
     }
   }
 
-  async #recordChanges(index: number, instance: OpenInstance, response: InstanceChanges) {
+  async #recordChanges(index: number, instance: InstanceHandle, response: InstanceChanges) {
     const { access } = instance;
     const after = response.version;
     const stored: readonly InstanceChange[] =
@@ -161,7 +161,7 @@ export class ChangePoll {
       return { state, emitted: access.visibleEvents(events) };
     });
     this.#cursors[index] = { ...this.#cursors[index]!, after };
-    this.#hasNews ||= changes.length > 0;
+    this.#hasResult ||= changes.length > 0;
     this.#record(index, { after, changes, ...('compacted' in response && { compacted: true }) });
   }
 

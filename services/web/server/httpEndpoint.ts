@@ -1,6 +1,6 @@
 /** The HTTP side of the handler, for any framework: cross-site checks, limits and status codes. */
 import type { Clock } from '../../../actors/time/clock.js';
-import { Refusal, toWireError } from '../clientError.js';
+import { RejectedRequest, toWireError } from '../clientError.js';
 import { parseRequest } from '../parseRequest.js';
 import { hostHeader, statusOf, type WireError } from '../protocol.js';
 import type { WebRequest } from './access.js';
@@ -102,8 +102,11 @@ export class HttpEndpoint {
 
   /** Validates the method and headers. Returns a reply if the request ends here, else undefined. */
   #checkHeaders({ method, request }: HttpExchange): Reply | undefined {
-    if (!this.#isListed(request) && isCrossOrigin(request)) {
-      return refuse('RAFT_FORBIDDEN', 'this origin is not in the option origins of the handler');
+    if (!this.#isAllowedOrigin(request) && isCrossOrigin(request)) {
+      return rejectionReply(
+        'RAFT_FORBIDDEN',
+        'this origin is not in the option origins of the handler',
+      );
     }
     if (method === 'OPTIONS') {
       const headers = {
@@ -111,37 +114,44 @@ export class HttpEndpoint {
         'access-control-allow-headers': request.header('access-control-request-headers') ?? '',
         'access-control-max-age': '7200',
       };
-      return { status: 200, json: '{}', headers: this.#isListed(request) ? headers : {} };
+      return { status: 200, json: '{}', headers: this.#isAllowedOrigin(request) ? headers : {} };
     }
     if (method !== 'POST') {
       const headers = { allow: 'POST, OPTIONS' };
-      return { ...refuse('RAFT_BAD_REQUEST', 'the method must be POST'), status: 405, headers };
+      return {
+        ...rejectionReply('RAFT_BAD_REQUEST', 'the method must be POST'),
+        status: 405,
+        headers,
+      };
     }
     // Require JSON, because a cross-origin page cannot send it without a CORS preflight request.
     if (!/^application\/json\s*(?:;|$)/iu.test(request.header('content-type') ?? '')) {
-      return { ...refuse('RAFT_BAD_REQUEST', 'the type must be application/json'), status: 415 };
+      return {
+        ...rejectionReply('RAFT_BAD_REQUEST', 'the type must be application/json'),
+        status: 415,
+      };
     }
     const isTooLarge =
       Number(request.header('content-length')) > this.#options.limits.requestBytesMax;
-    return isTooLarge ? this.#tooLarge() : undefined;
+    return isTooLarge ? this.#tooLargeReply() : undefined;
   }
 
   #checkCapacity(): Reply | undefined {
     const { requestsMax } = this.#options.limits;
-    if (this.#isClosed) return refuse('RAFT_STOPPED', 'the handler is closed');
+    if (this.#isClosed) return rejectionReply('RAFT_STOPPED', 'the handler is closed');
     if (this.#openRequests.size < requestsMax) return undefined;
-    return refuse('RAFT_OVERLOADED', `${requestsMax} requests are open (requestsMax)`);
+    return rejectionReply('RAFT_OVERLOADED', `${requestsMax} requests are open (requestsMax)`);
   }
 
-  #tooLarge(): Reply {
+  #tooLargeReply(): Reply {
     const { requestBytesMax } = this.#options.limits;
-    return refuse(
+    return rejectionReply(
       'RAFT_TOO_LARGE',
       `a request may have ${requestBytesMax} bytes (requestBytesMax)`,
     );
   }
 
-  #isListed(request: WebRequest): boolean {
+  #isAllowedOrigin(request: WebRequest): boolean {
     return this.#options.origins.includes(request.header('origin') ?? '');
   }
 
@@ -149,15 +159,15 @@ export class HttpEndpoint {
     const { service, limits, onError } = this.#options;
     let body: string | undefined;
     try {
-      body = await this.#transfer(exchange, exchange.readBody(limits.requestBytesMax));
+      body = await this.#withTransferTimeout(exchange, exchange.readBody(limits.requestBytesMax));
     } catch {
-      return refuse('RAFT_TIMEOUT', 'the body did not arrive');
+      return rejectionReply('RAFT_TIMEOUT', 'the body did not arrive');
     }
-    if (body === undefined) return this.#tooLarge();
+    if (body === undefined) return this.#tooLargeReply();
     try {
       const caller = await service.identify(exchange.request);
       const dispatch = () => this.#dispatch(caller, body, exchange.request, signal);
-      return { status: 200, json: await this.#countForUser(caller, dispatch) };
+      return { status: 200, json: await this.#withUserLimit(caller, dispatch) };
     } catch (thrown) {
       if (!signal.aborted) return errorReply(toWireError(thrown, onError));
       return errorReply({ code: 'RAFT_STOPPED', outcome: 'unknown', message: 'the request ended' });
@@ -167,19 +177,19 @@ export class HttpEndpoint {
   async #dispatch(caller: Caller, body: string, request: WebRequest, signal: AbortSignal) {
     const parsed = parseRequest(body);
     const { service } = this.#options;
-    const timed = (response: object) => JSON.stringify({ ...response, at: service.nowMs() });
-    if (parsed.op === 'read') return timed(await service.read(caller, parsed));
-    if (parsed.op === 'send') return timed(await service.send(caller, parsed, signal));
+    const toTimedJson = (response: object) => JSON.stringify({ ...response, at: service.nowMs() });
+    if (parsed.op === 'read') return toTimedJson(await service.read(caller, parsed));
+    if (parsed.op === 'send') return toTimedJson(await service.send(caller, parsed, signal));
     return new ChangePoll({ ...this.#options, request, signal }, parsed).run(caller);
   }
 
-  async #countForUser({ userId }: Caller, run: () => Promise<string>): Promise<string> {
+  async #withUserLimit({ userId }: Caller, run: () => Promise<string>): Promise<string> {
     if (userId === undefined) return run();
     const counts = this.#requestCountByUser;
     const { requestsPerUserMax: max } = this.#options.limits;
     const count = counts.get(userId) ?? 0;
     if (count >= max) {
-      throw new Refusal(
+      throw new RejectedRequest(
         'RAFT_OVERLOADED',
         `this user has ${max} open requests (requestsPerUserMax)`,
       );
@@ -204,8 +214,8 @@ export class HttpEndpoint {
       this.#bufferedBytes > 0 && this.#bufferedBytes + body.length > bufferedBytesMax;
     if (status === 200 && isOverLimit) {
       const message = `clients have not read ${bufferedBytesMax} bytes (bufferedBytesMax)`;
-      const overloaded = errorReply({ code: 'RAFT_OVERLOADED', outcome: 'unknown', message });
-      [status, body] = [overloaded.status, encoder.encode(overloaded.json)];
+      const overloadReply = errorReply({ code: 'RAFT_OVERLOADED', outcome: 'unknown', message });
+      [status, body] = [overloadReply.status, encoder.encode(overloadReply.json)];
     }
     const headers: ResponseHeaders = {
       'content-type': 'application/json; charset=utf-8',
@@ -214,7 +224,7 @@ export class HttpEndpoint {
       'x-content-type-options': 'nosniff',
       vary: 'origin',
       ...(status === 503 && { 'retry-after': '1' }),
-      ...(this.#isListed(exchange.request) && {
+      ...(this.#isAllowedOrigin(exchange.request) && {
         'access-control-allow-origin': exchange.request.header('origin')!,
         'access-control-allow-credentials': 'true',
       }),
@@ -222,14 +232,14 @@ export class HttpEndpoint {
     };
     this.#bufferedBytes += body.length;
     try {
-      await this.#transfer(exchange, exchange.respond(status, headers, body));
+      await this.#withTransferTimeout(exchange, exchange.respond(status, headers, body));
     } finally {
       this.#bufferedBytes -= body.length;
     }
   }
 
   /** Awaits a transfer, and disconnects a client that takes too long. */
-  #transfer<T>(exchange: HttpExchange, transfer: Promise<T>): Promise<T> {
+  #withTransferTimeout<T>(exchange: HttpExchange, transfer: Promise<T>): Promise<T> {
     const { clock, limits } = this.#options;
     return transfer.finally(clock.schedule(limits.transferMs, () => exchange.disconnect()));
   }
@@ -250,6 +260,6 @@ function errorReply(error: WireError): Reply {
   return { status: statusOf(error), json: JSON.stringify({ error }) };
 }
 
-function refuse(code: WireError['code'], message: string): Reply {
+function rejectionReply(code: WireError['code'], message: string): Reply {
   return errorReply({ code, outcome: 'notDone', message });
 }

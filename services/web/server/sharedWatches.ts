@@ -42,8 +42,8 @@ export class SharedWatches {
 
   #join(waiter: Waiter): void {
     const pending = this.#watches.get(idOf(waiter.position));
-    const covers = pending !== undefined && pending.after <= waiter.position.after;
-    waiter.watch = covers ? pending : this.#start(waiter.position);
+    const canShareWatch = pending !== undefined && pending.after <= waiter.position.after;
+    waiter.watch = canShareWatch ? pending : this.#start(waiter.position);
     waiter.watch.waiters.add(waiter);
   }
 

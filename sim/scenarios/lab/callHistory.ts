@@ -19,8 +19,8 @@ export class CallHistory {
 
   /** Runs a client's call, and records its times and result. */
   *record(client: number, input: KvInput, task: Task<KvValue>): Task<KvValue> {
-    const called = this.#clock.nowMs;
-    const operation: PendingOperation = { client, input, called, outcome: 'unknown' };
+    const calledMs = this.#clock.nowMs;
+    const operation: PendingOperation = { client, input, called: calledMs, outcome: 'unknown' };
     this.#operations.push(operation);
     const value = yield* task;
     operation.returned = this.#clock.nowMs;

@@ -102,8 +102,8 @@ export class Lab extends LabCluster {
 
   #proposeToAnyServer(command: unknown): number | undefined {
     for (const server of this.numbers) {
-      const started = this.isConnected(server) ? this.start(server, command) : undefined;
-      if (started !== undefined) return started.index;
+      const accepted = this.isConnected(server) ? this.start(server, command) : undefined;
+      if (accepted !== undefined) return accepted.index;
     }
     return undefined;
   }

@@ -33,10 +33,10 @@ export class LabClient {
       colocatedWith: beside,
       clock,
       network,
-      sending: ({ bytes, sessionId, sequence }) => {
+      onSend: ({ bytes, sessionId, sequence }) => {
         this.#commandIds.get(bytes)?.push({ sessionId, sequence });
       },
-      moved: () => observer.client({ type: 'moved', client }),
+      onFailover: () => observer.client({ type: 'moved', client }),
     });
     this.#session = new SessionClient({ port, clock: exactClock(clock), settings: clientSettings });
   }
@@ -59,12 +59,12 @@ export class LabClient {
   }
 
   #reportSettled(bytes: Uint8Array, outcome: CallOutcome): void {
-    const names = this.#commandIds.get(bytes)!;
+    const commandIds = this.#commandIds.get(bytes)!;
     this.#commandIds.delete(bytes);
     this.#lab.surroundings.observer.client({
       type: 'settled',
       client: this.#client,
-      names,
+      names: commandIds,
       index: outcome.type === 'done' ? outcome.index : undefined,
       outcome: outcome.type === 'threw' ? 'done' : outcome.type,
     });

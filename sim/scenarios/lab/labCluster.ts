@@ -17,7 +17,7 @@ import type { server as serverMachine } from '../../../machines/server.js';
 import type { Heal } from '../../faults/heal.js';
 import type { Law, Watch } from '../../law.js';
 import type { NetworkFault } from '../../network/activeFaults.js';
-import { draw, happens } from '../../random.js';
+import { draw, isWithinPercent } from '../../random.js';
 import type { Run } from '../../run.js';
 import { benign } from '../../schedule.js';
 import type { SimulatedServer } from '../../simulatedServer.js';
@@ -162,13 +162,13 @@ export function unreliableNetwork(seed: number): NetworkFault {
       const delayMs = draw(seed, purposes.lateness, link, number) % (requestDelayMaxMs + 1);
       const extraMs = isRequest(type) ? delayMs : 0;
       message.extraMs += extraMs;
-      const isLost = happens(lossPercent, draw(seed, purposes.loss, link, number));
+      const isLost = isWithinPercent(lossPercent, draw(seed, purposes.loss, link, number));
       message.isLost ||= isLost;
       return isLost || extraMs > 0;
     },
     strains(message) {
       message.extraMs += (message.drawn >>> 4) % (requestDelayMaxMs + 1);
-      message.isBroken ||= happens(lossPercent, message.drawn);
+      message.isBroken ||= isWithinPercent(lossPercent, message.drawn);
       return true;
     },
     mattered: () => {},
