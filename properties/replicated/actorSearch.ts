@@ -17,7 +17,7 @@
 import * as fc from 'fast-check';
 import { shardOf } from '../../services/replicated/sharding/shardsOfRequest.js';
 import type { SendCommand } from '../../services/replicated/state/instanceCommand.js';
-import { shardCount } from '../../services/replicated/state/shards.js';
+import { shardCount } from '../../services/replicated/state/shardMapping.js';
 import { sharded } from '../../services/shards/sharded.js';
 import { GroupClient } from '../../sim/groups/groupClients.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';

@@ -35,8 +35,8 @@ import {
 import { activitySource, childLogic, type HostedChart, type HostedLogic } from './hostedLogic.js';
 import { messageType } from './messages/sendToInstance.js';
 import { childLogicsOf } from './packing/childLogic.js';
-import { asData, withActors } from './packing/extensions.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
+import { asData, withActors } from './packing/packExtensions.js';
 import {
   type PackedActor,
   type PackedMachineState,

@@ -10,8 +10,8 @@ import {
   stepDraft,
 } from './instanceDraft.js';
 import type { MachineRelease, Migrate } from './machineVersions.js';
-import { withErrors } from './packing/extensions.js';
 import { pack } from './packing/pack.js';
+import { withErrors } from './packing/packExtensions.js';
 import { parseState, resolveSnapshot } from './packing/packedState.js';
 import { newestRules } from './semanticsVersions.js';
 import type { Activity, Timer } from './state/instance.js';

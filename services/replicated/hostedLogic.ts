@@ -2,8 +2,8 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode } from 'xstate';
 import { withConfigChanges } from '../../machines/xstateInternals.js';
 import { childLogicsOf, isMachine } from './packing/childLogic.js';
-import { withErrors } from './packing/extensions.js';
 import { pack, unpack } from './packing/pack.js';
+import { withErrors } from './packing/packExtensions.js';
 import { withPlannedTransitions } from './precomputedTransitions.js';
 import { limits } from './sandbox/limits.js';
 import { logicKindOf } from './validation/validateMachine.js';

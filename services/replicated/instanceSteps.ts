@@ -3,7 +3,11 @@
  * is computed as a draft and stored only if it succeeds. Every change follows from the log.
  */
 import { CannotApply } from '../../actors/applying/stateMachine.js';
-import { findClaimedActivity, replaceActivity, scheduleRetry } from './activities/claims.js';
+import {
+  findClaimedActivity,
+  replaceActivity,
+  scheduleRetry,
+} from './activities/activityClaims.js';
 import type { ReportCommand, SettleCommand } from './activities/systemCommand.js';
 import { markFailed, restoreFailed } from './failure.js';
 import {

@@ -16,8 +16,8 @@ import {
 import type { FailedInstance, Failures } from '../../actors/failedActors.js';
 import type { Shardable, ShardPiece } from '../shardable/shardable.js';
 import type { Shards } from '../shardable/shardRanges.js';
+import { claimActivities } from './activities/activityClaims.js';
 import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
-import { claimActivities } from './activities/claims.js';
 import { type ActionErrorListener, runLeaderActions } from './activities/leaderActions.js';
 import {
   type OperatorCommand,
@@ -65,7 +65,7 @@ import {
   type InstanceView,
   resolveAddress,
 } from './state/instanceCommand.js';
-import { shardCount } from './state/shards.js';
+import { shardCount } from './state/shardMapping.js';
 import type { UpgradeQuery } from './upgrade.js';
 
 /** Options for hosting instances. They must be identical on every server. */

@@ -5,8 +5,8 @@
 import type { StateValue } from 'xstate';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { HostedMachine } from './hostedMachine.js';
-import { withActors } from './packing/extensions.js';
 import { type Extension, pack, unpack } from './packing/pack.js';
+import { withActors } from './packing/packExtensions.js';
 import {
   type PackedActor,
   type PackedMachineState,

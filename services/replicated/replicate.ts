@@ -59,7 +59,7 @@ import { versionsMax } from './semanticsVersions.js';
 import { shardOf, shardsOfRequest } from './sharding/shardsOfRequest.js';
 import { parseAddress } from './state/instance.js';
 import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
-import { shardCount } from './state/shards.js';
+import { shardCount } from './state/shardMapping.js';
 import { upgrade as upgradeLog } from './upgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
 import { now } from './validation/stepContext.js';

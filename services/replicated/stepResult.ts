@@ -1,7 +1,7 @@
 /** The input and output types of a step, which applies one event to one instance. */
 import type { EventObject } from 'xstate';
-import { withActors } from './packing/extensions.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
+import { withActors } from './packing/packExtensions.js';
 import { type PackedState, sessionIdOf } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import type { Activity, Timer } from './state/instance.js';

@@ -9,8 +9,8 @@ import { segmentHeaderBytes, segmentNumber } from '../../actors/store/wal/walFor
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { HostEnvironment } from '../hostEnvironment.js';
+import type { DataFolder } from './dataFolder.js';
 import { SectorDisk } from './disk.js';
-import type { DataFolder } from './folder.js';
 
 interface LogOwner {
   readonly number: number;

@@ -8,8 +8,8 @@ import {
   withoutFile,
   withTruncatedFile,
 } from '../disks/corruption.js';
+import { emptyFolder } from '../disks/dataFolder.js';
 import type { DiskImage } from '../disks/diskPolicies.js';
-import { emptyFolder } from '../disks/folder.js';
 import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';

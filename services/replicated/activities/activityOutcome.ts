@@ -1,6 +1,7 @@
 /** Converts the results, events and errors of an activity to JSON, for storage in the log. */
-import { asData, withErrors } from '../packing/extensions.js';
+
 import { type Extension, type Packed, pack } from '../packing/pack.js';
+import { asData, withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 

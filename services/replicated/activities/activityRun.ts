@@ -6,8 +6,8 @@
 import type { AnyActorLogic, EventObject } from 'xstate';
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
-import { withErrors } from '../packing/extensions.js';
 import type { Packed } from '../packing/pack.js';
+import { withErrors } from '../packing/packExtensions.js';
 import { packError } from '../packing/packedState.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type Delivery, unpackActivityInput } from '../stepResult.js';
@@ -18,8 +18,8 @@ import {
   activityDefinitionOf,
   retryDelayMs,
 } from './activity.js';
+import { findPendingActivity, idempotencyKeyOf, type PendingActivity } from './activityClaims.js';
 import { packThrown, packWithSizeLimit } from './activityOutcome.js';
-import { findPendingActivity, idempotencyKeyOf, type PendingActivity } from './claims.js';
 import { runLogic } from './runLogic.js';
 import type { ActivityReport, SettleCommand, SystemCommand } from './systemCommand.js';
 

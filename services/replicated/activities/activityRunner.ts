@@ -10,8 +10,8 @@ import type { Cancel } from '../../../actors/time/clock.js';
 import { limits } from '../sandbox/limits.js';
 import { parseAddress } from '../state/instance.js';
 import { activityDefinitionOf } from './activity.js';
+import { findPendingActivity, type PendingActivity } from './activityClaims.js';
 import { ActivityRun, proposalRetryMs, type RunOptions } from './activityRun.js';
-import { findPendingActivity, type PendingActivity } from './claims.js';
 
 export type { ActivityExecutor, ActivityOutcome } from './activityRun.js';
 

@@ -11,7 +11,7 @@ import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { InstanceChange } from '../state/instanceCommand.js';
-import { shardOfAddress } from '../state/shards.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 
 export interface Change {
   readonly address: string;

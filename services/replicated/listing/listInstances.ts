@@ -6,7 +6,7 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { type ActorConnection, groupsOf } from '../changes/followChanges.js';
 import type { PackedState } from '../packing/packedState.js';
 import { earlierReleaseReason, type ReleaseTag } from '../state/instanceCommand.js';
-import { shardCount } from '../state/shards.js';
+import { shardCount } from '../state/shardMapping.js';
 import type { InstanceFilter, ScanQuery, ScanResult, StateCount } from './scanInstances.js';
 
 export interface ListedState extends ReleaseTag {

@@ -5,7 +5,7 @@ import { type Instance, parseAddress } from '../state/instance.js';
 import { type ReleaseTag, resolveAddress } from '../state/instanceCommand.js';
 import { labelOf } from '../state/instanceIndex.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { shardCount, shardOfAddress } from '../state/shards.js';
+import { shardCount, shardOfAddress } from '../state/shardMapping.js';
 
 export interface InstanceFilter {
   /** Selects the instances of the machine with this name. Default: all machines. */

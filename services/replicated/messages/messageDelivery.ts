@@ -13,7 +13,7 @@ import {
   type Watermark,
   watermarksOf,
 } from '../state/outbox.js';
-import { shardOfAddress } from '../state/shards.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 import { type MessageEvent, messageType, type UndeliveredEvent } from './sendToInstance.js';
 
 export interface MessageReceivers {

@@ -8,8 +8,8 @@ import {
 } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import { childLogicsOf, isMachine } from './childLogic.js';
-import { asData, withActors, withErrors } from './extensions.js';
 import { type Extension, type Packed, pack, unpack } from './pack.js';
+import { asData, withActors, withErrors } from './packExtensions.js';
 
 /** The state of one actor that runs a machine. */
 export interface PackedMachineState {

@@ -9,12 +9,12 @@
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { ShardPiece } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
-import { withAttemptFields } from '../activities/claims.js';
+import { withAttemptFields } from '../activities/activityClaims.js';
 import type { ShardArrival } from '../changes/changeRing.js';
 import { instanceLine, parseInstanceLine, restoreRecord } from '../instancesSnapshot.js';
 import type { Activity, Instance, Timer } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import { shardOfAddress } from '../state/shards.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 
 interface ChunkHeader {
   readonly shards: Shards;

@@ -1,7 +1,7 @@
 /** Determines which shards a command or query of replicated machines accesses. */
 import type { SystemCommand } from '../activities/systemCommand.js';
 import { addressOf } from '../state/instance.js';
-import { shardOfAddress } from '../state/shards.js';
+import { shardOfAddress } from '../state/shardMapping.js';
 
 /** Returns the shard of an instance, from 0 to 255. */
 export function shardOf(machine: string, key: string): number {

@@ -17,7 +17,13 @@ import {
 import { InstanceIndex } from './instanceIndex.js';
 import { type NumberedMessage, Outbox, type Watermark } from './outbox.js';
 import { type Receipt, Receipts } from './receipts.js';
-import { pageCount, pageIndexOf, pagesPerShard, shardCount, shardOfAddress } from './shards.js';
+import {
+  pageCount,
+  pageIndexOf,
+  pagesPerShard,
+  shardCount,
+  shardOfAddress,
+} from './shardMapping.js';
 
 interface Page {
   /** The copy-on-write generation that owns this page. Later generations copy it before writing. */

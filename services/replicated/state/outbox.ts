@@ -13,7 +13,7 @@
  * Invariant: the receiver applies each channel's messages once and in order.
  */
 import type { Packed } from '../packing/pack.js';
-import { shardCount, shardOfAddress } from './shards.js';
+import { shardCount, shardOfAddress } from './shardMapping.js';
 
 export interface Message {
   /** The addresses of the sender and the receiver. */
