@@ -53,7 +53,7 @@ export class LocalSnapshots {
     frames: Iterator<Uint8Array>,
     initialBytes: number,
   ): void {
-    const { clock, onTaken: taken } = this.#options;
+    const { clock, onTaken } = this.#options;
     const fail = (error: Error) => {
       // Close the iterator so that the state machine can release its point-in-time view of the
       // state.
@@ -72,7 +72,7 @@ export class LocalSnapshots {
       if (frame.done === true) {
         return writer.commit((failure) => {
           if (failure === undefined)
-            this.#finishAttempt(() => taken({ base, configuration }, bytesWritten));
+            this.#finishAttempt(() => onTaken({ base, configuration }, bytesWritten));
           else fail(failure);
         });
       }

@@ -32,11 +32,11 @@ export interface LockedFolder {
 export function folderWarning(folder: LockedFolder): string | undefined {
   const { path, fileSystem, hasLockSocket } = folder;
   // On 32-bit systems the type number may be negative, so convert it to unsigned.
-  const fileSystem = fileSystem === undefined ? undefined : sharedFileSystems.get(fileSystem >>> 0);
+  const sharedName = fileSystem === undefined ? undefined : sharedFileSystems.get(fileSystem >>> 0);
   const remedy = 'make sure that none does, or choose a folder on a local disk with --data';
-  if (fileSystem !== undefined) {
+  if (sharedName !== undefined) {
     const risk = 'a server on another machine could use it unnoticed';
-    return `${path} is on ${fileSystem}: ${risk}, and a sync may not reach the disk; ${remedy}`;
+    return `${path} is on ${sharedName}: ${risk}, and a sync may not reach the disk; ${remedy}`;
   }
   if (hasLockSocket) return undefined;
   const risk = 'a server in another container could use it unnoticed';

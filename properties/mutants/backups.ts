@@ -16,7 +16,11 @@ export const backupMutants: readonly Mutant[] = [
     bug: 'A backup trusts the pauses, although a pause can expire or end with its leader.',
     unitTest: 'services/backup/backup.test.ts',
     text: [
-      { file: cutFile, find: 'if (changed === undefined) return', replace: 'if (links) return' },
+      {
+        file: cutFile,
+        find: 'if (changedGroup === undefined) return',
+        replace: 'if (links) return',
+      },
     ],
   },
   {

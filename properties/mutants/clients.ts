@@ -133,8 +133,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/sessions.ts',
-        find: 'const isFrozen = existing.generation !== this.#generation;',
-        replace: 'const isFrozen = false;',
+        find: 'const isSharedWithSnapshot = storedSession.generation !== this.#generation;',
+        replace: 'const isSharedWithSnapshot = false;',
       },
     ],
     unitTest: 'actors/applying/sessionsHistory.test.ts',
@@ -146,8 +146,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/serverActor.ts',
-        find: 'if (!hasMore) return;',
-        replace: 'if (hasMore !== undefined) return;',
+        find: 'if (!hasMoreEntries) return;',
+        replace: 'if (hasMoreEntries !== undefined) return;',
       },
     ],
     unitTest: 'actors/serverActor.test.ts',
@@ -171,9 +171,9 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/serverActor.ts',
-        find: `const hasMore = this.#applier.apply(log, commitIndex);
+        find: `const hasMoreEntries = this.#applier.apply(log, commitIndex);
           this.#reads.serveReady(this.#applier.lastApplied);`,
-        replace: `const hasMore = this.#applier.apply(log, commitIndex);
+        replace: `const hasMoreEntries = this.#applier.apply(log, commitIndex);
           this.#reads.serveReady(commitIndex);`,
       },
     ],

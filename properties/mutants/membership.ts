@@ -128,7 +128,7 @@ export const membershipMutants: readonly Mutant[] = [
       },
       {
         file: 'actors/membership/members.ts',
-        find: 'current.commitIndex < current.leadership.noOpIndex',
+        find: 'currentContext.commitIndex < currentContext.leadership.noOpIndex',
         replace: 'false',
       },
     ],

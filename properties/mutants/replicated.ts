@@ -55,7 +55,7 @@ export const replicatedMutants: readonly Mutant[] = [
     'activity-id-changes',
     'Each claim gives an activity a new id.',
     [activities],
-    ['activities/claims.ts', 'claim, uid, attempt', 'claim, uid: uid + index, attempt'],
+    ['activities/activityClaims.ts', 'claim, uid, attempt', 'claim, uid: uid + index, attempt'],
   ),
   mutant(
     'token-falls',
@@ -79,6 +79,6 @@ export const replicatedMutants: readonly Mutant[] = [
     'arrivals-not-upgraded',
     'Instances that move to a group with a newer version are not adapted to it.',
     [timers, progress],
-    [transferFile, 'older.length === 0 ?', 'true ?'],
+    [transferFile, 'olderVersions.length === 0 ?', 'true ?'],
   ),
 ];

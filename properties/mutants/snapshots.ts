@@ -59,7 +59,7 @@ export const snapshotMutants: readonly Mutant[] = [
       {
         file: 'actors/snapshots/localSnapshot.ts',
         find: 'if (frame.done === true) {',
-        replace: 'if (frame.done === true) { taken({ base, configuration }, bytesWritten);',
+        replace: 'if (frame.done === true) { onTaken({ base, configuration }, bytesWritten);',
       },
       {
         file: 'actors/store/wal/walCompaction.ts',
@@ -157,7 +157,7 @@ export const snapshotMutants: readonly Mutant[] = [
         file: 'actors/snapshots/snapshotTransfer.ts',
         find: 'if (isLast) this.#commit(transfer);',
         replace: `if (isLast) {
-          this.#options.snapshotStored(transfer.snapshot);
+          this.#options.onSnapshotStored(transfer.snapshot);
           this.#commit(transfer);
         }`,
       },

@@ -137,8 +137,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/durability/diskWrites.ts',
-        find: 'if (isBaseSafe && firstWrittenIndex > commitIndex) return;',
-        replace: 'if (isBaseSafe || firstWrittenIndex > 0) return;',
+        find: 'if (keepsCommittedPrefix && firstWrittenIndex > commitIndex) return;',
+        replace: 'if (keepsCommittedPrefix || firstWrittenIndex > 0) return;',
       },
     ],
     unitTest: 'actors/durability/diskWrites.test.ts',

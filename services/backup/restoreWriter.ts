@@ -98,9 +98,9 @@ export class RestoreWriter {
     this.#options = options;
     this.#outputs = options.targets.map((target) => {
       const position = header.groups.findIndex(({ name }) => name === target.group);
-      const skippedBytes = starts[position]!.metadataBytes;
+      const bytesToSkip = starts[position]!.metadataBytes;
       const [frames, pending] = [new FrameWriter(), new ByteWriter()];
-      return { target, position, frames, pending, skippedBytes, isOpen: false };
+      return { target, position, frames, pending, bytesToSkip, isOpen: false };
     });
   }
 

@@ -356,7 +356,7 @@ export class Network {
       isLost: deviation?.drop === true,
       extraMs: deviation?.extraMs ?? 0,
       copies: [],
-      onArrival: [],
+      tellOnArrival: [],
     };
     this.#activeFaults.touch(outgoing);
     const sentAt = this.#clock.nowMs;
