@@ -638,6 +638,7 @@ export class ServerActor {
       this.#members.onApplied(decodeConfiguration(entry.index, entry.bytes));
     }
     this.#proposals.onApplied(entry, outcome);
+    if (this.#options.rejectsLostProposals) this.#proposals.rejectBefore(entry.term);
     if (this.#applied.observed) this.#applied.next({ entry, outcome });
   };
 

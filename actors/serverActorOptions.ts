@@ -25,6 +25,11 @@ export interface ServerActorOptions {
   readonly settings?: Partial<Settings> | undefined;
   /** Time after which a pending proposal ends as `unknown`, in ms (default 5,000). */
   readonly proposalTimeoutMs?: number | undefined;
+  /**
+   * Whether a deposed leader ends its lost proposals as soon as it applies an entry of a later term
+   * (default false). Clients without a session need that, because they cannot retry earlier.
+   */
+  readonly rejectsLostProposals?: boolean | undefined;
   /** Wall-clock jumps larger than this are ignored, in ms (default one hour). */
   readonly clockJumpMaxMs?: number | undefined;
   /** Limits of the session table. They affect replicated state, so all servers must agree. */

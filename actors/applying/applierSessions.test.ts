@@ -232,3 +232,15 @@ describe('a snapshot', () => {
     expect(describeOutcome(second.apply(request(1, 2, 7)))).toBe('done at 3: 12');
   });
 });
+
+describe('a command that was meant for another cluster', () => {
+  it('neither reads nor changes the session with its id', () => {
+    const { apply, stateMachine, sum } = startApplier();
+    stateMachine.isMisdirected = ([byte]) => byte === 0;
+    apply({ kind: 'openSession' });
+    const first = apply(request(1, 1, 5));
+    expect(apply(request(1, 1, 0)).type).toBe('done');
+    apply(request(1, 9, 0, 9));
+    expect([apply(request(1, 1, 5)), sum()]).toEqual([first, 5]);
+  });
+});

@@ -5,6 +5,11 @@ import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
 export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uint8Array, unknown> {
   readonly slicing?: Slicing<Uint8Array, unknown> | undefined;
+  /**
+   * Whether a command was meant for another cluster. Such a command is applied without its session,
+   * because the same session id may belong to another client here.
+   */
+  isMisdirected?(command: Uint8Array): boolean;
 }
 
 /** Wraps a typed state machine so that it accepts encoded commands and queries. */

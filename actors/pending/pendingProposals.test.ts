@@ -89,6 +89,14 @@ describe('a proposal', () => {
     }
   });
 
+  it('is notDone as soon as an entry of a later term is applied before its index', () => {
+    const { ended: outcomesByName, proposals, propose } = startProposals();
+    propose('old', 9, 2);
+    propose('new', 9, 3);
+    proposals.rejectBefore(3);
+    expect(outcomesByName).toEqual({ old: ['notDone'], new: [] });
+  });
+
   it('stays pending when a later term proposes at the same index', () => {
     for (const [term, expected] of [
       [2, { old: ['done'], new: ['notDone'] }],

@@ -24,6 +24,7 @@ export class PendingProposals {
   readonly #timeoutMs: number;
   /** The latest proposal at each index. All indexes are above `lastApplied`. */
   readonly #proposalsByIndex = new SequenceMap<PendingProposal>();
+  #appliedTerm = 0;
   #cancelTimer: Cancel | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
@@ -57,6 +58,17 @@ export class PendingProposals {
         isProposedEntry ? outcome : notDone('another entry took its place in the log'),
       );
     }
+  }
+
+  /**
+   * Settles the proposals of earlier terms as `notDone`, once an entry of `term` has been applied.
+   * They cannot follow that entry, because terms never decrease along a log.
+   */
+  rejectBefore(term: number): void {
+    if (term <= this.#appliedTerm) return;
+    this.#appliedTerm = term;
+    for (const { settle } of this.#removeWhere((proposal) => proposal.term < term))
+      settle(notDone('an entry of a later term was committed before it'));
   }
 
   /** Settles the proposals up to `index` as `unknown`: a snapshot replaced their entries. */

@@ -2,16 +2,14 @@
  * Handles requests on this server. Commands, queries and membership changes succeed only on the
  * leader. Any server serves watches, membership reports and backups from its local state.
  */
-import type { Subscription } from 'rxjs';
-import type { Entry, EntryKind, ProposedEntry } from '../../machines/entry.js';
+import type { EntryKind, ProposedEntry } from '../../machines/entry.js';
 import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
 import { decodeChange, encodeReport, withFollowersPayload } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
-import { SequenceMap } from '../pending/sequenceMap.js';
-import type { Applied, ServerActor } from '../serverActor.js';
+import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
@@ -22,91 +20,7 @@ import type {
   Transport,
 } from '../transport/transport.js';
 import { BackupRequests } from './backupRequests.js';
-import {
-  type ApplyWaitOptions,
-  forwardedResultBytesMax,
-  type QueryEvaluator,
-  whenAppliedLocally,
-} from './queryEvaluator.js';
-
-/**
- * Captures the results of forwarded commands from the local state machine. For a large result the
- * leader returns only the entry's index, so large values do not cross the network or pile up as
- * copies for a slow client.
- *
- * To recognize the entry, this server tags the command with a number in its `sequence` field, which
- * a command without a session does not use. Another server may pick the same tag, so the index in
- * the leader's response decides which of the captured results is the right one.
- */
-export class ForwardedResults {
-  /** For each command tag, the encoded results of the entries with that tag, by log index. */
-  readonly #resultsByTag = new SequenceMap<Map<number, Uint8Array | DeferredResult>>();
-  readonly #actor: ServerActor;
-  readonly #queries: QueryEvaluator;
-  readonly #encodeValue: (value: unknown) => Uint8Array;
-  /** The subscription to applied entries. It exists only while a command awaits its result. */
-  #subscription: Subscription | undefined;
-
-  constructor(
-    actor: ServerActor,
-    encodeValue: (value: unknown) => Uint8Array,
-    queries: QueryEvaluator,
-  ) {
-    this.#queries = queries;
-    this.#actor = actor;
-    this.#encodeValue = encodeValue;
-  }
-
-  /** Tags a sessionless command with a locally unique number. Other requests are unchanged. */
-  tag(tag: number, request: ForwardRequest): ForwardRequest {
-    const { kind, sessionId, firstUnacknowledged, bytes } = request;
-    if (sessionId !== 0 || !isCommand(request)) return request;
-    this.#resultsByTag.set(tag, new Map());
-    this.#subscription ??= this.#actor.applied$.subscribe((applied) => this.#onApplied(applied));
-    return { kind, sessionId, sequence: tag, firstUnacknowledged, bytes };
-  }
-
-  forget(tag: number): void {
-    this.#resultsByTag.take(tag);
-  }
-
-  /** Responds with the result of the entry at `index`, once that entry is applied locally. */
-  respondWhenApplied(
-    index: number,
-    tag: number,
-    waitOptions: ApplyWaitOptions,
-    done: (response: ForwardAnswer) => void,
-  ): void {
-    whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
-      const bytes = this.#resultsByTag.take(tag)?.get(index);
-      if (bytes instanceof DeferredResult) this.#queries.computeInSlices(bytes.steps, index, done);
-      else if (bytes !== undefined) done({ type: 'done', index, bytes });
-      else done({ type: 'unknown', reason: `applied at ${index}, but ${reason}` });
-    });
-  }
-
-  #onApplied({ entry, outcome }: Applied): void {
-    if (this.#resultsByTag.size > 0) {
-      if (entry.sessionId === 0) this.#captureResult(entry, outcome);
-      return;
-    }
-    this.#subscription?.unsubscribe();
-    this.#subscription = undefined;
-  }
-
-  #captureResult({ index, sequence }: Entry, outcome: EntryOutcome): void {
-    if (outcome.type !== 'done') return;
-    const results = this.#resultsByTag.get(sequence);
-    if (results === undefined) return;
-    try {
-      const { value } = outcome;
-      results.set(index, value instanceof DeferredResult ? value : this.#encodeValue(value));
-    } catch {
-      // Ignore the error: the leader will also fail to encode this result, and will report the
-      // failure.
-    }
-  }
-}
+import { forwardedResultBytesMax, type QueryEvaluator } from './queryEvaluator.js';
 
 /** Omits a large result from the response if the forwarding server can compute it locally. */
 function omitLargeResult(
@@ -119,7 +33,7 @@ function omitLargeResult(
   return isTagged && isLarge ? omittedResultAt(response.index) : response;
 }
 
-function isCommand({ kind }: { readonly kind: string }): boolean {
+export function isCommand({ kind }: { readonly kind: string }): boolean {
   return kind === 'command' || kind === 'newerCommand' || kind === 'level4Command';
 }
 
@@ -257,7 +171,8 @@ export class RequestHandler {
   #toResponse(kind: EntryKind, outcome: EntryOutcome): ForwardAnswer {
     switch (outcome.type) {
       case 'done':
-        if (isCommand({ kind })) return this.#encodeResult(outcome.index, outcome.value);
+        if (isCommand({ kind }))
+          return encodeResult(outcome.index, outcome.value, this.#options.encodeValue);
         return { type: 'done', index: outcome.index, bytes: noBytes };
       case 'threw':
         return { type: 'threw', message: errorMessageOf(outcome.error) };
@@ -271,17 +186,6 @@ export class RequestHandler {
     }
   }
 
-  /** Encodes a command's result. The command has taken effect even if encoding fails. */
-  #encodeResult(index: number, value: unknown): ForwardAnswer {
-    try {
-      return { type: 'done', index, bytes: this.#options.encodeValue(value) };
-    } catch (error) {
-      const cause = errorMessageOf(error);
-      const reason = `applied at ${index}, but its result cannot be encoded: ${cause}`;
-      return { type: 'unknown', reason };
-    }
-  }
-
   /** Confirms leadership, and responds with the index that must be applied before the query. */
   #confirmRead(respond: Respond): void {
     const { actor } = this.#options;
@@ -289,6 +193,20 @@ export class RequestHandler {
       if (rejection === undefined) respond(omittedResultAt(actor.lastApplied));
       else respond({ type: 'notDone', reason: rejection });
     });
+  }
+}
+
+/** Encodes a command's result. The command has taken effect even if encoding fails. */
+export function encodeResult(
+  index: number,
+  value: unknown,
+  encodeValue: (value: unknown) => Uint8Array,
+): ForwardAnswer {
+  try {
+    return { type: 'done', index, bytes: encodeValue(value) };
+  } catch (error) {
+    const reason = `applied at ${index}, but its result cannot be encoded: ${errorMessageOf(error)}`;
+    return { type: 'unknown', reason };
   }
 }
 

@@ -2,8 +2,9 @@
  * Routes requests to the leader: directly if this server leads, otherwise over a forwarding stream.
  *
  * Requests are sent in order. One that is rejected as `notDone` is retried in its original order.
- * If the leader is lost, an unanswered command ends as `unknown`, and a query is retried. Watches
- * and membership reports need no leader, and are served locally.
+ * If the leader is lost, an unanswered query is retried. An unanswered command gets its outcome
+ * from this server's log (`forwardedCommands.ts`), or else ends as `unknown`. Watches and membership
+ * reports need no leader, and are served locally.
  *
  * Large results do not cross the network: the leader returns only a log index, and this server
  * produces the result from its own state.
@@ -14,20 +15,18 @@ import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { checkFeatureLevels } from '../transport/requestFeatureLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
+import { ForwardedCommands, type ForwardedCommandsOptions } from './forwardedCommands.js';
 import {
   type Backpressure,
   backpressureOf,
   QueryEvaluator,
   withResultLimit,
 } from './queryEvaluator.js';
-import {
-  ForwardedResults,
-  needsNoLeader,
-  RequestHandler,
-  type RequestHandlerOptions,
-} from './requestHandler.js';
+import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
 
-export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
+export interface RouterOptions
+  extends Omit<RequestHandlerOptions, 'queries'>,
+    Pick<ForwardedCommandsOptions, 'random'> {
   /**
    * Request timeout, in ms (default 5,000). On timeout, a command that was already sent ends as
    * `unknown`, and any other request as `notDone`.
@@ -71,7 +70,7 @@ export class Router {
   readonly #timeoutMs: number;
   readonly #localHandler: RequestHandler;
   readonly #queries: QueryEvaluator;
-  readonly #results: ForwardedResults;
+  readonly #forwarded: ForwardedCommands;
   #route: Route | undefined;
   #queue: RoutedRequest[] = [];
   #lastRequestId = 0;
@@ -87,7 +86,7 @@ export class Router {
     this.timer = new RequestTimer(clock);
     this.#queries = new QueryEvaluator({ actor, clock, encodeValue });
     this.#localHandler = new RequestHandler({ ...options, queries: this.#queries });
-    this.#results = new ForwardedResults(actor, encodeValue, this.#queries);
+    this.#forwarded = new ForwardedCommands({ ...options, queries: this.#queries });
     options.actor.events$.subscribe(({ type }) => type === 'changed' && this.#onLeaderChange());
     options.transport.forwarded$.subscribe((forwarded) => this.#localHandler.serve(forwarded));
     options.transport.clients$.subscribe((clientRequest) => {
@@ -133,6 +132,7 @@ export class Router {
       route.isDraining = true;
       closeStream(route);
     }
+    this.#forwarded.abandonRecoveries('the server stopped');
     this.#rejectQueued();
     this.#queries.stop();
   }
@@ -228,16 +228,25 @@ export class Router {
     );
     if (rejection !== undefined) respond(rejection);
     else if (payload.kind === 'query') route.stream.request(withResultLimit(payload), respond);
-    else route.stream.request(this.#results.tag(request.id, payload), respond);
+    else route.stream.request(this.#forwarded.tag(request.id, payload, route.term), respond);
   }
 
   #onResponse(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
+    const isLost = response.type === 'unknown' && !this.#isStopped;
+    if (!isLost || !this.#forwarded.isRecoverable(request.id))
+      return this.#settle(route, request, response);
+    // Later requests must wait, because this command may have to be sent again.
+    route.isDraining = true;
+    this.#forwarded.recover(request.id, (outcome) => this.#settle(route, request, outcome));
+  }
+
+  #settle(route: Route, request: RoutedRequest, response: ForwardAnswer): void {
     if (route.inFlight.take(request.id) === undefined) return;
     const isRetryable =
       response.type === 'notDone' ||
       (response.type === 'unknown' && request.payload.kind === 'query');
     const isResultOmitted = response.type === 'done' && response.isLeftOut === true;
-    if (!isResultOmitted) this.#results.forget(request.id);
+    if (!isResultOmitted) this.#forwarded.forget(request.id);
     if (isResultOmitted) this.#completeLocally(response.index, request);
     else if (!isRetryable || this.#isStopped || this.#isExpired(request)) request.done(response);
     else this.#onRejected(route, request, response.reason);
@@ -246,10 +255,9 @@ export class Router {
 
   /** Computes a request's result locally, after the leader returned only a log index. */
   #completeLocally(index: number, request: RoutedRequest): void {
-    const { actor, clock } = this.#options;
     const { id: requestId, payload, done, deadlineMs } = request;
     if (payload.kind === 'query') this.#queries.evaluateAt(index, request);
-    else this.#results.respondWhenApplied(index, requestId, { actor, clock, deadlineMs }, done);
+    else this.#forwarded.respondWhenApplied(index, requestId, deadlineMs, done);
   }
 
   /** Handles a rejected request: pauses its route, and retries it ahead of later requests. */
@@ -276,7 +284,7 @@ export class Router {
     this.#queue.splice(0, expiredUnsent.length);
     for (const { id: requestId } of expiredInFlight) {
       route!.inFlight.take(requestId);
-      this.#results.forget(requestId);
+      this.#forwarded.forget(requestId);
     }
     this.#scheduleExpiryCheck();
     for (const {

@@ -1,6 +1,7 @@
 /** Mutants of the key-value process: bugs in the shard router, the hosting and the front end. */
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import type { KvSchedule } from '../kv/kvSchedules.js';
+import { leaderChangeSchedule } from '../kv/leaderChangeSchedule.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 
@@ -80,13 +81,25 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     ],
   },
   'remote-write-repeated': {
-    bug: 'The client of a remote group repeats a write whose outcome is unknown.',
+    bug: 'The client of a remote group repeats a write outside its session.',
     breaks: [serializability],
     text: [
       {
         file: 'services/kv/hosting/remoteGroup.ts',
-        find: "(response.type === 'unknown' && kind === 'query')",
-        replace: "response.type === 'unknown'",
+        find: 'ticket?.session.number(message, ticket) ?? message',
+        replace: 'message',
+      },
+    ],
+  },
+  'forwarded-write-repeated': {
+    bug: 'A server repeats a forwarded write without waiting for an entry of a later term.',
+    breaks: [serializability],
+    pinned: leaderChangeSchedule([['main']], 'kill') as never,
+    text: [
+      {
+        file: 'actors/routing/forwardedCommands.ts',
+        find: 'this.#appliedTerm <= term',
+        replace: 'false',
       },
     ],
   },

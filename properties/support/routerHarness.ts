@@ -44,6 +44,7 @@ export interface RouterHarnessOptions {
   readonly isNewer?: BytesStateMachine['isNewer'];
   /** The feature levels of the other servers. */
   readonly featureLevels?: Transport['featureLevels'];
+  readonly random?: () => number;
 }
 
 /** Starts a router at server `a`. The test plays all servers. */
@@ -52,6 +53,7 @@ export function startRouter({
   watch,
   isNewer,
   featureLevels,
+  random,
 }: RouterHarnessOptions = {}) {
   const clock = new ManualClock();
   const events$ = new Subject<{ type: string }>();
@@ -59,7 +61,7 @@ export function startRouter({
   const waits = new IndexWaiters();
   const forwarded$ = new Subject<Forwarded>();
   const clients$ = new Subject<Forwarded>();
-  const now: { leaderId: string | undefined; term: number } = { leaderId: undefined, term: 1 };
+  const now = { leaderId: undefined as string | undefined, term: 1, leaderContactMs: 0 };
   const sent: SentRequest[] = [];
   const streams: { to: string; term: number; isOpen: boolean }[] = [];
   const nameOf = (bytes: Uint8Array) => `${bytes[0]}`;
@@ -74,6 +76,7 @@ export function startRouter({
     stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
     lastApplied: 1,
     pause: { isHolding: false },
+    snapshot: { context: now },
     get leaderId() {
       return now.leaderId;
     },
@@ -122,7 +125,7 @@ export function startRouter({
     };
   };
   const transport = { forwarded$, clients$, forward, featureLevels } as unknown as Transport;
-  const router = new Router({ actor, transport, clock, encodeValue, timeoutMs });
+  const router = new Router({ actor, transport, clock, encodeValue, timeoutMs, random });
 
   const ended: Record<string, string[]> = {};
   const ask = (name: number, kind: RequestKind = 'command', then?: () => void) => {
@@ -138,8 +141,9 @@ export function startRouter({
     events$.next({ type: 'changed' });
   };
   /** Applies a sessionless entry at `a`, with the result `value`. */
-  const apply = ({ index, sequence }: Pick<Entry, 'index' | 'sequence'>, value: unknown) => {
-    const entry = { ...proposal('command'), index, term: now.term, stampMs: 0, sequence };
+  const apply = (fields: Pick<Entry, 'index' | 'sequence'> & Partial<Entry>, value: unknown) => {
+    const { index } = fields;
+    const entry = { ...proposal('command'), term: now.term, stampMs: 0, ...fields };
     applied$.next({ entry, outcome: { type: 'done', index, value } });
     actor.lastApplied = index;
     waits.advanceTo(index);

@@ -98,6 +98,17 @@ describe('a client', () => {
     expect(forwarded, 'no request was emitted as forwarded').toBe(0);
   });
 
+  it('keeps the order of requests when the first one must wait for the handshake', async () => {
+    const pair = await pairOf();
+    await openPair(pair);
+    const arrived = collectRequests(pair.a);
+    const { client } = clientOf([pair.ports.a]);
+    const kinds = ['level4Command', 'command'] as const;
+    for (const kind of kinds) client.request(sessionlessRequest(kind, Uint8Array.of(1)), () => {});
+    await eventually(() => arrived.length === kinds.length, 'all arrive');
+    expect(arrived.map(({ kind }) => kind)).toEqual(kinds);
+  });
+
   it('fails over when a server is lost, and reports in-flight requests as unknown', async () => {
     const pair = await pairOf();
     await openPair(pair);

@@ -49,7 +49,7 @@ export class TcpForwardStream implements ForwardStream {
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
-  /** Requests that older releases do not support. They wait for the peer's feature level. */
+  /** Requests that wait for the peer's feature level, and the requests behind them. */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
   #watchCount = 0;
   #backgroundCount = 0;
@@ -97,7 +97,7 @@ export class TcpForwardStream implements ForwardStream {
   ): void {
     const connection = this.#connection;
     if (connection.isEnded) return respondAsync(onResponse, transportResponses.notConnected);
-    if (requiredFeatureLevel(request.kind) > 0 && !this.#isEstablished) {
+    if (!this.#isEstablished && this.#mustAwaitHandshake(request)) {
       this.#heldRequests.push([request, onResponse, isBackground]);
       return;
     }
@@ -117,6 +117,12 @@ export class TcpForwardStream implements ForwardStream {
   /** Closes the stream, and passes `reason` to the listener's `onEnd`. */
   close(reason = 'closed'): void {
     this.#connection.close(reason);
+  }
+
+  /** Whether a request needs the peer's level, or would overtake a request that does. */
+  #mustAwaitHandshake({ kind }: ForwardRequest): boolean {
+    const hasHeldRequest = this.#heldRequests.some(([, , isBackground]) => !isBackground);
+    return requiredFeatureLevel(kind) > 0 || hasHeldRequest;
   }
 
   /** Returns an error response if the request must not be sent. Watches have their own limit. */

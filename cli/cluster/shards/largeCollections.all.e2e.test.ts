@@ -3,6 +3,7 @@ import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import { TempWorkspace } from '../../commandRun.fixture.js';
+import { outputOf, Processes } from '../backup/processes.fixture.js';
 import { fetchStatus, type ServerStatus } from '../clusterPolling.js';
 import { runInProcess } from '../inProcess.fixture.js';
 import { ServeCluster, type ServeClusterMember } from '../serveCluster.fixture.js';
@@ -84,6 +85,13 @@ describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
     workspace.run('serve', `--servers=${source.addresses}`, ...serverArgs, timeoutArg);
     await eventually(async () => expect((await statusOf(follower)).keys).toBe(3));
     await expectIntact(source.client(follower));
+  });
+
+  it('are backed up without an election, and restored from the backup', async () => {
+    await outputOf(workspace.run('backup', 'file', '--connect', source.connect));
+    const copy = await Processes.reserve(workspace, 1);
+    await expectIntact(await copy.restore('file'));
+    await copy.kill();
   });
 
   it('are read and combined as a whole without an election', async () => {

@@ -1,93 +1,88 @@
 /**
- * Applications of Celery, RQ and Sidekiq, for Debian's packages. Each job adds its number to the
- * set `done`. The programs read the server's address from `REDIS_URL`.
+ * Applications of Celery, RQ and Sidekiq, for Debian's packages. They read the server's address
+ * from `REDIS_URL`.
+ *
+ * Each job appends its number to the list `NAME:done` and enqueues the next job, so the worker is
+ * always busy, and a lost job ends the chain. Job 0 waits for the key `start`. Once the key `stop`
+ * exists, a job sets `NAME:last` instead of enqueuing. No job repeats a failed command.
  */
 
 export interface JobProgram {
   readonly name: string;
-  /**
-   * Whether the worker drops a popped job if its next write loses the connection. The leader is
-   * then killed while the worker waits.
-   */
-  readonly dropsJobOnDisconnect: boolean;
   readonly file: string;
   readonly source: string;
   /** Succeeds if the packages are installed. */
   readonly probe: readonly string[];
-  readonly worker: readonly string[];
-  /** Followed by two numbers, enqueues the jobs from the first up to the second. */
-  readonly producer: readonly string[];
+  /** Enqueues job 0, and then runs a worker. */
+  readonly command: readonly string[];
 }
 
 /** Debian's packages are for this interpreter, which need not be the first on PATH. */
 const python = '/usr/bin/python3';
 
-/** A job repeats its own write, whose connection closes if the leader dies under it. */
-const pythonJob = `
-import os, sys, time, redis
+const pythonJob = (name: string) => `
+import os, time, redis
 url = os.environ['REDIS_URL']
+store = redis.Redis.from_url(url)
 def record(number):
-    while True:
-        try:
-            return redis.Redis.from_url(url).sadd('done', number)
-        except redis.RedisError:
-            time.sleep(0.1)
+    store.rpush('${name}:done', number)
+    while number == 0 and not store.exists('start'):
+        time.sleep(0.05)
+    if store.exists('stop'):
+        store.set('${name}:last', number)
+    else:
+        enqueue(number + 1)
 `;
-const pythonProducer = [python, '-c', 'import jobs, sys; jobs.produce(*map(int, sys.argv[1:]))'];
 
 export const jobPrograms: readonly JobProgram[] = [
   {
     name: 'Celery',
-    dropsJobOnDisconnect: true,
-    file: 'jobs.py',
-    source: `${pythonJob}
+    file: 'celery_jobs.py',
+    source: `${pythonJob('Celery')}
 from celery import Celery
-app = Celery('jobs', broker=url)
-task = app.task(record, acks_late=True)
-def produce(first, end):
-    for number in range(first, end):
-        task.delay(number)
+app = Celery('celery_jobs', broker=url)
+enqueue = app.task(record, acks_late=True).delay
+def work():
+    enqueue(0)
+    app.worker_main(['worker', '--pool=solo', '--without-mingle'])
 `,
     probe: [python, '-c', 'import celery, redis'],
-    worker: [python, '-m', 'celery', '-A', 'jobs', 'worker', '--pool=solo', '--without-mingle'],
-    producer: pythonProducer,
+    command: [python, '-c', 'import celery_jobs; celery_jobs.work()'],
   },
   {
     name: 'RQ',
-    dropsJobOnDisconnect: true,
-    file: 'jobs.py',
-    source: `${pythonJob}
+    file: 'rq_jobs.py',
+    source: `${pythonJob('RQ')}
 from rq import Queue, SimpleWorker
-queue = Queue(connection=redis.Redis.from_url(url))
+queue = Queue(connection=store)
+def enqueue(number):
+    queue.enqueue(record, number)
 def work():
-    SimpleWorker([queue], connection=queue.connection).work()
-def produce(first, end):
-    for number in range(first, end):
-        queue.enqueue(record, number)
+    enqueue(0)
+    SimpleWorker([queue], connection=store).work()
 `,
     probe: [python, '-c', 'import rq'],
-    worker: [python, '-c', 'import jobs; jobs.work()'],
-    producer: pythonProducer,
+    command: [python, '-c', 'import rq_jobs; rq_jobs.work()'],
   },
   {
     name: 'Sidekiq',
-    dropsJobOnDisconnect: false,
-    file: 'jobs.rb',
+    file: 'sidekiq_jobs.rb',
     source: `
-require 'sidekiq'
 class Record
   include Sidekiq::Worker
+  sidekiq_options retry: false
   def perform(number)
-    Sidekiq.redis { |redis| redis.sadd('done', [number]) }
-  rescue Redis::BaseError
-    sleep 0.1
-    retry
+    Sidekiq.redis do |store|
+      store.rpush('Sidekiq:done', number)
+      sleep 0.05 while number == 0 && store.get('start').nil?
+      return store.set('Sidekiq:last', number) if store.get('stop')
+    end
+    Record.perform_async(number + 1)
   end
 end
-(ARGV[0].to_i...ARGV[1].to_i).each { |number| Record.perform_async(number) } if $0 == __FILE__
+Record.perform_async(0)
 `,
     probe: ['ruby', '-e', "require 'sidekiq'"],
-    worker: ['sidekiq', '-r', './jobs.rb', '-c', '4'],
-    producer: ['ruby', 'jobs.rb'],
+    command: ['sidekiq', '-r', './sidekiq_jobs.rb', '-c', '4'],
   },
 ];

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
+import { eventually, shortSleep } from '../../../properties/support/eventually.js';
 import { triesAll } from '../../../properties/support/sampling.js';
 import { runBullmq } from './bullmq.fixture.js';
-import { FaultyCluster, redisClient, retryingClient } from './faultyCluster.fixture.js';
+import { FaultyCluster, redisClient } from './faultyCluster.fixture.js';
 import { jobPrograms } from './jobPrograms.fixture.js';
 
 describe.runIf(triesAll)('while the leader is killed', () => {
@@ -21,6 +21,9 @@ describe.runIf(triesAll)('while the leader is killed', () => {
 
   async function killLeader(): Promise<void> {
     const { id } = await cluster.leader();
+    // Suspend the leader first, so that every busy client has a request in flight.
+    cluster.server(id).signal('SIGSTOP');
+    await shortSleep();
     await cluster.kill(id);
     await cluster.leader(cluster.others(id));
     cluster.start(id);
@@ -58,32 +61,41 @@ describe.runIf(triesAll)('while the leader is killed', () => {
       killLeader,
     ));
 
-  it.for(jobPrograms)('$name runs the jobs of before and after', async (program, { skip }) => {
-    const port = cluster.redisPort(cluster.others((await cluster.leader()).id)[0]!);
+  it('Celery, RQ and Sidekiq run each job once', async ({ skip }) => {
+    const [port] = cluster.others((await cluster.leader()).id).map((id) => cluster.redisPort(id));
     const cwd = mkdtempSync(join(tmpdir(), 'raftchart-jobs-'));
     onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
     const options = { cwd, env: { ...process.env, REDIS_URL: `redis://127.0.0.1:${port}/0` } };
-    const run = ([command, ...args]: readonly string[]) =>
-      promisify(execFile)(command!, args, options);
-    await run(program.probe).catch(() => skip());
-    writeFileSync(join(cwd, program.file), program.source);
-    const client = retryingClient(port);
-    onTestFinished(() => client.disconnect());
-    await client.flushall();
-    const [command, ...args] = program.worker;
-    const worker = spawn(command!, args, { ...options, stdio: 'ignore' });
-    onTestFinished(() => void worker.kill('SIGKILL'));
-    const expectDone = (count: number) =>
-      eventually(async () => expect(await client.scard('done')).toBe(count));
-
-    await run([...program.producer, '0', '40']);
-    await eventually(async () => expect(await client.scard('done')).toBeGreaterThan(0));
-    if (program.dropsJobOnDisconnect) {
-      await expectDone(40);
-      await eventually(async () => expect(await client.info()).toContain('blocked_clients:1'));
+    const probes = await Promise.allSettled(
+      jobPrograms.map(({ probe: [command, ...args] }) => promisify(execFile)(command!, args)),
+    );
+    const programs = jobPrograms.filter((_, index) => probes[index]!.status === 'fulfilled');
+    skip(programs.length === 0);
+    for (const { file, source, command } of programs) {
+      writeFileSync(join(cwd, file), source);
+      const worker = spawn(command[0]!, command.slice(1), { ...options, stdio: 'ignore' });
+      onTestFinished(() => void worker.kill('SIGKILL'));
     }
+    const client = redisClient(port!);
+    onTestFinished(() => client.disconnect());
+    await client.connect();
+    const awaitJobs = async (countMin: number) => {
+      for (const { name } of programs)
+        await eventually(async () =>
+          expect(await client.llen(`${name}:done`), name).toBeGreaterThanOrEqual(countMin),
+        );
+    };
+
+    await awaitJobs(1);
+    await client.set('start', '');
+    await awaitJobs(10);
     await killLeader();
-    await run([...program.producer, '40', '50']);
-    await expectDone(50);
+    await client.set('stop', '');
+    for (const { name } of programs) {
+      await eventually(async () => expect(await client.exists(`${name}:last`), name).toBe(1));
+      const length = Number(await client.get(`${name}:last`)) + 1;
+      const numbers = Array.from({ length }, (_, number) => String(number));
+      expect(await client.lrange(`${name}:done`, 0, -1), name).toEqual(numbers);
+    }
   });
 });

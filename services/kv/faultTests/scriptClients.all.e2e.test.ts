@@ -136,8 +136,7 @@ describe.runIf(triesAll)('while the leader is killed', () => {
     await broadcast();
     await eventually(() => expect(receiver.received.at(-1)).toBe(count));
     await eventually(() => expect(onLeader.received.at(-1)).toBe(count));
-    // ioredis sends a PUBLISH again if its outcome is unknown, so a number may arrive twice.
-    expect([...new Set(receiver.received)]).toEqual(Array.from({ length: count }, (_, i) => i + 1));
+    expect(receiver.received).toEqual(Array.from({ length: count }, (_, i) => i + 1));
   });
 
   it('the sharded Socket.IO adapter counts the servers of all processes', async () => {

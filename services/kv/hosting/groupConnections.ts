@@ -77,6 +77,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       isOutdated: () => route.isOutdated,
       clock,
       timeoutMs,
+      usesSession: true,
     });
     if (this.#isClosed) remote.close();
     connections.set(group, remote);

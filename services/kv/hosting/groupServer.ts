@@ -110,6 +110,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       id,
       clusterId: cluster,
       front: host.redisAddress,
+      rejectsLostProposals: true,
       servers,
       stateMachine: this.#createStateMachine(host),
       settings: { thrifty: host.hasSeveralGroups, ...settings },
@@ -118,7 +119,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     const { actor, transport } = platform.createServer(actorOptions, options, warn);
     this.actor = actor;
     const encodeValue = (value: unknown) => bytesCodec.encode(value);
-    this.#router = new Router({ actor, transport, clock, encodeValue });
+    const random = () => platform.random();
+    this.#router = new Router({ actor, transport, clock, encodeValue, random });
     const { electionTimeoutMaxMs } = { ...defaultSettings, ...settings };
     this.adminCommands = new AdminCommands(actor, clock, electionTimeoutMaxMs);
     const notices = new EventNotices(

@@ -98,6 +98,7 @@ export function withStampCheck<M extends GroupStateMachine>(
           return read && slicing.read(read, entry);
         },
       } satisfies GroupStateMachine['slicing']),
+    isMisdirected: (command: Uint8Array) => unstamped(command) === undefined,
     apply(command: Uint8Array, entry: AppliedEntry): Reply {
       if (command[0] !== stampOpcode) return stateMachine.apply(command, entry);
       if (isAddressedHere(command)) return stateMachine.apply(command.subarray(stampBytes), entry);

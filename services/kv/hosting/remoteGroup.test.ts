@@ -5,7 +5,7 @@ import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
 /** A remote group whose requests the test completes. */
-function setUp({ hasAddresses = true } = {}) {
+function setUp({ hasAddresses = true, usesSession = false } = {}) {
   const clock = new ManualClock();
   const requests: { text: string; respond: (response: ForwardAnswer) => void }[] = [];
   const log: string[] = [];
@@ -15,11 +15,13 @@ function setUp({ hasAddresses = true } = {}) {
     const number = ++connections;
     const pending = new Set<(response: ForwardAnswer) => void>();
     return {
-      request({ kind, bytes }: ForwardRequest, done: (response: ForwardAnswer) => void) {
+      request(request: ForwardRequest, done: (response: ForwardAnswer) => void) {
+        const { kind, bytes, sessionId, sequence, firstUnacknowledged } = request;
+        const session = sessionId === 0 ? '' : ` ${sessionId}.${sequence}/${firstUnacknowledged}`;
         pending.add(done);
         const respond = (a: ForwardAnswer) => pending.delete(done) && done(a);
         requests.push({
-          text: `${number} ${kind} ${String.fromCodePoint(bytes.at(-1)!)}`,
+          text: `${number} ${kind} ${String.fromCodePoint(...bytes.subarray(-1))}${session}`,
           respond,
         });
       },
@@ -30,7 +32,7 @@ function setUp({ hasAddresses = true } = {}) {
       },
     };
   };
-  const group = new RemoteGroup({ connect, clock, timeoutMs: 1_000 });
+  const group = new RemoteGroup({ connect, clock, timeoutMs: 1_000, usesSession });
   const logOutcome = (name: string) => (outcome: PortOutcome) =>
     log.push(`${name} ${outcome.type}`);
   const command = (name: string) => Uint8Array.of(1, 0, name.codePointAt(0)!);
@@ -44,7 +46,7 @@ function setUp({ hasAddresses = true } = {}) {
   };
 }
 
-const done: ForwardAnswer = { type: 'done', index: 1, bytes: new Uint8Array() };
+const done = { type: 'done', index: 1, bytes: new Uint8Array() } as const;
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no leader' };
 
 describe('RemoteGroup', () => {
@@ -117,5 +119,71 @@ describe('RemoteGroup', () => {
     group.close();
     execute('b');
     expect(log).toEqual(['a unknown', 'b notDone']);
+  });
+});
+
+describe('the writes of a RemoteGroup with a session', () => {
+  const unknown: ForwardAnswer = { type: 'unknown', reason: 'the connection ended' };
+  const expired: ForwardAnswer = { type: 'expired', reason: 'evicted' };
+
+  /** Returns a group that has opened session 7 for the writes `a` and `b`. */
+  function setUpSession() {
+    const stage = setUp({ usesSession: true });
+    /** Responds to the pending requests, waits for any retries, and returns the requests' texts. */
+    const respond = (...responses: readonly ForwardAnswer[]) => {
+      const requests = stage.takeRequests();
+      for (const [i, request] of requests.entries()) request.respond(responses[i] ?? responses[0]!);
+      stage.clock.advance(20);
+      return requests.map(({ text }) => text.replace(/^\d+ (?:command )?/u, '').trim());
+    };
+    stage.execute('a');
+    stage.execute('b');
+    expect(respond({ ...done, index: 7 })).toEqual(['openSession']);
+    return { ...stage, respond };
+  }
+
+  it('are repeated in order after a lost connection, and acknowledged by later ones', () => {
+    const { respond, execute, log } = setUpSession();
+    expect(respond(unknown)).toEqual(['a 7.1/1', 'b 7.2/1']);
+    expect(respond(done)).toEqual(['a 7.1/1', 'b 7.2/1']);
+    execute('c');
+    expect(respond(done)).toEqual(['c 7.3/3']);
+    expect(log).toEqual(['a done', 'b done', 'c done']);
+  });
+
+  it('are repeated on a new connection if the server stays silent', () => {
+    const { respond, takeRequests, clock, log } = setUpSession();
+    takeRequests();
+    clock.advance(1_100);
+    expect(respond(done)).toEqual(['a 7.1/1', 'b 7.2/1']);
+    expect(log).toEqual(['a done', 'b done']);
+  });
+
+  it('move to a new session when theirs has expired, unless they may have been applied', () => {
+    const { respond, log } = setUpSession();
+    respond(unknown, notDone);
+    respond(expired);
+    expect(respond({ ...done, index: 9 })).toEqual(['openSession']);
+    expect(respond(done)).toEqual(['b 9.1/1']);
+    expect(log).toEqual(['a unknown', 'b done']);
+  });
+
+  it('stay unknown if their retries are rejected until the timeout', () => {
+    const { respond, log } = setUpSession();
+    respond(unknown, notDone);
+    for (let round = 0; round < 100; round++) respond(notDone);
+    expect(log.toSorted()).toEqual(['a unknown', 'b notDone']);
+  });
+
+  it('are not repeated once a later write has taken effect', () => {
+    const { respond, log } = setUpSession();
+    respond(unknown, done);
+    expect([respond(done), log]).toEqual([[], ['b done', 'a unknown']]);
+  });
+
+  it('wait while the session has as many in flight as the group accepts', () => {
+    const { respond, execute } = setUpSession();
+    for (let count = 2; count < 300; count++) execute('c');
+    expect([respond(done).length, respond(done).length]).toEqual([256, 44]);
   });
 });

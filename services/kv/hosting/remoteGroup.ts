@@ -6,6 +6,9 @@
  * election), it is therefore retried only after all requests in flight have completed. The retry is
  * sent ahead of later requests.
  *
+ * Writes of clients run in a session (`remoteSession.ts`), so they can also be retried when the
+ * server that received them fails.
+ *
  * On a timeout the connection is closed. This ensures that no request arrives after being reported
  * as not done.
  */
@@ -14,9 +17,13 @@ import { decodeReport, type MembersReport } from '../../../actors/membersFormat.
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
+import { proposal } from '../../../machines/entry.js';
 import type { CommandPort, OnOutcome, PortOutcome } from '../redis/commandPort.js';
+import { operationsByOpcode } from '../store/commands/commandTable.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
+import { firstQueryOpcode, isContainer } from '../store/kvCommand.js';
 import { toPortOutcome } from './commandOutcome.js';
+import { RemoteSession, type SessionTicket } from './remoteSession.js';
 
 /** A connection to the servers of a group. */
 export type GroupConnection = RequestPort & { close(done?: () => void): void };
@@ -31,14 +38,25 @@ export interface RemoteGroupOptions {
   readonly clock: Clock;
   /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
   readonly timeoutMs?: number;
+  /** Whether `execute` sends the writes of clients in a session. Default false. */
+  readonly usesSession?: boolean;
 }
 
 interface RemoteRequest {
   readonly sequence: number;
   readonly message: ForwardRequest;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   readonly done: (response: ForwardAnswer) => void;
+  readonly needsSession: boolean;
+  ticket: SessionTicket | undefined;
+  /** The number of attempts in a session that may have taken effect. */
+  uncertainCount: number;
 }
+
+/** A write is given up after this many unknown outcomes: its result may be too long to send. */
+const uncertainCountMax = 4;
+
+const openSessionRequest: ForwardRequest = proposal('openSession') as ForwardRequest;
 
 /** Delay before rejected requests are retried, in ms. */
 const retryDelayMs = 20;
@@ -56,6 +74,10 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   #rejectedRequests: RemoteRequest[] = [];
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;
+  #session: RemoteSession | undefined;
+  #isOpeningSession = false;
+  /** The highest `sequence` of a write in a session that has taken effect. */
+  #lastAppliedSequence = 0;
   #isClosed = false;
 
   constructor(options: RemoteGroupOptions) {
@@ -64,7 +86,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
   }
 
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
-    this.#enqueue(requestKindOf(bytes), bytes, done);
+    const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
+    this.#enqueue(requestKindOf(bytes), bytes, done, needsSession);
   }
 
   query(
@@ -100,14 +123,27 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#failUnsent('this server is stopping');
   }
 
-  #enqueue(kind: ForwardRequest['kind'], bytes: Uint8Array, done: OnOutcome): void {
+  #enqueue(
+    kind: ForwardRequest['kind'],
+    bytes: Uint8Array,
+    done: OnOutcome,
+    needsSession = false,
+  ): void {
     const message = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-    this.request(message, (response) => done(toPortOutcome(response)));
+    this.request(message, (response) => done(toPortOutcome(response)), needsSession);
   }
 
-  request(message: ForwardRequest, done: RemoteRequest['done']): void {
+  request(message: ForwardRequest, done: RemoteRequest['done'], needsSession = false): void {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#timeoutMs;
-    this.#queuedRequests.push({ sequence: ++this.#lastSequence, message, done, deadlineMs });
+    this.#queuedRequests.push({
+      sequence: ++this.#lastSequence,
+      message,
+      done,
+      deadlineMs,
+      needsSession,
+      ticket: undefined,
+      uncertainCount: 0,
+    });
     this.#cancelExpiry ??= this.#options.clock.schedule(this.#timeoutMs, () =>
       this.#expireRequests(),
     );
@@ -120,35 +156,81 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     if (this.#rejectedRequests.length > 0 || this.#cancelRetry !== undefined) return;
     if (this.#queuedRequests.length === 0) return;
     const obstacle = this.#options.obstacle?.();
-    if (obstacle !== undefined) return this.#failUnsent(obstacle);
+    if (obstacle !== undefined) {
+      // The session may have been opened in another group of the same name.
+      this.#session = undefined;
+      return this.#failUnsent(obstacle);
+    }
     if (this.#connection !== undefined && this.#options.isOutdated?.() === true) {
       this.#disconnect();
+      this.#session = undefined;
       // The requests in flight must fail first, so that their retries keep their order.
       if (this.#inFlight.size > 0) return this.#retrySoon();
     }
     this.#connection ??= this.#options.connect();
     const connection = this.#connection;
     if (connection === undefined) return this.#failUnsent('its addresses are not known here');
-    for (const request of this.#queuedRequests.splice(0)) {
-      const { sequence, message } = request;
+    for (const request of this.#queuedRequests.splice(0, this.#countSendable())) {
+      const { sequence, message, ticket } = request;
       this.#inFlight.set(sequence, request);
-      connection.request(message, (response) => this.#onResponse(request, response));
+      connection.request(ticket?.session.number(message, ticket) ?? message, (response) =>
+        this.#onResponse(request, response),
+      );
     }
+    if (this.#queuedRequests[0]?.needsSession && this.#session === undefined)
+      this.#openSession(connection);
+  }
+
+  /** Gives tickets to the queued writes. Returns how many requests precede the first without one. */
+  #countSendable(): number {
+    const index = this.#queuedRequests.findIndex((request) => {
+      // An uncertain write must stay in its session, even if that session has been replaced.
+      if (!request.needsSession || request.uncertainCount > 0) return false;
+      if (request.ticket?.session !== this.#session) request.ticket = this.#session?.issueTicket();
+      return request.ticket === undefined;
+    });
+    return index < 0 ? this.#queuedRequests.length : index;
+  }
+
+  #openSession(connection: GroupConnection): void {
+    if (this.#isOpeningSession) return;
+    this.#isOpeningSession = true;
+    connection.request(openSessionRequest, (response) => {
+      this.#isOpeningSession = false;
+      if (this.#isClosed) return;
+      if (response.type !== 'done' || connection !== this.#connection) return this.#retrySoon();
+      this.#session = new RemoteSession(response.index);
+      this.#sendQueued();
+    });
   }
 
   #onResponse(request: RemoteRequest, response: ForwardAnswer): void {
     if (this.#inFlight.take(request.sequence) === undefined) return;
-    const { deadlineMs, done } = request;
-    const { kind } = request.message;
-    const isSafeToRetry =
-      response.type === 'notDone' || (response.type === 'unknown' && kind === 'query');
-    const isExpired = deadlineMs <= this.#options.clock.monotonicMs();
-    if (isSafeToRetry && !isExpired && !this.#isClosed) this.#rejectedRequests.push(request);
-    else done(response);
+    const { ticket } = request;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (ticket !== undefined) {
+      // A silent server uses up the whole timeout, so the first retry gets a new one.
+      if (response.type === 'unknown' && request.uncertainCount++ === 0)
+        request.deadlineMs = nowMs + this.#timeoutMs;
+      if (response.type === 'expired' && ticket.session === this.#session)
+        this.#session = undefined;
+      if (response.type === 'done')
+        this.#lastAppliedSequence = Math.max(this.#lastAppliedSequence, request.sequence);
+    }
+    if (isSafeToRetry(request, response) && nowMs < request.deadlineMs && !this.#isClosed)
+      this.#rejectedRequests.push(request);
+    else finish(request, response);
+    if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
-    this.#queuedRequests = [...this.#rejectedRequests.splice(0), ...this.#queuedRequests];
+    // A retry of an uncertain write must not take effect after a write that was submitted later.
+    const isOvertaken = ({ uncertainCount, sequence }: RemoteRequest) =>
+      uncertainCount > 0 && sequence < this.#lastAppliedSequence;
+    const rejected = this.#rejectedRequests.splice(0);
+    this.#queuedRequests = [...rejected.filter((r) => !isOvertaken(r)), ...this.#queuedRequests];
     this.#queuedRequests.sort((a, b) => a.sequence - b.sequence);
     this.#retrySoon();
+    for (const overtaken of rejected.filter(isOvertaken))
+      finish(overtaken, { type: 'unknown', reason: 'a later write has overtaken it' });
   }
 
   #retrySoon(): void {
@@ -169,7 +251,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     const nowMs = this.#options.clock.monotonicMs();
     const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
     // Closing the connection fails its pending requests. Those not yet sent are never sent.
-    if (this.#inFlight.all().some(isExpired)) this.#disconnect();
+    const isOpeningOverdue = this.#isOpeningSession && this.#queuedRequests.some(isExpired);
+    if (isOpeningOverdue || this.#inFlight.all().some(isExpired)) this.#disconnect();
     const expired = [...this.#rejectedRequests, ...this.#queuedRequests].filter(isExpired);
     this.#rejectedRequests = this.#rejectedRequests.filter((request) => !isExpired(request));
     this.#queuedRequests = this.#queuedRequests.filter((request) => !isExpired(request));
@@ -185,17 +268,34 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
         : clock.schedule(Math.max(retryDelayMs, nextDeadlineMs - nowMs), () =>
             this.#expireRequests(),
           );
-    for (const { done } of expired)
-      done({ type: 'notDone', reason: 'no leader was found in time' });
+    for (const request of expired)
+      finish(request, { type: 'notDone', reason: 'no leader was found in time' });
     this.#sendQueued();
   }
 
   #failUnsent(reason: string): void {
-    for (const { done } of [
-      ...this.#rejectedRequests.splice(0),
-      ...this.#queuedRequests.splice(0),
-    ]) {
-      done({ type: 'notDone', reason });
-    }
+    for (const request of [...this.#rejectedRequests.splice(0), ...this.#queuedRequests.splice(0)])
+      finish(request, { type: 'notDone', reason });
   }
+}
+
+/** Whether a command is a write of the store. Reads and control commands need no session. */
+function isClientWrite([opcode = 0]: Uint8Array): boolean {
+  const isOfStore = isContainer(opcode) || operationsByOpcode[opcode] !== undefined;
+  return isOfStore && opcode < firstQueryOpcode;
+}
+
+function isSafeToRetry(request: RemoteRequest, { type }: ForwardAnswer): boolean {
+  const { message, ticket, uncertainCount } = request;
+  if (type === 'notDone') return true;
+  if (ticket === undefined) return type === 'unknown' && message.kind === 'query';
+  if (type === 'expired') return uncertainCount === 0;
+  return type === 'unknown' && uncertainCount < uncertainCountMax;
+}
+
+/** Ends a request. A rejection is not definite if an earlier attempt may have taken effect. */
+function finish({ ticket, uncertainCount, done }: RemoteRequest, response: ForwardAnswer): void {
+  ticket?.session.finish(ticket);
+  if (uncertainCount === 0 || response.type === 'done') return done(response);
+  done({ type: 'unknown', reason: 'reason' in response ? response.reason : response.message });
 }

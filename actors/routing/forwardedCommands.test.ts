@@ -1,0 +1,84 @@
+/** Tests how a server finds the outcome of a forwarded command whose response is lost. */
+import { describe, expect, it } from 'vitest';
+import { lost, requested, startRouter, timeoutMs } from '../../properties/support/routerHarness.js';
+import type { ForwardAnswer } from '../transport/transport.js';
+
+/** Returns a router that has applied entry 1, and has forwarded the commands 1 to 3 to `b`. */
+function startForwarding() {
+  const stage = startRouter({ random: () => 0.5 });
+  stage.follow('b', 2);
+  for (const name of [1, 2, 3]) stage.ask(name);
+  const tags = stage.sent.map(({ sequence }) => sequence);
+  const loseResponses = () => stage.sent.forEach(({ answer }) => answer(lost));
+  const electNextLeader = (index: number) => {
+    stage.follow('c', 3);
+    stage.apply({ index, sequence: 0 }, undefined);
+  };
+  return { ...stage, tags, loseResponses, electNextLeader };
+}
+
+describe('a forwarded command whose response is lost', () => {
+  it.each(['before', 'after'])('gets the result of its entry, applied %s the loss', (when) => {
+    const { router, follow, sent, apply } = startRouter({ random: () => 0.5 });
+    const responses: ForwardAnswer[] = [];
+    const bytes = Uint8Array.of(42);
+    follow('b');
+    router.request(requested('command', 1), (response) => responses.push(response));
+    if (when === 'after') sent[0]!.answer(lost);
+    apply({ index: 2, sequence: sent[0]!.sequence }, bytes);
+    sent[0]!.answer(lost);
+    expect(responses).toEqual([{ type: 'done', index: 2, bytes }]);
+  });
+
+  it('is sent again, ahead of later commands, once an entry of a later term is applied', () => {
+    const { tags, loseResponses, ask, follow, apply, names, ended } = startForwarding();
+    loseResponses();
+    ask(4);
+    follow('c', 3);
+    apply({ index: 2, term: 2, sequence: tags[0]! }, Uint8Array.of());
+    // Another server has forwarded this entry.
+    apply({ index: 3, term: 2, sequence: 2 }, Uint8Array.of());
+    expect(names('c')).toEqual([]);
+    apply({ index: 4, sequence: 0 }, undefined);
+    expect(names('c')).toEqual(['2', '3', '4']);
+    expect(ended).toEqual({ 1: ['done'], 2: [], 3: [], 4: [] });
+  });
+
+  it('is sent again if the next leader is established before the old stream is closed', () => {
+    const { electNextLeader, clock, names } = startForwarding();
+    electNextLeader(2);
+    clock.advance(100);
+    expect(names('c')).toEqual(['1', '2', '3']);
+  });
+
+  it('is unknown if a snapshot may have covered its entry', () => {
+    const { loseResponses, electNextLeader, names, ended } = startForwarding();
+    loseResponses();
+    electNextLeader(9);
+    expect(names('c')).toEqual([]);
+    expect(ended).toEqual({ 1: ['unknown'], 2: ['unknown'], 3: ['unknown'] });
+  });
+
+  it('is unknown, and stops delaying others, if its leader stays in contact', () => {
+    const { loseResponses, ask, now, clock, names, ended } = startForwarding();
+    loseResponses();
+    ask(4);
+    clock.advance(1_000);
+    expect(ended[1]).toEqual([]);
+    now.leaderContactMs = 1_000;
+    clock.advance(300);
+    expect(ended[1]).toEqual(['unknown']);
+    expect(names('b')).toEqual(['1', '2', '3', '4']);
+  });
+
+  it.each(['times out', 'is stopped'])('is unknown if the router %s', (cause) => {
+    const { loseResponses, electNextLeader, router, clock, names, ended } = startForwarding();
+    loseResponses();
+    if (cause === 'is stopped') router.stop();
+    else clock.advance(timeoutMs + 300);
+    expect(clock.timers).toBe(0);
+    electNextLeader(2);
+    expect(ended).toEqual({ 1: ['unknown'], 2: ['unknown'], 3: ['unknown'] });
+    expect(names('c')).toEqual([]);
+  });
+});

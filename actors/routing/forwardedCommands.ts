@@ -1,0 +1,205 @@
+/**
+ * Finds the outcomes of forwarded commands in this server's own log.
+ *
+ * The router tags a command with a number in its `sequence` field, which a command without a
+ * session does not use. When this server applies an entry with that tag, it keeps the result until
+ * the leader's response arrives. That serves two purposes:
+ *
+ * - For a large result, the leader returns only the entry's index. Large values then do not cross
+ *   the network, or pile up as copies for a slow client.
+ * - If the leader's response is lost, the log decides. A leader appends a forwarded command only in
+ *   the term that the request names, and terms never decrease along a log. So once this server has
+ *   applied an entry of a later term, it has either applied the command or never will. The command
+ *   then has its real result, or can be sent to the next leader without being applied twice.
+ *
+ * Unlike a session, this needs no replicated state, and works with leaders of every release.
+ */
+import type { Subscription } from 'rxjs';
+import { errorMessageOf } from '../applying/applier.js';
+import { DeferredResult } from '../applying/slicing.js';
+import type { EntryOutcome } from '../outcome.js';
+import { SequenceMap } from '../pending/sequenceMap.js';
+import type { Applied, ServerActor } from '../serverActor.js';
+import type { Cancel, Clock } from '../time/clock.js';
+import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
+import { type QueryEvaluator, whenAppliedLocally } from './queryEvaluator.js';
+import { encodeResult, isCommand } from './requestHandler.js';
+
+export interface ForwardedCommandsOptions {
+  readonly actor: ServerActor;
+  readonly clock: Clock;
+  readonly encodeValue: (value: unknown) => Uint8Array;
+  readonly queries: QueryEvaluator;
+  /**
+   * Returns a number in [0, 1). With it, tags start at a random number of 52 bits, so they differ
+   * from those of other servers and of earlier runs of this one. Without it, a tag does not identify
+   * an entry, and a lost response cannot be recovered.
+   */
+  readonly random?: (() => number) | undefined;
+}
+
+type Respond = (response: ForwardAnswer) => void;
+
+/** The result of an applied entry that has the tag of a command. */
+interface CapturedResult {
+  readonly index: number;
+  readonly response: ForwardAnswer | DeferredResult;
+  /** The result of an earlier entry with the same tag, if tags are not unique. */
+  readonly earlier: CapturedResult | undefined;
+}
+
+interface ForwardedCommand {
+  readonly id: number;
+  /** The only term in which the leader may append the command. */
+  readonly term: number;
+  /** The value of `#gapCount` when the command was sent. */
+  readonly gapCount: number;
+  result: CapturedResult | undefined;
+  /** Receives the outcome from the log. Set once the leader's response is lost. */
+  onRecovered: Respond | undefined;
+}
+
+/** While responses are lost, the interval of the checks whether their leader is alive, in ms. */
+const leaderCheckMs = 300;
+
+/** Random tags start above this number, which the tags of earlier releases never reach. */
+const randomTagMin = 2 ** 48;
+
+export class ForwardedCommands {
+  readonly #options: ForwardedCommandsOptions;
+  /** A command's tag is its id plus this number. */
+  readonly #tagBase: number;
+  readonly #commands = new SequenceMap<ForwardedCommand>();
+  /** The subscription to applied entries, while a forwarded command awaits its result. */
+  #subscription: Subscription | undefined;
+  #appliedIndex = 0;
+  #appliedTerm = 0;
+  /** How often this server has skipped entries, for example by installing a snapshot. */
+  #gapCount = 0;
+  #cancelLeaderCheck: Cancel | undefined;
+
+  constructor(options: ForwardedCommandsOptions) {
+    const { random } = options;
+    this.#options = options;
+    this.#tagBase = random === undefined ? 0 : randomTagMin + Math.floor(random() * 2 ** 52);
+  }
+
+  /** Tags a sessionless command for the leader of `term`. Other requests are unchanged. */
+  tag(id: number, request: ForwardRequest, term: number): ForwardRequest {
+    const { kind, sessionId, firstUnacknowledged, bytes } = request;
+    if (sessionId !== 0 || !isCommand(request)) return request;
+    if (this.#subscription === undefined) {
+      const { actor } = this.#options;
+      this.#appliedIndex = actor.lastApplied;
+      this.#subscription = actor.applied$.subscribe((applied) => this.#onApplied(applied));
+    }
+    const gapCount = this.#gapCount;
+    this.#commands.set(id, { id, term, gapCount, result: undefined, onRecovered: undefined });
+    return { kind, sessionId, sequence: this.#tagBase + id, firstUnacknowledged, bytes };
+  }
+
+  forget(id: number): void {
+    this.#commands.take(id);
+  }
+
+  /** Responds with the result of the entry at `index`, once that entry is applied locally. */
+  respondWhenApplied(index: number, id: number, deadlineMs: number, done: Respond): void {
+    const { actor, clock } = this.#options;
+    const waitOptions = { actor, clock, deadlineMs };
+    whenAppliedLocally(index, waitOptions, (reason = 'its result came with a snapshot') => {
+      let result = this.#commands.take(id)?.result;
+      while (result !== undefined && result.index !== index) result = result.earlier;
+      if (result !== undefined) this.#respondWith(result, done);
+      else done({ type: 'unknown', reason: `applied at ${index}, but ${reason}` });
+    });
+  }
+
+  /** Whether `recover` can be used for this request. */
+  isRecoverable(id: number): boolean {
+    return this.#tagBase !== 0 && this.#commands.get(id) !== undefined;
+  }
+
+  /**
+   * Finds the outcome of a command whose response was lost. `done` receives the command's result,
+   * `notDone` if the command will never be applied, or `unknown`. It is not called after `forget`.
+   */
+  recover(id: number, done: Respond): void {
+    const command = this.#commands.get(id)!;
+    command.onRecovered = done;
+    if (this.#cancelLeaderCheck === undefined) this.#scheduleLeaderCheck(undefined);
+    this.#settleIfDecided(command);
+  }
+
+  /** Ends all recoveries as `unknown`. */
+  abandonRecoveries(reason: string): void {
+    this.#cancelLeaderCheck?.();
+    this.#cancelLeaderCheck = undefined;
+    for (const { id, onRecovered } of this.#recoveries()) {
+      if (this.#commands.take(id) !== undefined) onRecovered!({ type: 'unknown', reason });
+    }
+  }
+
+  #recoveries(): ForwardedCommand[] {
+    return this.#commands.all().filter(({ onRecovered }) => onRecovered !== undefined);
+  }
+
+  /**
+   * Gives up if only the connection failed. The leader's term then continues, so a command that
+   * never arrived would stay undecided, and would delay all later requests.
+   */
+  #scheduleLeaderCheck(previousContactMs: number | undefined): void {
+    const { actor, clock } = this.#options;
+    this.#cancelLeaderCheck = clock.schedule(leaderCheckMs, () => {
+      this.#cancelLeaderCheck = undefined;
+      const [oldest] = this.#recoveries();
+      if (oldest === undefined) return;
+      const isSameLeader = actor.leaderId !== undefined && actor.term === oldest.term;
+      const contactMs = isSameLeader ? actor.snapshot?.context.leaderContactMs : undefined;
+      if (contactMs !== undefined && contactMs > (previousContactMs ?? contactMs))
+        this.abandonRecoveries('the connection to the leader ended');
+      else this.#scheduleLeaderCheck(contactMs);
+    });
+  }
+
+  #onApplied({ entry, outcome }: Applied): void {
+    if (this.#commands.size === 0) {
+      this.#subscription?.unsubscribe();
+      this.#subscription = undefined;
+      return;
+    }
+    const { index, term, kind, sessionId, sequence } = entry;
+    const isNewTerm = term > this.#appliedTerm;
+    if (index > this.#appliedIndex + 1 || kind === 'recovery') this.#gapCount++;
+    this.#appliedIndex = index;
+    this.#appliedTerm = term;
+    const isTagged = sessionId === 0 && sequence > this.#tagBase;
+    const command = isTagged ? this.#commands.get(sequence - this.#tagBase) : undefined;
+    if (command?.term === term) {
+      command.result = { index, response: this.#encode(index, outcome), earlier: command.result };
+      this.#settleIfDecided(command);
+    }
+    if (isNewTerm) for (const lost of this.#recoveries()) this.#settleIfDecided(lost);
+  }
+
+  #settleIfDecided({ id, term, gapCount, result, onRecovered }: ForwardedCommand): void {
+    if (onRecovered === undefined || (result === undefined && this.#appliedTerm <= term)) return;
+    if (this.#commands.take(id) === undefined) return;
+    if (result !== undefined) this.#respondWith(result, onRecovered);
+    else if (gapCount === this.#gapCount)
+      onRecovered({ type: 'notDone', reason: 'the leader changed before it was committed' });
+    else onRecovered({ type: 'unknown', reason: 'a snapshot may have covered its entry' });
+  }
+
+  #encode(index: number, outcome: EntryOutcome): CapturedResult['response'] {
+    if (outcome.type === 'threw') return { type: 'threw', message: errorMessageOf(outcome.error) };
+    const { value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
+    return value instanceof DeferredResult
+      ? value
+      : encodeResult(index, value, this.#options.encodeValue);
+  }
+
+  #respondWith({ index, response }: CapturedResult, done: Respond): void {
+    if (!(response instanceof DeferredResult)) return done(response);
+    this.#options.queries.computeInSlices(response.steps, index, done);
+  }
+}

@@ -1,0 +1,90 @@
+/** Pub/sub and writes between real processes that host different groups. */
+import { expect, it, onTestFinished } from 'vitest';
+import { eventually, shortSleep } from '../../../properties/support/eventually.js';
+import { triesAll } from '../../../properties/support/sampling.js';
+import { latin1Bytes } from '../../../services/kv/protocol/latin1.js';
+import { keySlot } from '../../../services/kv/store/keySlot.js';
+import { testWorkspace } from '../backup/processes.fixture.js';
+import { runInProcess } from '../inProcess.fixture.js';
+import { ServeCluster } from '../serveCluster.fixture.js';
+
+const numbersUpTo = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
+
+it.runIf(triesAll)('messages arrive once, while a slot moves and both leaders die', async () => {
+  const workspace = testWorkspace();
+  const sites = [await ServeCluster.create(workspace, 3), await ServeCluster.create(workspace, 3)];
+  const [first, second] = sites as [ServeCluster, ServeCluster];
+  onTestFinished(() => sites.forEach((site) => site.closeClients()));
+  for (const server of first.servers) first.serve(server);
+  for (const server of second.servers)
+    second.serve(server, '--cluster=main/2', `--data=second-${server.id}`);
+  const leaders = await Promise.all(sites.map((site) => site.leader()));
+  const shards = async (...args: readonly string[]) => {
+    const { exitCode, stderr } = await runInProcess('shards', ...args, '--connect', first.connect);
+    expect(exitCode, stderr).toBe(0);
+  };
+  await shards('add', `main/2=${second.servers.map((s) => `127.0.0.1:${s.raftPort}`).join()}`);
+
+  // Every process that survives gets a subscriber and a publisher.
+  const survivors = sites.flatMap((site) =>
+    site.servers.filter((server) => !leaders.includes(server)).map((s) => () => site.client(s)),
+  );
+  const inboxes = await Promise.all(
+    survivors.map(async (connect) => {
+      const inbox: Record<string, number[]> = {};
+      const subscriber = connect().on('pmessage', (_, channel, text) => {
+        (inbox[channel] ??= []).push(Number(text));
+      });
+      await subscriber.psubscribe('*');
+      return inbox;
+    }),
+  );
+  const clients = survivors.map((connect) => connect());
+  for (const client of clients)
+    await eventually(async () => expect(await client.pubsub('NUMPAT')).toBe(1));
+
+  // A plain PUBLISH runs in the first group. In a transaction, it runs where the slot of `t` is.
+  const counts = clients.map(() => 0);
+  let isPublishing = true;
+  const publishing = Promise.all(
+    clients.map(async (client, id) => {
+      while (isPublishing) {
+        const number = ++counts[id]!;
+        const replies = await Promise.all([
+          client.publish(`plain${id}`, String(2 * number - 1)),
+          client.publish(`plain${id}`, String(2 * number)),
+          client.multi().incr(`{t}${id}`).publish(`keyed${id}`, String(number)).exec(),
+        ]);
+        const transactionReply = [number, inboxes.length].map((value) => [null, value]);
+        expect(replies).toEqual([inboxes.length, inboxes.length, transactionReply]);
+      }
+    }),
+  );
+  const awaitProgress = () => {
+    const goals = counts.map((count) => count + 5);
+    const isReached = () => counts.every((count, id) => count > goals[id]!);
+    return Promise.race([publishing, eventually(() => expect(isReached()).toBe(true))]);
+  };
+  const slot = keySlot(latin1Bytes('t'));
+  for (const group of ['main', 'main/2']) {
+    await awaitProgress();
+    await shards('move', `${slot}-${slot}`, group);
+  }
+  await awaitProgress();
+  for (const { run } of leaders) run!.signalGroup('SIGSTOP');
+  await shortSleep();
+  await Promise.all(leaders.map(({ run }) => run!.kill('SIGKILL')));
+  await awaitProgress();
+  isPublishing = false;
+  await publishing;
+
+  for (const inbox of inboxes) {
+    for (const [id, count] of counts.entries()) {
+      await eventually(() => expect(inbox[`plain${id}`]!.at(-1)).toBe(2 * count));
+      await eventually(() => expect(inbox[`keyed${id}`]).toContain(count));
+      expect(inbox[`plain${id}`]).toEqual(numbersUpTo(2 * count));
+      // The messages of different groups have no common order.
+      expect(inbox[`keyed${id}`]!.toSorted((a, b) => a - b)).toEqual(numbersUpTo(count));
+    }
+  }
+});
