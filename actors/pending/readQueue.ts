@@ -47,6 +47,8 @@ export class ReadQueue {
     this.#confirmedBatches = this.#confirmedBatches.filter(
       (batch) => batch.readIndex > lastApplied,
     );
+    // One batch is the usual case, and `flatMap` is slow enough to show in the profile of reads.
+    if (readyBatches.length === 1) return readyBatches[0]!.reads;
     return readyBatches.flatMap((batch) => batch.reads);
   }
 

@@ -68,6 +68,7 @@ export class QueryEvaluator {
   /** Evaluates a query once `index` has been applied locally. */
   evaluateAt(index: number, { payload, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
     const { actor, clock } = this.#options;
+    if (actor.lastApplied >= index) return this.#evaluate(payload.bytes, whenRoom, done);
     whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
       if (rejection === undefined) this.#evaluate(payload.bytes, whenRoom, done);
       else done({ type: 'notDone', reason: rejection });

@@ -61,6 +61,8 @@ const pollIntervalMs = 1_000;
 export class RemoteMemory {
   readonly #options: RemoteMemoryOptions;
   readonly #fullByGroup = new Map<string, readonly ServerId[]>();
+  /** The contents of `#fullByGroup` as one list. It is cached, because every command reads it. */
+  #fullServers: readonly ServerId[] = [];
   #cancelNextPoll: Cancel | undefined;
   #isStopped = false;
 
@@ -70,9 +72,7 @@ export class RemoteMemory {
 
   /** The remote servers over their limit. Ids carry the group's name, to make them unique. */
   get fullServers(): readonly ServerId[] {
-    return [...this.#fullByGroup].flatMap(([group, servers]) =>
-      servers.map((id) => `${group}:${id}`),
-    );
+    return this.#fullServers;
   }
 
   /** Polls the remote groups until `stop` is called. */
@@ -82,6 +82,7 @@ export class RemoteMemory {
     const names = groups();
     for (const cachedGroup of this.#fullByGroup.keys())
       if (!names.includes(cachedGroup)) this.#fullByGroup.delete(cachedGroup);
+    this.#updateFullServers();
     for (const group of names) {
       // This query also tells the group whether its sender is full. Send an empty id, so that no
       // real server's state is changed.
@@ -92,6 +93,7 @@ export class RemoteMemory {
           group,
           outcome.type === 'done' ? decodeFullServers(outcome.value) : [],
         );
+        this.#updateFullServers();
       });
     }
     this.#cancelNextPoll = clock.schedule(pollIntervalMs, () => this.start());
@@ -100,5 +102,11 @@ export class RemoteMemory {
   stop(): void {
     this.#isStopped = true;
     this.#cancelNextPoll?.();
+  }
+
+  #updateFullServers(): void {
+    this.#fullServers = [...this.#fullByGroup].flatMap(([group, servers]) =>
+      servers.map((id) => `${group}:${id}`),
+    );
   }
 }
