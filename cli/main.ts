@@ -1,5 +1,6 @@
 /** Entry point of the CLI: runs the command in this process's arguments, and sets the exit code. */
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import process from 'node:process';
 import { CommanderError } from 'commander';
 import { addErrorLocation } from '../services/mapReduce/loading/nodeErrorLocation.js';
@@ -13,7 +14,7 @@ const exitCodes = { failed: 1, badUsage: 2 } as const;
 const actions: Actions = {
   start: async (options) => (await import('./cluster/startCluster.js')).startCluster(options),
   init: async (options) => (await import('./cluster/init.js')).init(options),
-  serve: async (options) => (await import('./cluster/serve.js')).serve(options),
+  serve: async (options) => (await loadServe()).serve(options),
   listMembers: async (options) =>
     (await import('./cluster/members/member.js')).listMembers(options),
   changeMembers: async (change, options) =>
@@ -52,6 +53,15 @@ const actions: Actions = {
     process.exit();
   },
 };
+
+/**
+ * Loads the `serve` command, which consists of hundreds of modules. Where Node can require an ES
+ * module, its synchronous loader is used, because it takes a quarter less time than `import`.
+ */
+async function loadServe(): Promise<typeof import('./cluster/serve.js')> {
+  if (!process.features.require_module) return import('./cluster/serve.js');
+  return createRequire(import.meta.url)('./cluster/serve.js');
+}
 
 /** Reads the version from package.json, relative to this module's build in dist/cli. */
 function readVersion(): string {
