@@ -1,11 +1,29 @@
 /** Bundles one entry file with everything that it imports, including development dependencies. */
-import { rolldown } from 'rolldown';
+import { type OutputOptions, rolldown } from 'rolldown';
+
+type Platform = 'browser' | 'node';
 
 /**
  * Returns the minified bundle: a classic script for a browser or worker, or an ES module for Node.
  * Rejects on any warning, such as an unresolved import.
  */
-export async function bundle(entry: string, platform: 'browser' | 'node'): Promise<string> {
+export function bundle(entry: string, platform: Platform): Promise<string> {
+  return generate(entry, platform, {
+    format: platform === 'browser' ? 'iife' : 'esm',
+    minify: true,
+  });
+}
+
+/** Returns a CommonJS module for any platform. It is not minified, so stack traces stay readable. */
+export function bundleCommonJs(entry: string): Promise<string> {
+  return generate(entry, 'neutral', { format: 'cjs', strict: true, comments: false });
+}
+
+async function generate(
+  entry: string,
+  platform: Platform | 'neutral',
+  options: OutputOptions,
+): Promise<string> {
   const build = await rolldown({
     input: entry,
     platform,
@@ -18,8 +36,7 @@ export async function bundle(entry: string, platform: 'browser' | 'node'): Promi
     },
   });
   try {
-    const format = platform === 'browser' ? 'iife' : 'esm';
-    const { output } = await build.generate({ format, minify: true });
+    const { output } = await build.generate(options);
     return output[0].code;
   } finally {
     await build.close();

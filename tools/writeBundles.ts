@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { lazyLuaEngineFiles } from './lazyLuaEngine.js';
 import { livePage } from './livePage.js';
 import { playgroundPage } from './playgroundPage.js';
 
@@ -12,6 +13,7 @@ const dist = fileURLToPath(new URL('..', import.meta.url));
 const bundles: Readonly<Record<string, (project: string) => Promise<string | Uint8Array>>> = {
   'services/monitoring/live/page.html.gz': async (project) => gzipSync(await livePage(project)),
   'sim/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
+  ...lazyLuaEngineFiles,
 };
 
 await Promise.all(

@@ -4,12 +4,8 @@
  * A script that raises an error keeps its earlier writes, as in Redis. A script that exceeds a
  * limit is rolled back: Redis would have let it finish, so its author cannot expect half of it.
  */
-import {
-  type CompiledScript,
-  compileScript,
-  compileStepsPerByte,
-  runScript,
-} from '../../lua/engine.js';
+import type { CompiledScript } from '../../lua/engine.js';
+import { loadEngine } from '../../lua/loadEngine.js';
 import { notAnInteger, outOfMemoryError, ReplyError } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { array, bulk, errorReply, nil, ok, type Reply } from '../../protocol/reply.js';
@@ -81,7 +77,7 @@ export function shaArgument(args: Arguments, index: number): string {
 /** Throws `ReplyError`. */
 function codeOf(script: StoredScript): CompiledScript {
   const { source } = script;
-  const code = script.code ?? compileScript(source.slice(readShebang(source)?.length));
+  const code = script.code ?? loadEngine().compileScript(source.slice(readShebang(source)?.length));
   if (code instanceof Uint8Array) throw new ReplyError(code);
   return (script.code = code);
 }
@@ -99,7 +95,7 @@ function storeSource(source: Uint8Array, isKept: boolean, context: CommandContex
   let script = scripts.get(sha);
   context.scriptSteps += source.length >> 1;
   if (script === undefined) {
-    context.scriptSteps += storeSteps + compileStepsPerByte * source.length;
+    context.scriptSteps += storeSteps + loadEngine().compileStepsPerByte * source.length;
     script = { sha, source: latin1(source) };
     codeOf(script);
   }
@@ -171,7 +167,7 @@ function evaluate(
     ignoresMemoryLimit: flags?.includes('allow-oom') === true,
   });
   if (declaresWrites && caller.isMemoryFull) return outOfMemoryError;
-  const { reply, steps, isAborted } = runScript(
+  const { reply, steps, isAborted } = loadEngine().runScript(
     codeOf(script),
     { sha: script.sha, keys, args: words, stepsMax },
     {

@@ -1,0 +1,20 @@
+/**
+ * Produces the files of `dist` that load the Lua engine on first use.
+ *
+ * Only `require` loads synchronously, and Node 21 and early releases of Node 22 cannot require an
+ * ES module. The engine is therefore bundled into one CommonJS file. Its path is a literal, so
+ * bundlers of applications include it.
+ */
+import path from 'node:path';
+import { bundleCommonJs } from './bundle.js';
+
+const folder = 'services/kv/lua';
+
+/** For each path in `dist`, the function that produces the file from the project's folder. */
+export const lazyLuaEngineFiles: Readonly<Record<string, (project: string) => Promise<string>>> = {
+  [`${folder}/engine.cjs`]: (project) => bundleCommonJs(path.join(project, folder, 'engine.ts')),
+  [`${folder}/requireEngine.cjs`]: async () =>
+    "let engine;\nmodule.exports = () => (engine ??= require('./engine.cjs'));\n",
+  [`${folder}/loadEngine.js`]: async () =>
+    "export { default as loadEngine } from './requireEngine.cjs';\n",
+};
