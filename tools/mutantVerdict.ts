@@ -84,7 +84,7 @@ const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, sh
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
   if (pinned !== undefined) return searchVerdict(mutant, { ...quickLimits, seeds: [] });
-  if (unitTest !== undefined) return testVerdict(unitTest, mutant);
+  if (unitTest !== undefined) return testVerdict(unitTest, mutant, ['--bail', '1']);
   return searchVerdict(mutant, quickLimits);
 }
 
@@ -187,8 +187,12 @@ export async function runRemovalTests(): Promise<string | undefined> {
 }
 
 /** Runs a unit test file against the mutated sources. */
-async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantVerdict> {
-  const failedCount = await countFailedTests([file], text);
+async function testVerdict(
+  file: string,
+  { text = [] }: Mutant,
+  flags: readonly string[] = [],
+): Promise<MutantVerdict> {
+  const failedCount = await countFailedTests([file], text, flags);
   if (failedCount === undefined) return { by: undefined, why: `${file} did not run` };
   return failedCount > 0
     ? { by: 'unitTest', file, failed: failedCount }
@@ -199,10 +203,11 @@ async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantV
 async function countFailedTests(
   files: readonly string[],
   changes: readonly TextChange[],
+  flags: readonly string[] = [],
 ): Promise<number | undefined> {
   const vitest = path.join(projectFolder, 'node_modules', 'vitest', 'vitest.mjs');
   const config = path.join(distFolder, 'properties', 'mutants', 'nodeMutantTests.js');
-  const options = ['--root', projectFolder, '--config', config, '--reporter', 'json'];
+  const options = ['--root', projectFolder, '--config', config, '--reporter', 'json', ...flags];
   const child = spawn(process.execPath, [vitest, 'run', ...options, ...files], {
     env: { ...process.env, [mutantVariable]: JSON.stringify(changes) },
     stdio: ['ignore', 'pipe', 'ignore'],

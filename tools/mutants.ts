@@ -4,7 +4,8 @@
  * part of each statechart in turn, and checks that a unit test fails.
  *
  * Options:
- * - `--fast`: use a mutant's pinned schedule or unit test, if it has one
+ * - `--fast`: use a mutant's pinned schedule or unit test, if it has one, and skip the removal of
+ *   statechart parts, which `npm run test:all` covers
  * - `--ids B8,B16`: only these mutants
  * - `--seeds N` (3); `--runs N` (1,000) and `--seconds N` (20): the search budget per seed
  * - `--at-once N` (2): the number of concurrent processes
@@ -37,7 +38,7 @@ export interface MutantsOptions {
   readonly isFast: boolean;
   readonly isCheck: boolean;
   readonly shouldWrite: boolean;
-  /** True if all mutants are selected. The statechart removal tests then run too. */
+  /** True if all mutants are selected. A full search then runs the removal tests too. */
   readonly isAllMutants: boolean;
 }
 
@@ -63,7 +64,7 @@ async function main(options: MutantsOptions): Promise<number> {
   const survivors = [...verdicts].flatMap(([id, { by }]) => (by === undefined ? id : []));
   if (options.shouldWrite) writeFileSync(pagePath, mutantPage(verdicts, { seeds, runs, seconds }));
   else process.stderr.write(`\n${mutantTable(mutants, verdicts)}\n`);
-  const removalFailure = options.isAllMutants ? await runRemovalTests() : undefined;
+  const removalFailure = options.isAllMutants && !isFast ? await runRemovalTests() : undefined;
   if (removalFailure !== undefined)
     process.stderr.write(`The statechart removal tests failed: ${removalFailure}\n`);
   if (survivors.length === 0) process.stderr.write(`${mutants.length} mutants, all killed.\n`);
