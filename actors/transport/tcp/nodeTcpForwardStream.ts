@@ -129,7 +129,7 @@ export class TcpForwardStream implements ForwardStream {
   #checkSendable({ kind }: ForwardRequest): ForwardAnswer | undefined {
     const { featureLevel = Number.POSITIVE_INFINITY } = this.#handshake;
     if (featureLevel < requiredFeatureLevel(kind))
-      return { type: 'threw', message: olderReleaseMessage('this server') };
+      return { type: 'threw', message: olderReleaseMessage('the contacted server') };
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     if (this.#connection.unsentBytes > queueBytesMax) return transportResponses.overloaded;
     if (kind !== 'watch')

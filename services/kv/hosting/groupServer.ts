@@ -17,6 +17,7 @@ import { proposal, type ServerId } from '../../../machines/entry.js';
 import { defaultSettings } from '../../../machines/settings.js';
 import { EventNotices } from '../../monitoring/eventLogging.js';
 import type { LogLevel } from '../../monitoring/logger.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder } from '../../shards/controlCommands.js';
 import { identityLevel } from '../../shards/identity/groupIdentity.js';
 import { PeerMonitor } from '../../shards/identity/peerMonitor.js';
@@ -359,10 +360,15 @@ function shardedStore(
 ) {
   const isFirst = groupNumber(group) === 1;
   const probe: ProbeDestination = (destination, done) =>
-    neighbours
-      .connectionTo(destination)
-      .query(encodeHealthQuery(group), (outcome) =>
-        done(outcome.type === 'done' ? decodeHealth(outcome.value) : undefined),
-      );
+    neighbours.connectionTo(destination).query(encodeHealthQuery(group), (outcome) => {
+      if (outcome.type !== 'done') return done(undefined);
+      const health = decodeHealth(outcome.value);
+      // A move that the destination cannot finish would leave its slots unavailable.
+      const obstacleFor = (slots: Shards) =>
+        health.storesCollections !== true && store.holdsCollections(slots)
+          ? `${destination} has a server of an older release, which cannot store collections; upgrade it`
+          : undefined;
+      done({ ...health, obstacleFor });
+    });
   return sharded(store, { group, isFirst, neighbours, probe, codec: slotCodec });
 }

@@ -1,5 +1,6 @@
 /** Answers the query for a group's health (`../store/groupHealth.ts`) on the group's leader. */
 import type { Status } from '../../../actors/observing/status.js';
+import { creationTrackingLevel } from '../../../actors/transport/handshake.js';
 import { encodeHealth, sourceOfHealthQuery } from '../store/groupHealth.js';
 import { reservedOpcodes } from '../store/kvCommand.js';
 import type { GroupStateMachine } from './creationTracking.js';
@@ -9,7 +10,11 @@ import type { MemoryLimit } from './memoryLimit.js';
 const silentMsMin = 2_000;
 
 export interface HealthQueryOptions {
-  readonly server: () => { status(): Pick<Status, 'followers'>; wallMs(): number };
+  readonly server: () => {
+    status(): Pick<Status, 'followers'>;
+    wallMs(): number;
+    lowestFeatureLevel(): number;
+  };
   readonly memory: Pick<MemoryLimit, 'roomFor'>;
 }
 
@@ -24,7 +29,10 @@ export function withHealthQuery<M extends GroupStateMachine>(
     );
     const answering = followers.map(([id]) => id).filter((id) => !silentServers.includes(id));
     const room = memory.roomFor(sourceOfHealthQuery(query), answering);
-    return encodeHealth({ wallMs: server().wallMs(), room, silentServers });
+    // The level is 0 while a server has not connected. That must not block moves.
+    const level = server().lowestFeatureLevel();
+    const storesCollections = level === 0 || level >= creationTrackingLevel;
+    return encodeHealth({ wallMs: server().wallMs(), room, silentServers, storesCollections });
   };
   return {
     ...stateMachine,

@@ -7,6 +7,8 @@ import { CommandReader, encodeCommand, reservedOpcodes } from './kvCommand.js';
 export interface GroupHealth extends DestinationReport {
   /** The servers that have not answered the leader for some seconds. */
   readonly silentServers?: readonly ServerId[];
+  /** False if a server of the group is known to run a release without collections. */
+  readonly storesCollections?: boolean;
 }
 
 const encoder = new TextEncoder();

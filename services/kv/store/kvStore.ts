@@ -52,7 +52,7 @@ import { PreparedKeyspace } from './preparedKeyspace.js';
 import { slotOfHash } from './slotRanges.js';
 import { measureSlots } from './slotSizes.js';
 import { encodeRedirect, slotsOf } from './slots.js';
-import { exportSlots, fitSlots } from './slotTransfer.js';
+import { exportSlots, fitSlots, holdsCollections } from './slotTransfer.js';
 import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
@@ -73,6 +73,8 @@ export interface KvStateMachine
   /** Whether a query is a WATCH of a missing key, while the store does not track key creations. */
   needsCreationTracking(query: Uint8Array): boolean;
   recordsCreations(): boolean;
+  /** @internal Whether these slots have keys that a server of 0.2.0 cannot store. */
+  holdsCollections(slots: Shards): boolean;
   /** @internal Sets the listener for the events of applied commands, such as PUBLISH. */
   whenEmitted(listener: (event: StoreEvent) => void): void;
 }
@@ -152,6 +154,7 @@ function createStateMachine(
     beginRestore,
     counts: () => ({ keys: keyspace.visible.size, expires: keyspace.visible.expiringCount }),
     heldBytes: () => keyspace.latest.heldBytes,
+    holdsCollections: (slots) => holdsCollections(keyspace.visible, slots),
     recordsCreations: () => keyspace.visible.creations !== undefined,
     needsCreationTracking: (query) => needsCreationTracking(keyspace.visible, query),
   };

@@ -7,7 +7,7 @@ import { Fragment } from './collections/fragments.js';
 import type { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
 import { MigratedRecords } from './migratedRecords.js';
-import type { ByteSpan } from './record.js';
+import { type ByteSpan, valueType } from './record.js';
 import { hashRangeOf, slotOfHash } from './slotRanges.js';
 
 /** Where a chunk starts: at a hash, or within the collection of a key that has this hash. */
@@ -117,6 +117,16 @@ export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): n
     return undefined;
   });
   return Math.max(slots.first, slotOfHash(Math.min(firstExcludedHash ?? end, end)) - 1);
+}
+
+/** Whether any key in these slots holds a value other than a string. */
+export function holdsCollections(keyspace: Keyspace, slots: Shards): boolean {
+  const { begin, end } = hashRangeOf(slots);
+  const stopHash = keyspace.visitRecords(
+    begin,
+    (leaf, index, hash) => hash < end && leaf.item(index).type === valueType.string,
+  );
+  return stopHash !== undefined && stopHash < end;
 }
 
 /**

@@ -2,9 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../properties/support/manualClock.js';
 import { latin1, latin1Bytes } from '../../kv/protocol/latin1.js';
+import { storeCommandsByName } from '../../kv/store/commands/commandTable.js';
 import { encodeCommand, operation, setFlag } from '../../kv/store/kvCommand.js';
 import { shardableKvStateMachine } from '../../kv/store/kvStore.js';
 import { slotCodec } from '../../kv/store/slots.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardOrder } from '../controlCommands.js';
 import { type ShardedStateMachine, sharded } from '../sharded.js';
 import type { ShardStatus } from '../shardStatus.js';
@@ -16,7 +18,11 @@ const lease = latin1Bytes('lease');
 function setUp(aheadMs = 0) {
   const clock = new ManualClock();
   clock.advance(1_000_000);
-  const limits = { memoryBytes: Number.POSITIVE_INFINITY, isAnswering: true };
+  const limits = {
+    memoryBytes: Number.POSITIVE_INFINITY,
+    isAnswering: true,
+    storesCollections: true,
+  };
   const stores = { west: shardableKvStateMachine(1), east: shardableKvStateMachine(2) };
   let index = 0;
   const apply = (group: 'west' | 'east', command: Uint8Array) => {
@@ -36,7 +42,9 @@ function setUp(aheadMs = 0) {
           bytes: Math.max(0, limits.memoryBytes - stores.east.heldBytes()),
           server: 's2',
         };
-        const report = { wallMs: clock.wallMs() + aheadMs, room };
+        const obstacleFor = (slots: Shards) =>
+          !limits.storesCollections && stores.west.holdsCollections(slots) ? 'too old' : undefined;
+        const report = { wallMs: clock.wallMs() + aheadMs, room, obstacleFor };
         clock.schedule(2, () => done(limits.isAnswering ? report : undefined));
       },
     });
@@ -68,6 +76,7 @@ function setUp(aheadMs = 0) {
     limits,
     status,
     east: stores.east,
+    writeToWest: (command: Uint8Array) => apply('west', command),
     movedKeys: () => stores.east.counts().keys,
     limitRate: (moveBytesPerSecond: number | undefined) => {
       const { plan } = status();
@@ -97,6 +106,19 @@ describe('a rebalance', () => {
     limits.memoryBytes = 7_000_000;
     await run(2_000);
     expect([movedKeys(), status().blocked]).toEqual([keyCount + 1, undefined]);
+  });
+
+  it('freezes no slot with a collection that the destination cannot store', async () => {
+    const { limits, status, movedKeys, writeToWest, run } = setUp();
+    limits.storesCollections = false;
+    const { opcode } = storeCommandsByName.get('rpush')!.operation!;
+    writeToWest(encodeCommand(opcode, 0, latin1Bytes('foo'), latin1Bytes('job')));
+    await run(1_000);
+    expect(movedKeys()).toBeGreaterThan(0);
+    expect(status()).toMatchObject({ open: [], blocked: [{ to: 'east', reason: 'too old' }] });
+    limits.storesCollections = true;
+    await run(2_000);
+    expect([movedKeys(), status().blocked]).toEqual([keyCount + 2, undefined]);
   });
 
   it('freezes no slot while the destination does not answer the probe', async () => {

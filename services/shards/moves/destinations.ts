@@ -3,6 +3,7 @@
  * from a probe, which is repeated while moves are due. None of this is replicated state.
  */
 import type { Clock } from '../../../actors/time/clock.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import type { BlockedMoves } from '../shardStatus.js';
 
 /** A destination's answer to a probe. A field is absent if it is unknown or does not apply. */
@@ -11,6 +12,8 @@ export interface DestinationReport {
   readonly wallMs?: number | undefined;
   /** How many more bytes fit into the memory of the destination's fullest server. */
   readonly room?: DestinationRoom | undefined;
+  /** Returns why the destination could not store the data of these shards, if there is a reason. */
+  readonly obstacleFor?: ((shards: Shards) => string | undefined) | undefined;
 }
 
 export interface DestinationRoom {
@@ -42,6 +45,7 @@ interface Destination {
   receivedMs: number;
   clockOffsetMs: number;
   room: DestinationReport['room'];
+  obstacleFor?: DestinationReport['obstacleFor'];
   /** The memory that moves have reserved since the latest probe was sent, in bytes. */
   reservedBytes: number;
   blockedReason: string | undefined;
@@ -60,7 +64,7 @@ export class Destinations {
     this.#probe = probe;
   }
 
-  /** The destinations that had no room for the latest move that was due. */
+  /** The destinations that could not take the latest move that was due. */
   get blocked(): readonly BlockedMoves[] {
     return [...this.#byName].flatMap(([to, { blockedReason: reason }]) =>
       reason === undefined ? [] : [{ to, reason }],
@@ -81,9 +85,9 @@ export class Destinations {
 
   /**
    * Reserves memory for a move of `bytes`. The outcome is `unknown` while the group is being
-   * probed. The caller tries again later in that case, and also if the group is `full`.
+   * probed. The caller tries again later in that case, and also if the move is `blocked`.
    */
-  reserve(group: string, bytes: number): 'reserved' | 'unknown' | 'full' {
+  reserve(group: string, shards: Shards, bytes: number): 'reserved' | 'unknown' | 'blocked' {
     if (this.#probe === undefined) return 'reserved';
     const destination = this.#destination(group);
     const ageMs = this.#clock.monotonicMs() - destination.receivedMs;
@@ -95,9 +99,10 @@ export class Destinations {
     if (room !== undefined && neededBytes > room.bytes) {
       const shortage = `the next shards need ${neededBytes} bytes, and ${room.bytes} are available`;
       destination.blockedReason = `${group} has too little memory on ${room.server}: ${shortage}`;
-      return 'full';
+      return 'blocked';
     }
-    destination.blockedReason = undefined;
+    destination.blockedReason = destination.obstacleFor?.(shards);
+    if (destination.blockedReason !== undefined) return 'blocked';
     const shareBytes = (room?.bytes ?? Number.POSITIVE_INFINITY) * roomFraction;
     if (reservedBytes > 0 && reservedBytes + neededBytes > shareBytes) {
       this.#refresh(group);
@@ -143,6 +148,7 @@ export class Destinations {
         destination.receivedMs = this.#clock.monotonicMs();
         destination.clockOffsetMs = clockOffsetOf(report, sentMs, this.#clock.wallMs());
         destination.room = report.room;
+        destination.obstacleFor = report.obstacleFor;
         destination.reservedBytes -= reservedBytes;
       }
       for (const waiter of waiters) waiter();

@@ -240,8 +240,8 @@ class MoveStream<C> {
     const delayMs = rateLimit.delayMs();
     if (delayMs > 0) return delayMs;
     const bytes = machine.bytesOf?.(shards) ?? 0;
-    const outcome = destinations.reserve(destination, bytes);
-    if (outcome === 'full') return throttleMaxMs;
+    const outcome = destinations.reserve(destination, shards, bytes);
+    if (outcome === 'blocked') return throttleMaxMs;
     // Poll for the destination's report with exponential backoff.
     if (outcome === 'unknown') return 2 * this.#throttleMs + 1;
     rateLimit.record(bytes);
