@@ -55,6 +55,16 @@ function resultOf(
 }
 
 describe('the port of a sharded cluster', () => {
+  it('does not let a write overtake the session commands before it', () => {
+    const groups = new MovingGroups(['main']);
+    const port = groups.process();
+    const append = (text: string) => command(operation.append, 'k', text);
+    port.executeOnce(append('a'), () => {});
+    port.executeOnce(append('b'), () => {});
+    resultOf(groups, (done) => port.execute(append('c'), done));
+    expect(resultOf(groups, (done) => port.query(command(operation.get, 'k'), done))).toBe('$abc');
+  });
+
   it('reaches any key from any process', () => {
     const groups = new MovingGroups(names);
     groups.move('main', 'main/2', { first: 0, last: 5_000 });

@@ -85,7 +85,7 @@ export class GroupsPort implements CommandPort {
   readonly #sentScripts = new SentScripts();
   /** The router for GET. A GET never waits in a shared queue, so it needs no supervisor. */
   readonly #getRouter: SlotRouter;
-  /** Routes the commands of `executeOnce`, which have no order relative to other commands. */
+  /** Routes the commands of `executeOnce`, which may be overtaken if they are redirected. */
   readonly #sessionRouter: SlotRouter;
 
   constructor(options: GroupsPortOptions) {
@@ -137,7 +137,9 @@ export class GroupsPort implements CommandPort {
   }
 
   executeOnce(command: Uint8Array, done: OnOutcome): void {
-    this.#sessionRouter.execute(command, slotsOf(command) as readonly number[], done);
+    // The command is not queued behind others of its slot, so that no later write overtakes it.
+    const shards = slotsOf(command) as readonly number[];
+    this.#sessionRouter.route({ kind: 'execute', message: command, shards, done });
   }
 
   query(query: Uint8Array, done: OnOutcome, whenRoom?: (run: () => void) => void): void {

@@ -13,7 +13,7 @@ export interface CommandPort {
   execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
    * Like `execute`, but learns the result even if the leader changes. The command must name keys,
-   * gets `crossSlot` itself unless one group has them all, and has no order relative to others.
+   * gets `crossSlot` itself unless one group has them all, and may overtake earlier commands.
    */
   executeOnce?(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
