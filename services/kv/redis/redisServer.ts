@@ -33,6 +33,7 @@ import { type AclUsers, usersWithPassword } from './access/aclFile.js';
 import { Waiters } from './blocking/waiters.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
+import { ErrorCounts } from './errorCounts.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import type { ClientListener, ClientSocket, RedisPlatform, RedisTlsSource } from './platform.js';
 import { PubSub } from './pubSub/pubSub.js';
@@ -77,7 +78,7 @@ export class RedisServer {
     this.#requestedPort = options.tcpPort ?? 6379;
     const report = options.report ?? (() => {});
     const sockets = new SocketSet(platform.clock, options.lingerMs ?? 2000, report);
-    const frontEnd = createFrontEnd(platform, options, sockets.clients, () => this.tcpPort);
+    const frontEnd = createFrontEnd(platform, options, sockets, () => this.tcpPort);
     options.port.whenUnexpected?.((error) => report(describeUnexpected(error)));
     this.#sockets = sockets;
     this.#frontEnd = frontEnd;
@@ -155,7 +156,7 @@ function listenErrorFor(address: string, cause: Error & { readonly code?: string
 function createFrontEnd(
   platform: RedisPlatform,
   options: RedisServerOptions,
-  clients: ReadonlyMap<number, ClientState>,
+  { clients, errors }: Pick<FrontEnd, 'clients' | 'errors'>,
   tcpPort: () => number,
 ): FrontEnd {
   const limits = { ...defaultRedisLimits, ...options.limits };
@@ -193,15 +194,17 @@ function createFrontEnd(
     memory: () => platform.memory(),
     random: () => platform.random(),
     totals: zeroTotals(),
+    errors,
   };
 }
 
 /** Tracks a server's sockets, and batches their flushes. */
 class SocketSet {
   readonly clients = new Map<number, ClientState>();
+  readonly errors = new ErrorCounts();
   /** The connection of each open socket, or undefined if the socket was rejected. */
   readonly #connections = new Map<ClientSocket, RedisConnection | undefined>();
-  readonly #writer = new ReplyWriter();
+  readonly #writer = new ReplyWriter(this.errors);
   readonly #clock: Clock;
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;

@@ -7,6 +7,7 @@
  */
 import { FieldReader, MalformedDataError, putBytes } from '../protocol/fields.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';
+import type { ErrorCounts } from './errorCounts.js';
 
 /** A connection uses RESP2 until the client selects RESP3 with HELLO. */
 export type RespVersion = 2 | 3;
@@ -33,6 +34,12 @@ export class ReplyWriter {
   /** Completed buffers that precede the slab's current range and have not been taken yet. */
   #buffers: Uint8Array[] = [];
   #bufferedBytes = 0;
+  readonly #errors: ErrorCounts | undefined;
+
+  /** `errors` counts the errors that are written, including those inside other replies. */
+  constructor(errors?: ErrorCounts) {
+    this.#errors = errors;
+  }
 
   /** Bytes written since the last `take`. */
   get length(): number {
@@ -89,8 +96,10 @@ export class ReplyWriter {
     const type = source[start];
     switch (type) {
       case replyType.status:
-      case replyType.error:
       case replyType.integer:
+        return this.#writeLine(source, start, end);
+      case replyType.error:
+        this.#errors?.add(source, start + 1, end);
         return this.#writeLine(source, start, end);
       case replyType.bulk:
         return this.#writeBulk(source, start + 1, end);
@@ -103,6 +112,7 @@ export class ReplyWriter {
         this.#reserve(framingBytes);
         return this.#writeHeader(replyType.integer, source[start + 1] === asciiT ? 1 : 0);
       case replyType.finalError:
+        this.#errors?.add(source, start + 2, end);
         return this.#writeLine(source, start + 1, end);
       case replyType.nil:
         return this.#writeNil(replyType.bulk, version);

@@ -5,6 +5,7 @@ import type { AclUser } from './access/aclFile.js';
 import type { BlockingRequest } from './blocking/blockingRequest.js';
 import type { Waiter, WaiterHost } from './blocking/waiter.js';
 import type { CommandPort } from './commandPort.js';
+import type { ErrorCounts } from './errorCounts.js';
 import type { RedisLimits } from './limits.js';
 import type { PubSub, Subscriber } from './pubSub/pubSub.js';
 import type { RespVersion } from './respReply.js';
@@ -127,6 +128,7 @@ export interface FrontEnd {
   random(): number;
   /** Counters since the start or the last CONFIG RESETSTAT. */
   readonly totals: RedisTotals;
+  readonly errors: ErrorCounts;
 }
 
 export interface RedisTotals {

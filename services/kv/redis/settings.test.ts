@@ -27,6 +27,12 @@ describe('ConfigSettings', () => {
     expect(settings.matching(['other'])).toEqual([]);
   });
 
+  it('does not pretend to turn on keyspace notifications', () => {
+    const settings = new ConfigSettings({});
+    expect(settings.set([['notify-keyspace-events', 'Ex']])?.reason).toMatch('no keyspace notif');
+    expect(settings.set([['notify-keyspace-events', '']])).toBeUndefined();
+  });
+
   it('limits the length and number of settings', () => {
     const settings = new ConfigSettings({});
     expect(settings.set([['name', 'x'.repeat(5000)]])?.reason).toMatch('longer than');

@@ -8,6 +8,8 @@ import { globMatch } from '../protocol/globMatch.js';
 const addedSettingsMax = 1000;
 /** Maximum length of a name or value, in characters. */
 const textLengthMax = 4096;
+/** A client that sets this would wait forever for its messages, so it is told at once. */
+const notificationSetting = 'notify-keyspace-events';
 
 export class ConfigSettings {
   readonly #readOnlySettings: ReadonlyMap<string, string>;
@@ -19,6 +21,7 @@ export class ConfigSettings {
     ['maxmemory-policy', 'noeviction'],
     ['timeout', '0'],
     ['databases', '1'],
+    [notificationSetting, ''],
   ]);
   readonly #settingCountMax: number;
 
@@ -40,6 +43,8 @@ export class ConfigSettings {
     const newNames = new Set<string>();
     for (const [name, value] of pairs) {
       if (this.#readOnlySettings.has(name)) return { name, reason: "can't set immutable config" };
+      if (name === notificationSetting && value !== '')
+        return { name, reason: 'this server sends no keyspace notifications' };
       if (name.length > textLengthMax || value.length > textLengthMax) {
         return { name: name.slice(0, 40), reason: `longer than ${textLengthMax} characters` };
       }

@@ -11,6 +11,7 @@ import { AccessControl, type AccessControlOptions } from './access/accessControl
 import { Waiters } from './blocking/waiters.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
+import { ErrorCounts } from './errorCounts.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';
 import { ReplyWriter } from './respReply.js';
 import { type ClientState, type FrontEnd, zeroTotals } from './session.js';
@@ -83,8 +84,9 @@ export function testFrontEnd(port: CommandPort, options: FrontEndOptions = {}) {
     memory: () => ({ usedBytes: 3 * 1024 * 1024, residentBytes: 5 * 1024 * 1024 }),
     random: () => 0.5,
     totals: zeroTotals(),
+    errors: new ErrorCounts(),
   };
-  const writer = new ReplyWriter();
+  const writer = new ReplyWriter(frontEnd.errors);
   return { frontEnd, notices, connect: () => connect(frontEnd, clients, writer) };
 }
 

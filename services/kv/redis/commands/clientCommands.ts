@@ -126,13 +126,15 @@ function parseKillFilter(
   }
 }
 
-/** Parses a filter by client type. Every connection here is of type `normal`. */
+const typeOf = ({ subscriber }: ClientState): string =>
+  subscriber?.isSubscribed === true ? 'pubsub' : 'normal';
+
 function parseTypeFilter(
   request: Request,
   index: number,
 ): { matches: ClientFilter } | { error: Reply } {
   const type = keyword(request, index);
-  if (clientTypes.includes(type)) return { matches: () => type === 'normal' };
+  if (clientTypes.includes(type)) return { matches: (client) => typeOf(client) === type };
   const typeName = argumentText(request, index);
   return { error: errorReply(`ERR Unknown client type '${typeName}'`) };
 }

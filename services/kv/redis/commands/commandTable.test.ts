@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { localPort } from '../commandPort.contract.js';
+import type { Subscriber } from '../pubSub/pubSub.js';
 import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 import { withSubcommands } from './command.js';
 import { findCommand, redisCommands } from './commandTable.js';
@@ -157,7 +158,10 @@ describe('strings', () => {
       ['SET a 1 PX -1', invalid('set')],
       ['SET a 1 EXAT 0', invalid('set')],
       ['SET a 1 EX 9223372036854775807', invalid('set')],
-      ['SET a 1 PX 9007199254740991', invalid('set')],
+      ['SET a 1 PX 9223372036854775807', invalid('set')],
+      ['SET late 1 PX 9007199254740991', '+OK'],
+      ['PEXPIREAT late 9223372036854775807', ':1'],
+      ['PEXPIRETIME late', ':9007199254740991'],
       ['SETEX a 0 1', invalid('setex')],
       ['PSETEX a -5 1', invalid('psetex')],
       ['EXPIRE a 9223372036854775807', invalid('expire')],
@@ -218,6 +222,9 @@ describe('strings', () => {
       ['INCRBYFLOAT new -0.3', '$1\r\n0'],
       ['INCRBYFLOAT new 1e-17', '$19\r\n0.00000000000000001'],
       ['INCRBYFLOAT new 1e-18', '$19\r\n0.00000000000000001'],
+      ['INCRBYFLOAT tiny 5e-18', '$19\r\n0.00000000000000001'],
+      ['INCRBYFLOAT tiny -5e-18', '$1\r\n0'],
+      ['INCRBYFLOAT n +inf', '-ERR increment would produce NaN or Infinity'],
       ['INCRBYFLOAT n e5', notAFloat],
       ['INCRBYFLOAT n .', notAFloat],
       ['INCRBYFLOAT n nan', notAFloat],
@@ -256,6 +263,7 @@ describe('strings', () => {
     const invalid = "-ERR invalid expire time in 'getex' command";
     expectReplies([
       ['GETEX a EX 10', '$-1'],
+      ['GETEX a EX 0', '$-1'],
       ['SET a 1', '+OK'],
       ['GETEX a', '$1\r\n1'],
       ['GETEX a EX 10', '$1\r\n1'],
@@ -492,6 +500,14 @@ describe('the connection', () => {
     expect(send('CLIENT KILL ID 1')).toBe(':0');
   });
 
+  it('tells subscribers from other clients by their type', () => {
+    const { connect, send } = client();
+    const [subscribed, other] = [connect(), connect()];
+    subscribed.connection.client.subscriber = { isSubscribed: true, leave() {} } as Subscriber;
+    expect(send('CLIENT KILL TYPE pubsub')).toBe(':1');
+    expect([subscribed.isKilled, other.isKilled]).toEqual([true, false]);
+  });
+
   it('replies to a client that kills itself, and closes', () => {
     const { send, testClient } = client();
     expect(send('CLIENT KILL ID 1 SKIPME no')).toBe(':1');
@@ -559,6 +575,23 @@ describe('the server', () => {
     ]);
     send('CONFIG RESETSTAT');
     expect(send('INFO stats')).toContain('total_commands_processed:1\r\n');
+  });
+
+  it('counts error replies by their code, for a limited number of codes', () => {
+    const { send, testClient } = client();
+    const failWith = (text: string) => testClient.send('EVAL', 'return {err=ARGV[1]}', '0', text);
+    for (const line of ['SET a x', 'NOSUCH', 'MULTI', 'INCR a', 'LPOP a', 'EXEC']) send(line);
+    failWith('TRYAGAIN later');
+    failWith('no:code here');
+    expect(send('INFO errorstats').match(/errorstat_.*/gu)).toEqual([
+      'errorstat_ERR:count=3',
+      'errorstat_WRONGTYPE:count=1',
+      'errorstat_TRYAGAIN:count=1',
+    ]);
+    send('CONFIG RESETSTAT');
+    for (let n = 0; n < 130; n++) failWith(`CODE${n} text`);
+    expect(send('INFO errorstats').match(/errorstat_/gu)).toHaveLength(128);
+    expect(send('INFO stats')).toContain('total_error_replies:130\r\n');
   });
 
   it('stores settings, and rejects changes to read-only ones', () => {

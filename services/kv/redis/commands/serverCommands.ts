@@ -65,6 +65,7 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
         ['total_connections_received', frontEnd.totals.connections],
         ['total_commands_processed', frontEnd.totals.commands],
         ['rejected_connections', frontEnd.totals.rejectedConnections],
+        ['total_error_replies', frontEnd.errors.total],
         ['acl_access_denied_auth', frontEnd.totals.failedLogins],
         ['acl_access_denied_cmd', frontEnd.totals.deniedCommands],
       ],
@@ -76,6 +77,13 @@ function infoSections(frontEnd: FrontEnd): readonly (readonly [string, readonly 
         ['role', 'master'],
         ['connected_slaves', 0],
       ],
+    ],
+    [
+      'Errorstats',
+      Array.from(frontEnd.errors.byCode, ([code, count]) => [
+        `errorstat_${code}`,
+        `count=${count}`,
+      ]),
     ],
     [
       'Cluster',
@@ -164,6 +172,7 @@ const configSet: CommandHandler = (request, session) => {
 const configResetStatistics: CommandHandler = (_request, session) => {
   session.frontEnd.totals.connections = 0;
   session.frontEnd.totals.commands = 0;
+  session.frontEnd.errors.reset();
   session.reply(ok);
 };
 

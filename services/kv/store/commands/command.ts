@@ -68,6 +68,8 @@ export interface CommandContext {
   scriptSteps: number;
   /** Whether the entry is a batch, which a command may end by returning `replyTooLong`. */
   readonly isBatch: boolean;
+  /** Set if a script has called the command. */
+  readonly isInScript?: true;
   /** Returns a number in [0, 1). Every server gets the same sequence for a log entry. */
   random(): number;
   /** Reports an event to this server's listener, once the entry has been applied. */

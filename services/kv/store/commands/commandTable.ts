@@ -36,6 +36,8 @@ import { keyOperations } from './keyOperations.js';
 import { keyStateOperation } from './keyState.js';
 import { keyspaceCommands } from './keyspaceCommands.js';
 import { keyspaceOperations } from './keyspaceOperations.js';
+import { lcsCommand } from './lcs.js';
+import { objectCommands } from './objectCommands.js';
 import { pubSubCommands, pubSubOperations } from './pubSubCommands.js';
 import { scriptCommands, scriptOperations } from './scriptCommands.js';
 import { stringCommands } from './stringCommands.js';
@@ -44,7 +46,9 @@ import { utilityCommands } from './utilityCommands.js';
 
 export const storeCommands: readonly StoreCommand[] = [
   ...stringCommands,
+  lcsCommand,
   ...keyCommands,
+  ...objectCommands,
   ...keyspaceCommands,
   ...collectionCommands,
   ...scriptCommands,

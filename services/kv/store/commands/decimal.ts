@@ -51,6 +51,14 @@ export function addDecimals(left: Decimal, right: Decimal): string | undefined {
   return `${sign}${text.slice(0, pointIndex)}${fraction === '' ? '' : `.${fraction}`}`;
 }
 
+/**
+ * Rounds an increment to the places that a sum keeps. Adding and then subtracting it therefore
+ * restores the old value.
+ */
+export function roundedIncrement({ digits, places }: Decimal): Decimal {
+  return { digits: roundDigits(digits, places), places: Math.min(places, placesMax) };
+}
+
 /** Rounds to `placesMax` decimal places, with halves away from zero. */
 function roundDigits(digits: bigint, places: number): bigint {
   if (places <= placesMax) return digits;

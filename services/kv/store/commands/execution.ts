@@ -102,6 +102,7 @@ export class Execution implements CommandContext {
         replyBytesMax,
         scriptSteps: 0,
         isBatch: false,
+        isInScript: true,
         random: () => this.random(),
         emit: (event) => this.emit(event),
         beginScript: (nested) => this.beginScript(nested),

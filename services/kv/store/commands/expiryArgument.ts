@@ -1,7 +1,7 @@
 /** Parses expiry arguments, converts them to ms and checks their range. */
 
 import { invalidExpireTime, notAnInteger } from '../../protocol/errors.js';
-import { integerMin } from '../../protocol/integer.js';
+import { integerMax, integerMin } from '../../protocol/integer.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import type { Reply } from '../../protocol/reply.js';
 import { integerArgument, type Request } from '../../protocol/request.js';
@@ -20,6 +20,7 @@ export interface ExpiryRules {
 export const expirySyntax =
   'EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds';
 
+/** A later expiry is stored as this one, which is in the year 287,396. */
 const expiryMaxMs = Number.MAX_SAFE_INTEGER;
 /** The lowest expiry in seconds. Lower values overflow 64 bits when converted to ms. */
 const expiryMinSeconds = integerMin / 1000n;
@@ -34,8 +35,11 @@ export function parseExpiry(
   if (value === undefined) return { reply: notAnInteger };
   const ms = Number(value) * rules.unitMs;
   const isTooEarly = rules.unitMs === 1000 && value < expiryMinSeconds;
-  if (isTooEarly || (ms <= 0 && !rules.mayBePast) || rules.originMs + ms > expiryMaxMs) {
+  const isTooLate =
+    ms > expiryMaxMs &&
+    BigInt(value) * BigInt(rules.unitMs) + BigInt(Math.floor(rules.originMs)) > integerMax;
+  if (isTooEarly || isTooLate || (ms <= 0 && !rules.mayBePast)) {
     return { reply: invalidExpireTime(rules.command) };
   }
-  return { digits: latin1Bytes(String(Math.max(ms, -expiryMaxMs))) };
+  return { digits: latin1Bytes(String(Math.min(Math.max(ms, -expiryMaxMs), expiryMaxMs))) };
 }

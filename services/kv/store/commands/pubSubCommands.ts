@@ -176,6 +176,11 @@ const publishing = (kind: TopicKind) =>
     run: (args, context) => publish(kind, args, context),
   }) satisfies Partial<CommandDefinition>;
 
+const tooManyPatterns = (subcommand: string): Reply =>
+  errorReply(
+    `ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try PUBSUB HELP.`,
+  );
+
 const listing = (kind: TopicKind) =>
   ({
     ...common,
@@ -184,7 +189,7 @@ const listing = (kind: TopicKind) =>
     work: topicWork,
     syntax: '[pattern]',
     *run(args, context) {
-      if (args.count > 3) return errorReply('ERR syntax error');
+      if (args.count > 3) return tooManyPatterns(args.text(1));
       if (args.count === 3 && isTooLong(args, 2)) return topicTooLong;
       const pattern = args.count === 3 ? args.text(2) : undefined;
       const names = yield* activeNames(kind, context.keyspace, pattern);

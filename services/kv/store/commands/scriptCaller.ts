@@ -116,7 +116,8 @@ export class StoreScriptCaller implements ScriptCaller {
     if (flags.includes('noscript')) return notAllowed;
     const denial = this.#permissions?.denialOf(command, args);
     if (denial !== undefined) return denials[denial];
-    if (isReadOnly && (flags.includes('write') || flags.includes('may_replicate')))
+    // A command that names channels publishes a message, which counts as a write.
+    if (isReadOnly && (flags.includes('write') || command.channels !== undefined))
       return writeNotAllowed;
     // As in Redis, a script that has begun to write may finish.
     if (isMemoryFull && !this.hasWritten && flags.includes('denyoom')) return outOfMemoryError;

@@ -1,10 +1,23 @@
 /** Commands on strings, and the parsing of the options of SET and GETEX. */
-import { notAnInteger, syntaxError, wrongArity } from '../../protocol/errors.js';
+import {
+  notAFloat,
+  notAnInteger,
+  syntaxError,
+  wouldBeInfinite,
+  wrongArity,
+} from '../../protocol/errors.js';
 import { integerMin } from '../../protocol/integer.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply } from '../../protocol/reply.js';
-import { argument, integerArgument, keyword, type Request } from '../../protocol/request.js';
+import { errorReply, type Reply, replyType } from '../../protocol/reply.js';
+import {
+  argument,
+  argumentText,
+  integerArgument,
+  keyword,
+  type Request,
+} from '../../protocol/request.js';
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../kvCommand.js';
+import { infinityPattern } from './collections/parsing.js';
 import {
   allArgumentsKeys,
   type Encoded,
@@ -15,6 +28,7 @@ import {
   passTo,
   type StoreCommand,
 } from './command.js';
+import { parseDecimal, roundedIncrement } from './decimal.js';
 import { type ExpiryRules, expirySyntax, parseExpiry } from './expiryArgument.js';
 
 /**
@@ -72,7 +86,8 @@ function encodeGetEx(request: Request, wallMs: number): Encoded {
   }
   if (!Object.hasOwn(expiryOptions, option) || request.count !== 4) return { reply: syntaxError };
   const parsed = parseExpiryOption(request, { option, index: 3 }, 'getex', wallMs);
-  if ('reply' in parsed) return parsed;
+  if ('reply' in parsed)
+    return readThen(key, (value) => (value[0] === replyType.nil ? value : parsed.reply));
   const { flag } = expiryOptions[option]!;
   return encodeCommand(operation.getAndExpire, flag, key, parsed.digits);
 }
@@ -152,6 +167,32 @@ const decrementBy: Encoder = (request) => {
 function increment(request: Request, amount: string): Encoded {
   const key = argument(request, 1);
   return encodeCommand(operation.increment, 0, key, latin1Bytes(amount));
+}
+
+/** Encodes INCRBYFLOAT. The logged operation knows no infinity, and rounds only the sum. */
+const incrementByDecimal: Encoder = (request) => {
+  const key = argument(request, 1);
+  const amount = parseDecimal(argument(request, 2));
+  if (amount === undefined && infinityPattern.test(argumentText(request, 2))) {
+    return readThen(key, (value) => {
+      const isNumber = value[0] === replyType.nil || parseDecimal(value, 1) !== undefined;
+      return isNumber ? wouldBeInfinite : notAFloat;
+    });
+  }
+  const rounded = amount && roundedIncrement(amount);
+  if (rounded === undefined || rounded.places === amount?.places)
+    return commandFromRequest(operation.incrementDecimal, 0, request);
+  const text = latin1Bytes(`${rounded.digits}e-${rounded.places}`);
+  return encodeCommand(operation.incrementDecimal, 0, key, text);
+};
+
+/** Encodes a command that cannot succeed, but whose reply depends on the key's string, if any. */
+function readThen(key: Uint8Array, replyFor: (value: Reply) => Reply): Encoded {
+  return {
+    command: encodeCommand(operation.get, 0, key),
+    transformReply: (reply) =>
+      reply[0] === replyType.bulk || reply[0] === replyType.nil ? replyFor(reply) : reply,
+  };
 }
 
 const setNxFlags = setFlag.ifAbsent | setFlag.integerReply;
@@ -355,7 +396,7 @@ export const stringCommands: readonly StoreCommand[] = [
     keys: oneKey,
     syntax: 'key amount',
     summary: 'Adds a decimal number, exactly.',
-    encode: passTo(operation.incrementDecimal),
+    encode: incrementByDecimal,
   }),
   encodedCommand({
     name: 'decrby',

@@ -43,6 +43,8 @@ it('adds to fields', () => {
     ['HINCRBY h n x', '-ERR value is not an integer or out of range'],
     ['HINCRBYFLOAT h n 0.25', '5.25'],
     ['HINCRBY h n 1', '-ERR hash value is not an integer'],
+    ['HINCRBYFLOAT tiny n 5e-18', '0.00000000000000001'],
+    ['HINCRBYFLOAT tiny n -5e-18', '0'],
     ['HINCRBYFLOAT h n inf', '-ERR value is NaN or Infinity'],
     ['HINCRBYFLOAT h n x', '-ERR value is not a valid float'],
     ['HSET h t x', 1],

@@ -22,7 +22,7 @@ import {
   type StoreCommand,
   zeroReply,
 } from '../command.js';
-import { addDecimals, parseDecimal } from '../decimal.js';
+import { addDecimals, parseDecimal, roundedIncrement } from '../decimal.js';
 import {
   type CollectionDefinition,
   defineCommands,
@@ -111,7 +111,7 @@ function incrementDecimal(args: Arguments, context: CommandContext): Reply {
   const old = hash.get(args.span(2)) ?? spanOf(latin1Bytes('0'));
   const value = parseDecimal(old.bytes, old.start, old.end);
   if (value === undefined) return isInfinity(old) ? wouldBeInfinite : valueNotAFloat;
-  const sum = addDecimals(value, amount);
+  const sum = addDecimals(value, roundedIncrement(amount));
   if (sum === undefined) return wouldBeInfinite;
   const text = latin1Bytes(sum);
   hash.set(args.span(2), spanOf(text));

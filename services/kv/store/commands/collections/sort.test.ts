@@ -27,6 +27,13 @@ it('sorts by number or by text', () => {
   ]);
 });
 
+it('sorts a set for a script, even if BY asks for the stored order', () => {
+  const store = new TestStore();
+  store.run('SADD s b a c');
+  const script = 'return redis.call("sort", "s", "by", "nosort")';
+  expect(store.run(['EVAL', script, '0'])).toEqual(['a', 'b', 'c']);
+});
+
 it('looks up weights and values in other keys', () => {
   expectTranscript([
     ['RPUSH l a b c', 3],

@@ -135,7 +135,8 @@ function insertWithinLimit(sequence: Sequence, rank: number, entry: ByteSpan): v
 const notAScore = errorReply("ERR One or more scores can't be converted into double");
 
 function scoreOf(weight: ByteSpan | undefined): number {
-  const text = weight === undefined ? '' : textOf(weight);
+  // Redis reads a weight only up to its first zero byte.
+  const [text = ''] = weight === undefined ? [] : textOf(weight).split('\0', 1);
   const score = parseLenientDouble(text);
   return score === undefined || isOutOfRange(text, score) ? fail(notAScore) : score;
 }
@@ -206,8 +207,9 @@ function* sort(args: Arguments, context: CommandContext, mayStore: boolean): Ste
   const { destination, gets } = options;
   const item = context.keyspace.get(args.span(1));
   if (item !== undefined && !sortableTypes.has(item.type)) return wrongType;
-  // A set has no order to keep, so Redis sorts it alphabetically if the result is stored.
-  if (options.keepsOrder && item?.type === valueType.set && destination !== undefined)
+  // A set has no order to keep, so Redis sorts it alphabetically if the result may be stored.
+  const mayBeStored = destination !== undefined || context.isInScript === true;
+  if (options.keepsOrder && item?.type === valueType.set && mayBeStored)
     options = { ...options, keepsOrder: false, isAlphabetic: true, by: undefined };
   const keys = destination === undefined ? [args.span(1)] : [args.span(1), destination];
   const caller = context.beginScript({ keys, isReadOnly: true });

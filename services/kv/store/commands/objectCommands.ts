@@ -1,0 +1,94 @@
+/**
+ * OBJECT and MEMORY USAGE, which describe how a key is stored. Scripts can call them, so their
+ * replies depend only on the replicated state, and not on the buffers of one server.
+ */
+import { syntaxError } from '../../protocol/errors.js';
+import { bulkText, integer, nil, type Reply } from '../../protocol/reply.js';
+import {
+  outOfLineBytesMin,
+  recordHeaderSize,
+  type StoredValue,
+  valueSize,
+  valueType,
+} from '../record.js';
+import type { Arguments } from './arguments.js';
+import { integerAt } from './collections/parsing.js';
+import {
+  type CommandDefinition,
+  constantWork,
+  defineCommand,
+  oneReply,
+  type StoreCommand,
+} from './command.js';
+
+/** Redis's names for the large forms of collections. Here each of them is a B-tree. */
+const treeEncodings: ReadonlyMap<number, string> = new Map([
+  [valueType.hash, 'hashtable'],
+  [valueType.set, 'hashtable'],
+  [valueType.list, 'quicklist'],
+  [valueType.sortedSet, 'skiplist'],
+]);
+
+/** Returns Redis's name for the closest form: packed into the key's record, or held beside it. */
+function encodingOf({ isString, type, tree, start, end }: StoredValue): string {
+  if (isString) return end - start < outOfLineBytesMin ? 'embstr' : 'raw';
+  if (type === valueType.stream) return 'stream';
+  return tree === undefined ? 'listpack' : treeEncodings.get(type)!;
+}
+
+function describing(
+  describe: (item: StoredValue, args: Arguments) => Reply,
+): CommandDefinition['run'] {
+  return (args, { keyspace }) => {
+    const item = keyspace.get(args.span(2));
+    return item === undefined ? nil : describe(item, args);
+  };
+}
+
+const describeSize = describing((item, args) => {
+  const headerBytes = recordHeaderSize(args.span(2), item.version, item.expiresAt);
+  return integer(headerBytes + valueSize(item) + (item.tree?.contentBytes ?? 0));
+});
+
+const common = {
+  arity: 3,
+  flags: 'readonly',
+  group: 'generic',
+  keys: [2, 2, 1],
+  reply: 'short',
+  work: constantWork,
+  syntax: 'key',
+} as const satisfies Partial<CommandDefinition>;
+
+export const objectCommands: readonly StoreCommand[] = [
+  defineCommand({
+    ...common,
+    name: 'object|encoding',
+    opcode: 143,
+    summary: "Returns Redis's name for the form that is closest to how a value is stored.",
+    run: describing((item) => bulkText(encodingOf(item))),
+  }),
+  defineCommand({
+    ...common,
+    name: 'object|refcount',
+    opcode: 144,
+    summary: 'Returns 1 for a key that exists, since each key counts as the owner of its value.',
+    run: describing(() => oneReply),
+  }),
+  defineCommand({
+    ...common,
+    name: 'memory|usage',
+    opcode: 145,
+    arity: -3,
+    group: 'server',
+    syntax: 'key [SAMPLES count]',
+    summary: 'Returns the stored bytes of a key and its value, without spare capacity.',
+    run(args, context) {
+      for (let index = 3; index < args.count; index += 2) {
+        const hasCount = args.keyword(index) === 'samples' && index + 1 < args.count;
+        if (!hasCount || integerAt(args, index + 1) < 0) return syntaxError;
+      }
+      return describeSize(args, context);
+    },
+  }),
+];
