@@ -2,16 +2,16 @@
  * Compares the engine with `redis-server`. For a longer campaign, set LUA_PROGRAMS to the number of
  * random programs and LUA_SEED to a seed.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually } from '../../../properties/support/eventually.js';
 import { triesAll } from '../../../properties/support/sampling.js';
 import { latin1 } from '../protocol/latin1.js';
+import {
+  hasRedis70,
+  parseReplies,
+  type RealRedis,
+  startRealRedis,
+} from '../redis/differential/realRedis.fixture.js';
 import { ReplyWriter } from '../redis/respReply.js';
 import { chunks, scripts } from './corpus.fixture.js';
 import { mutate, randomChunk, seededRandom } from './programs.fixture.js';
@@ -19,7 +19,6 @@ import { runLua } from './runLua.fixture.js';
 
 const programCount = Number(process.env.LUA_PROGRAMS ?? (triesAll ? 1500 : 50));
 const seed = Number(process.env.LUA_SEED ?? 1);
-const version = /v=(\d+\.\d+)/u.exec(String(spawnSync('redis-server', ['--version']).stdout))?.[1];
 
 const quote = (text: string): string =>
   `"${text.replaceAll(/[^ -~]|["\\]/gu, (c) => `\\${String(c.charCodeAt(0)).padStart(3, '0')}`)}"`;
@@ -40,64 +39,27 @@ const showing = (chunk: string): string => `
   local chunk, message = loadstring(${quote(chunk)}, '=chunk')
   return message or showAll(pcall(chunk))`;
 
-// Later releases word a few messages differently.
-describe.skipIf(version !== '7.0')('the Lua engine agrees with redis-server 7.0', () => {
-  let folder: string;
-  let server: ChildProcess;
-  let socket: Socket;
-
+describe.skipIf(!hasRedis70)('the Lua engine agrees with redis-server 7.0', () => {
+  let server: RealRedis;
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'lua-'));
-    const path = join(folder, 'socket');
-    server = spawn('redis-server', ['--port', '0', '--unixsocket', path, '--save', ''], {
-      cwd: folder,
-      env: { ...process.env, LC_ALL: 'C' },
-      stdio: 'ignore',
-    });
-    await eventually(() => expect(existsSync(path)).toBe(true));
-    socket = connect(path).setEncoding('latin1');
+    server = await startRealRedis();
   });
-
-  afterAll(async () => {
-    socket.destroy();
-    server.kill('SIGKILL');
-    await once(server, 'exit');
-    rmSync(folder, { recursive: true });
-  });
-
-  /** Sends commands, and returns the raw reply to each. */
-  async function send(commands: readonly (readonly string[])[]): Promise<string[]> {
-    const encode = (words: readonly string[]) =>
-      `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
-    const replies: string[] = [];
-    const separator = '$9\r\nseparator\r\n';
-    let rest = '';
-    socket.write(commands.map((words) => `${encode(words)}ECHO separator\r\n`).join(''), 'latin1');
-    await new Promise<void>((resolve, reject) => {
-      socket.removeAllListeners('data').removeAllListeners('close').on('close', reject);
-      socket.on('data', (text: string) => {
-        const parts = (rest + text).split(separator);
-        rest = parts.pop()!;
-        if (replies.push(...parts) === commands.length) resolve();
-      });
-    });
-    return replies;
-  }
+  afterAll(() => server.stop());
 
   async function differences(
     sources: readonly string[],
     toScript: (source: string) => string,
     resp: 2 | 3 = 2,
   ) {
-    await send([['HELLO', String(resp)]]);
-    const expected = await send(sources.map((source) => ['EVAL', toScript(source), '0']));
+    await server.send([['HELLO', String(resp)]]);
+    const expected = await server.send(sources.map((source) => ['EVAL', toScript(source), '0']));
     const writer = new ReplyWriter();
     const results = sources.map((source, i) => {
       writer.write(runLua(toScript(source)).reply, resp);
-      const ours = writer.take().map((bytes) => latin1(bytes));
-      return { source, ours: ours.join(''), redis: expected[i] };
+      const written = writer.take().map((bytes) => latin1(bytes));
+      return { source, ours: parseReplies(written.join(''))[0], redis: expected[i] };
     });
-    return results.filter(({ ours, redis }) => ours !== redis).slice(0, 20);
+    return results.filter(({ ours, redis }) => !isDeepStrictEqual(ours, redis)).slice(0, 20);
   }
 
   it('on the corpus', async () => {
