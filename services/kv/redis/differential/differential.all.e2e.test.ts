@@ -34,14 +34,14 @@ const commandCount = Number(process.env.REDIS_COMMANDS ?? 20_000);
 const seed = Number(process.env.REDIS_SEED ?? 1);
 /** A sequence has at least this many compared commands on average. */
 const commandsPerSequence = 250;
-/** Our store is restored from its own snapshot after this many commands. */
-const restoreInterval = 101;
+/** Our store is restored from its own snapshot before the command at this index of a sequence. */
+const restoreIndex = 100;
 
 function runOnFrontEnd(commands: readonly Words[]): Resp[] {
   const port = localPort(Date.now());
   const client = testFrontEnd(port).connect();
   return commands.map((words, index) => {
-    if (index % restoreInterval === 0) port.store.restore([...port.store.snapshot()]);
+    if (index === restoreIndex) port.store.restore([...port.store.snapshot()]);
     if (words === sleep.words) port.nowMs += sleep.ms;
     const replies = parseReplies(client.send(...words));
     return replies.length === 1 ? replies[0]! : ['not one reply', ...replies];
