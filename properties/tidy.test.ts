@@ -352,7 +352,7 @@ describe('spreading an array into a call overflows the stack if it is large, so'
       'sim/network/connection.ts: draw',
     ];
     const product = shipped.filter(({ path }) =>
-      /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios|page\/browser))/u.test(
+      /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios))/u.test(
         path,
       ),
     );

@@ -32,25 +32,22 @@ const pathOf = (name: string) => path.join(workplace.folder, name);
 const writeWord = (word: string) =>
   writeFileSync(pathOf('cli/word.ts'), `export const word: string = ${word};\n`);
 
-/** Creates a minimal checkout: a program that prints a word, and the sources of the run page. */
+/** Creates a minimal checkout: a program that prints a word, and a style sheet to bundle. */
 beforeEach(() => {
   workplace = new TempWorkspace();
   mkdirSync(pathOf('cli'));
   mkdirSync(pathOf('node_modules'));
-  const pages = ['sim/page/browser', 'diagram/page/browser'];
-  for (const name of ['cli/raftchart.js', 'tools/buildCheckout.js', ...pages]) {
-    cpSync(path.join(root, name), pathOf(name), { recursive: true });
+  mkdirSync(pathOf('sim'));
+  for (const name of ['cli/raftchart.js', 'tools/buildCheckout.js']) {
+    cpSync(path.join(root, name), pathOf(name));
   }
-  const pageParts = readFileSync(path.join(root, 'tools/pageParts.ts'), 'utf8');
-  // Skip type checking, because loading Node's types would dominate the test's time.
-  writeFileSync(pathOf('tools/pageParts.ts'), `// @ts-nocheck\n${pageParts}`);
-  for (const page of pages)
-    writeFileSync(pathOf(`${page}/../toHtml.ts`), 'export const toHtml = true;\n');
+  writeFileSync(pathOf('sim/page.ts'), 'export const page = true;\n');
+  writeFileSync(pathOf('sim/page.css'), '');
   symlinkSync(path.join(root, 'node_modules/typescript'), pathOf('node_modules/typescript'));
   writeFileSync(pathOf('package.json'), '{ "type": "module" }');
   writeFileSync(
     pathOf('tsconfig.build.json'),
-    JSON.stringify({ compilerOptions, include: ['cli', 'tools', 'sim', 'diagram'] }),
+    JSON.stringify({ compilerOptions, include: ['cli', 'tools', 'sim'] }),
   );
   writeFileSync(
     pathOf('tsconfig.declarations.json'),
@@ -59,7 +56,11 @@ beforeEach(() => {
       include: ['sim'],
     }),
   );
-  writeFileSync(pathOf('tools/writeBundles.ts'), 'export {};\n');
+  // Skip type checking, because loading Node's types would dominate the test's time.
+  writeFileSync(
+    pathOf('tools/writeBundles.ts'),
+    "// @ts-nocheck\nimport { cpSync } from 'node:fs';\ncpSync('sim/page.css', 'dist/page.css');\n",
+  );
   writeFileSync(
     pathOf('cli/main.ts'),
     [
@@ -121,11 +122,11 @@ describe('the command in a checkout', () => {
     expect(await run()).toEqual(outputWithoutBuild('one'));
   });
 
-  it.runIf(triesAll)('rebuilds the run page when its sources change', async () => {
-    const style = () => readFileSync(pathOf('dist/sim/page/pageParts.js'), 'utf8');
+  it.runIf(triesAll)('bundles again when a style sheet changes', async () => {
+    const style = () => readFileSync(pathOf('dist/page.css'), 'utf8');
     await run();
     expect(style()).not.toContain('#changed');
-    appendFileSync(pathOf('sim/page/browser/page.css'), '\n#changed {}\n');
+    appendFileSync(pathOf('sim/page.css'), '\n#changed {}\n');
     expect(await run()).toEqual(outputWithBuild('one'));
     expect(style()).toContain('#changed');
     expect(await run()).toEqual(outputWithoutBuild('one'));

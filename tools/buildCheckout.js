@@ -54,9 +54,6 @@ function build() {
   if (!runScript(compiler, '-p', 'tsconfig.declarations.json')) {
     return reportFailure('the declarations do not compile: nothing was built');
   }
-  if (!runScript('dist/tools/pageParts.js')) {
-    return reportFailure('bundling the run page failed: nothing was built');
-  }
   if (!runScript('dist/tools/writeBundles.js')) {
     return reportFailure('bundling failed: nothing was built');
   }

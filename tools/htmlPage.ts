@@ -1,5 +1,7 @@
 /** Builds a page as one HTML file, with a Content Security Policy that forbids all requests. */
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 
 export interface PageParts {
   readonly title: string;
@@ -16,16 +18,18 @@ export function inlineScript(code: string): string {
   return code.replaceAll(/<(?=\/script|!--)/giu, '\\x3c');
 }
 
-/** Removes the comments and the white space that a style sheet does not need. */
-function minifiedStyle(style: string): string {
-  return style
+/** Reads style sheets of the project, and joins them without comments and needless white space. */
+export function readStyles(project: string, names: readonly string[]): string {
+  return names
+    .map((name) => readFileSync(path.join(project, name), 'utf8'))
+    .join('')
     .replaceAll(/\/\*.*?\*\//gsu, '')
     .replaceAll(/\s+/gu, ' ')
     .replaceAll(/ ?([{};]) ?/gu, '$1');
 }
 
-export function htmlPage({ title, body, allow = '', ...parts }: PageParts): string {
-  const [style, script] = [minifiedStyle(parts.style), inlineScript(parts.script)];
+export function htmlPage({ title, style, body, allow = '', ...parts }: PageParts): string {
+  const script = inlineScript(parts.script);
   const hash = (text: string) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
   const policy =
     `default-src 'none'; script-src ${hash(script)}; style-src ${hash(style)}; img-src data:; ` +

@@ -1,13 +1,10 @@
 /** Bundles the live view's page into one HTML file. */
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { bundle } from './bundle.js';
-import { htmlPage } from './htmlPage.js';
+import { htmlPage, readStyles } from './htmlPage.js';
 
 export async function livePage(project: string): Promise<string> {
-  const style = ['sim/browser/theme.css', 'sim/live/browser/live.css']
-    .map((name) => readFileSync(path.join(project, name), 'utf8'))
-    .join('');
+  const style = readStyles(project, ['sim/browser/theme.css', 'sim/live/browser/live.css']);
   return htmlPage({
     title: 'raftchart live view',
     style,

@@ -1,8 +1,7 @@
 /** Bundles the playground's page and its worker into one HTML file. */
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { bundle } from './bundle.js';
-import { htmlPage, inlineScript } from './htmlPage.js';
+import { htmlPage, inlineScript, readStyles } from './htmlPage.js';
 
 export async function playgroundPage(project: string): Promise<string> {
   const file = (name: string) => path.join(project, name);
@@ -10,9 +9,7 @@ export async function playgroundPage(project: string): Promise<string> {
     bundle(file('sim/playground/browser/main.tsx'), 'browser'),
     bundle(file('properties/playground/browser/worker.ts'), 'browser'),
   ]);
-  const style = ['sim/browser/theme.css', 'sim/playground/browser/playground.css']
-    .map((name) => readFileSync(file(name), 'utf8'))
-    .join('');
+  const style = readStyles(project, ['sim/browser/theme.css', 'sim/playground/browser/playground.css']);
   const body = `<!-- Includes Preact and XState (MIT licence), and RxJS (Apache licence 2.0). -->
 <p id="loading">Starting the servers… This page needs JavaScript.</p>
 <div id="app"></div>

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { lazyLuaEngineFiles } from './lazyLuaEngine.js';
 import { livePage } from './livePage.js';
+import { pageParts, pageSources } from './pageParts.js';
 import { playgroundPage } from './playgroundPage.js';
 
 const dist = fileURLToPath(new URL('..', import.meta.url));
@@ -14,6 +15,9 @@ const bundles: Readonly<Record<string, (project: string) => Promise<string | Uin
   'services/monitoring/live/page.html.gz': async (project) => gzipSync(await livePage(project)),
   'sim/playground/page.html.gz': async (project) => gzipSync(await playgroundPage(project)),
   ...lazyLuaEngineFiles,
+  ...Object.fromEntries(
+    Object.keys(pageSources).map((name) => [name, (project: string) => pageParts(project, name)]),
+  ),
 };
 
 await Promise.all(

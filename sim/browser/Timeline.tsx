@@ -1,9 +1,31 @@
-/** The timeline as a component: the canvas, with a slider and the pointer to seek and zoom. */
+/** The timeline as components: the bare canvas, and one with a slider and a pointer that seek. */
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { drawTimeline, laneEdges, type TimelineModel, type TimelineView } from './drawTimeline.js';
-import { useSize } from './parts.js';
+import { drawTimeline } from './drawTimeline.js';
+import { type Size, useSize } from './parts.js';
 import { useTheme } from './theme.js';
+import { TimelineLayout } from './timelineLayout.js';
+import type { TimelineModel, TimelineView } from './timelineTypes.js';
+
+/** A canvas that shows a timeline. The other properties become attributes of the canvas. */
+export function TimelineCanvas({
+  size,
+  model,
+  view,
+  ...attributes
+}: { size: Size; model: TimelineModel; view: TimelineView } & Omit<
+  JSX.IntrinsicElements['canvas'],
+  'size'
+>): JSX.Element {
+  const canvas = useRef<HTMLCanvasElement>(null);
+  const { range, cursorMs, horizonMs, causeChain, marksMs } = view;
+  const theme = useTheme();
+  useLayoutEffect(
+    () => drawTimeline(canvas.current!, size, model, view),
+    [size, model, theme, range.fromMs, range.toMs, cursorMs, horizonMs, causeChain, marksMs],
+  );
+  return <canvas ref={canvas} {...attributes} />;
+}
 
 export interface TimelineProps extends TimelineView {
   readonly model: TimelineModel;
@@ -17,19 +39,12 @@ export interface TimelineProps extends TimelineView {
 
 export function Timeline({ model, label, onSeek, onZoom, ...view }: TimelineProps): JSX.Element {
   const [ref, size] = useSize();
-  const canvas = useRef<HTMLCanvasElement>(null);
-  const { range, cursorMs = 0, horizonMs, isCompact } = view;
-  const theme = useTheme();
-  useLayoutEffect(
-    () => drawTimeline(canvas.current!, size, model, view),
-    [size, model, theme, range.fromMs, range.toMs, cursorMs, horizonMs],
-  );
-  const seek = (event: PointerEvent) => {
-    if (event.buttons !== 1) return;
-    canvas.current!.setPointerCapture(event.pointerId);
-    const [left, right] = laneEdges(size.width, isCompact);
-    const part = Math.min(1, Math.max(0, (event.offsetX - left) / (right - left)));
-    onSeek?.(range.fromMs + part * (range.toMs - range.fromMs), 'lanes');
+  const { range, cursorMs = 0, isCompact } = view;
+  const seek = ({ buttons, currentTarget, pointerId, offsetX }: PointerEvent) => {
+    if (buttons !== 1) return;
+    (currentTarget as Element).setPointerCapture(pointerId);
+    const ms = new TimelineLayout(size, model, view).msAt(offsetX);
+    onSeek?.(Math.min(range.toMs, Math.max(range.fromMs, ms)), 'lanes');
   };
   const zoom = (event: WheelEvent) => {
     event.preventDefault();
@@ -38,8 +53,8 @@ export function Timeline({ model, label, onSeek, onZoom, ...view }: TimelineProp
   const { fromMs, toMs } = isCompact ? range : model.extent;
   return (
     <div class={`drawing timeline ${isCompact ? 'compact' : ''}`} ref={ref}>
-      <canvas
-        ref={canvas}
+      <TimelineCanvas
+        {...{ size, model, view }}
         role="img"
         aria-label={label}
         onPointerDown={onSeek && seek}

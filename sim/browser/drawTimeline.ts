@@ -5,74 +5,14 @@
  */
 import type { Size } from './parts.js';
 import { termColourName } from './theme.js';
-
-export interface Interval {
-  readonly fromMs: number;
-  readonly toMs: number;
-}
-
-/** An interval during which a server kept its role and term. */
-export interface Span extends Interval {
-  readonly role: string;
-  readonly term: number;
-  /** Why the server took no part, such as `down`. */
-  readonly absence?: string | undefined;
-}
-
-export interface Lane {
-  readonly name: string;
-  readonly spans: readonly Span[];
-  /** The times of heartbeats that are drawn as tick marks instead of arrows. */
-  readonly ticks?: readonly number[];
-  readonly faults?: readonly (Interval & { readonly label: string })[];
-}
-
-export interface Arrow extends Interval {
-  /** `from` and `to` are the lane numbers of the sender and the receiver. */
-  readonly from: number;
-  readonly to: number;
-  readonly term: number;
-  readonly style: 'solid' | 'dashed' | 'faint';
-  /** The fraction of its way that the message travelled before it was lost. */
-  readonly lostAfter?: number | undefined;
-}
-
-export interface OperationBar extends Interval {
-  readonly label: string;
-  readonly outcome: 'done' | 'notDone' | 'unknown';
-  /** The linearization point. */
-  readonly pointMs?: number | undefined;
-}
-
-export interface TimelineModel {
-  /** The time span of the whole run, which the overview shows. */
-  readonly extent: Interval;
-  readonly lanes: readonly Lane[];
-  readonly arrows?: readonly Arrow[];
-  readonly clients?: readonly { readonly name: string; readonly bars: readonly OperationBar[] }[];
-  readonly violations?: readonly { readonly atMs: number; readonly label: string }[];
-}
-
-export interface TimelineView {
-  /** The visible time span. */
-  readonly range: Interval;
-  /** The cursor's time. Everything after it is drawn paler. */
-  readonly cursorMs?: number | undefined;
-  /** Nothing after this time is drawn. */
-  readonly horizonMs?: number | undefined;
-  /** Draws only thin lanes. */
-  readonly isCompact?: boolean | undefined;
-  /** Labels the time axis. Default: seconds. */
-  readonly formatTime?: ((ms: number) => string) | undefined;
-}
-
-/** Returns the left and right edges of the lanes. */
-export function laneEdges(width: number, isCompact = false): readonly [number, number] {
-  return isCompact ? [6, width - 6] : [56, width - 18];
-}
-
-const axisHeight = 24;
-const overviewHeight = 26;
+import {
+  axisHeight,
+  failureRatesHeight,
+  overviewHeight,
+  TimelineLayout,
+  tallLaneHeight,
+} from './timelineLayout.js';
+import type { Arrow, Interval, Lane, TimelineModel, TimelineView } from './timelineTypes.js';
 
 export function drawTimeline(
   canvas: HTMLCanvasElement,
@@ -93,12 +33,8 @@ class Painter {
   readonly #size: Size;
   readonly #model: TimelineModel;
   readonly #view: TimelineView;
-  readonly #left: number;
-  readonly #right: number;
-  readonly #top: number;
-  readonly #bottom: number;
-  readonly #laneHeight: number;
-  readonly #clientHeight: number;
+  readonly #layout: TimelineLayout;
+  #font = '';
 
   constructor(canvas: HTMLCanvasElement, size: Size, model: TimelineModel, view: TimelineView) {
     this.#context = canvas.getContext('2d')!;
@@ -106,17 +42,11 @@ class Painter {
     this.#size = size;
     this.#model = model;
     this.#view = view;
-    [this.#left, this.#right] = laneEdges(size.width, view.isCompact);
-    this.#top = view.isCompact ? 4 : axisHeight;
-    const hasOverview = view.cursorMs !== undefined;
-    this.#bottom = size.height - (view.isCompact ? 10 : hasOverview ? overviewHeight : 4);
-    const clients = view.isCompact ? 0 : (model.clients?.length ?? 0);
-    const room = this.#bottom - this.#top - (clients > 0 ? 10 : 0);
-    this.#clientHeight = Math.min(22, (room * 0.4) / Math.max(1, clients));
-    this.#laneHeight = (room - clients * this.#clientHeight) / Math.max(1, model.lanes.length);
+    this.#layout = new TimelineLayout(size, model, view);
   }
 
   paint(): void {
+    const layout = this.#layout;
     const [context, { isCompact, horizonMs = Number.POSITIVE_INFINITY }] = [
       this.#context,
       this.#view,
@@ -126,35 +56,33 @@ class Painter {
     if (!isCompact) this.#axis();
     context.save();
     context.beginPath();
-    const end = Math.min(this.#right, this.#x(horizonMs));
-    context.rect(this.#left, 0, Math.max(0, end - this.#left), this.#bottom);
+    const end = Math.min(layout.right, layout.x(horizonMs));
+    context.rect(layout.left, 0, Math.max(0, end - layout.left), layout.bottom);
     context.clip();
-    if (!isCompact) this.#arrows();
-    this.#model.lanes.forEach((lane, number) => this.#lane(lane, this.#y(number)));
+    if (!isCompact) {
+      this.#faultTints();
+      this.#logs();
+      this.#arrows();
+    }
+    this.#model.lanes.forEach((lane, number) => this.#lane(lane, layout.laneY(number)));
     if (!isCompact) this.#clients();
     this.#violations();
+    this.#causeChain();
     context.restore();
+    this.#font = '';
     this.#cursor();
-  }
-
-  #x(ms: number, { fromMs, toMs } = this.#view.range): number {
-    return this.#left + ((ms - fromMs) / (toMs - fromMs || 1)) * (this.#right - this.#left);
-  }
-
-  #y(lane: number): number {
-    return this.#top + (lane + 0.5) * this.#laneHeight;
-  }
-
-  #clientY(row: number): number {
-    return this.#y(this.#model.lanes.length - 0.5) + 8 + (row + 0.5) * this.#clientHeight;
   }
 
   /** Returns the pixels of an interval, cut to just beyond the view; undefined if it is outside. */
   #visible({ fromMs, toMs }: Interval): readonly [x: number, width: number] | undefined {
+    const layout = this.#layout;
     const { range, horizonMs = Number.POSITIVE_INFINITY } = this.#view;
     if (toMs < range.fromMs || fromMs > Math.min(range.toMs, horizonMs)) return undefined;
-    const x = Math.max(this.#left - 6, this.#x(fromMs));
-    return [x, Math.max(1, Math.min(this.#right + 6, this.#x(toMs), this.#x(horizonMs) + 6) - x)];
+    const x = Math.max(layout.left - 6, layout.x(fromMs));
+    return [
+      x,
+      Math.max(1, Math.min(layout.right + 6, layout.x(toMs), layout.x(horizonMs) + 6) - x),
+    ];
   }
 
   #colour(name: string): string {
@@ -182,6 +110,11 @@ class Painter {
     this.#context.roundRect(x, y - height / 2, width, height, Math.min(3, height / 2));
   }
 
+  #circle(x: number, y: number, radius: number): void {
+    this.#context.beginPath();
+    this.#context.arc(x, y, radius, 0, 2 * Math.PI);
+  }
+
   /** Starts a path through points, given as x and y in turn. */
   #line(points: readonly number[]): void {
     this.#context.beginPath();
@@ -204,12 +137,19 @@ class Painter {
     context.restore();
   }
 
+  /** Selects a font, and returns the width of a text in it. */
+  #widthOf(text: string, font: string): number {
+    const fullFont = `${font} ${this.#colour('font')}`;
+    // Assigning a font makes the browser parse it again.
+    if (fullFont !== this.#font) this.#context.font = this.#font = fullFont;
+    return this.#context.measureText(text).width;
+  }
+
   /** Writes a text if it fits into `room`. Returns its width, or 0. */
   #text(text: string, x: number, y: number, colour: string, font = '11px', room = 1e4): number {
     const context = this.#context;
     if (room < text.length * 4) return 0;
-    context.font = `${font} ${this.#colour('font')}`;
-    const { width } = context.measureText(text);
+    const width = this.#widthOf(text, font);
     if (width > room) return 0;
     if (colour === 'fault' || colour === 'bad' || colour === 'text') {
       context.fillStyle = this.#colour('panel');
@@ -221,37 +161,40 @@ class Painter {
   }
 
   #axis(): void {
+    const layout = this.#layout;
     const { range, formatTime, cursorMs } = this.#view;
-    const leastMs = ((range.toMs - range.fromMs) * 70) / Math.max(1, this.#right - this.#left);
-    const unitMs = 10 ** Math.floor(Math.log10(Math.max(1, leastMs)));
+    const leastMs = ((range.toMs - range.fromMs) * 76) / Math.max(1, layout.right - layout.left);
+    const unitMs = 10 ** Math.floor(Math.log10(Math.max(0.001, leastMs)));
     const stepMs = unitMs * [1, 2, 5, 10].find((factor) => factor * unitMs >= leastMs)!;
     const digits = stepMs < 10 ? 3 : stepMs < 100 ? 2 : stepMs < 1_000 ? 1 : 0;
     for (let ms = Math.ceil(range.fromMs / stepMs) * stepMs; ms <= range.toMs; ms += stepMs) {
-      const x = Math.round(this.#x(ms)) + 0.5;
-      this.#line([x, axisHeight - 2, x, this.#bottom]);
+      const x = Math.round(layout.x(ms)) + 0.5;
+      this.#line([x, axisHeight - 2, x, layout.bottom]);
       this.#stroke('line', 1);
-      if (cursorMs !== undefined && Math.abs(x + 20 - this.#x(cursorMs)) < 38) continue;
       const label = formatTime?.(ms) ?? `${(ms / 1_000).toFixed(digits)} s`;
+      const cursorX = cursorMs === undefined ? Number.NEGATIVE_INFINITY : layout.x(cursorMs);
+      if (cursorX > x - 18 && cursorX < x + 24 + this.#widthOf(label, '11px')) continue;
       this.#text(label, x + 3, 11, 'muted', '11px', this.#size.width - x - 3);
     }
     const { lanes, clients = [] } = this.#model;
-    lanes.forEach(({ name }, lane) => this.#text(name, 12, this.#y(lane), 'text', '600 13px'));
+    lanes.forEach(({ name }, lane) => this.#text(name, 12, layout.laneY(lane), 'text', '600 13px'));
     if (clients.length === 0) return;
-    const y = Math.round(this.#y(lanes.length - 0.5)) + 3.5;
+    const y = Math.round(layout.laneY(lanes.length - 0.5)) + 3.5;
     this.#line([0, y, this.#size.width, y]);
     this.#stroke('line', 1);
-    if (this.#clientHeight < 11) return;
-    clients.forEach(({ name }, row) => this.#text(name, 10, this.#clientY(row), 'muted'));
+    if (layout.clientHeight < 11) return;
+    clients.forEach(({ name }, row) => this.#text(name, 10, layout.clientY(row), 'muted'));
   }
 
-  #lane({ spans, ticks = [], faults = [] }: Lane, y: number): void {
+  #lane(lane: Lane, y: number): void {
+    const layout = this.#layout;
     const { isCompact } = this.#view;
-    const scale = isCompact ? 0.36 : Math.min(1, this.#laneHeight / 18);
-    for (const span of spans) {
+    const scale = isCompact ? 0.36 : Math.min(1, layout.laneHeight / 18);
+    for (const span of lane.spans) {
       const [x, width] = this.#visible(span) ?? [];
       if (x === undefined || width === undefined) continue;
       const { role, term, absence } = span;
-      const textX = Math.max(x, this.#left) + 6;
+      const textX = Math.max(x, layout.left) + 6;
       if (absence !== undefined) {
         this.#hatch(x, y, width, 15 * scale);
         if (!isCompact) this.#text(absence, textX, y, 'fault', '600 11px', width - 12);
@@ -267,28 +210,124 @@ class Painter {
       if (write(`leader, term ${term}`) === 0) write(String(term));
     }
     if (isCompact) return;
-    this.#ticks(ticks, y + 9);
+    const isTall = layout.laneHeight >= tallLaneHeight;
+    this.#ticks(lane.ticks ?? [], y + 9);
+    this.#steps(lane, y);
+    if (isTall) this.#termLabels(lane, y - 11);
+    this.#faults(lane, isTall ? y - 12 : y);
+  }
+
+  /** Labels the terms of a lane, except those that a leader's bar shows. */
+  #termLabels({ spans }: Lane, y: number): void {
+    let [freeX, labelledTerm] = [0, -1];
+    for (const span of spans) {
+      const [x, width] = this.#visible(span) ?? [];
+      if (x === undefined || width === undefined || span.absence !== undefined) continue;
+      if (span.role === 'leader') labelledTerm = span.term;
+      const textX = Math.max(x + 4, this.#layout.left + 4, freeX);
+      if (span.term === labelledTerm || textX > x + width) continue;
+      const room = this.#layout.right - textX;
+      freeX = textX + 8 + this.#text(`term ${span.term}`, textX, y, 'text', '10.5px', room);
+      labelledTerm = span.term;
+    }
+  }
+
+  #faults({ faults = [] }: Lane, y: number): void {
+    const layout = this.#layout;
     let freeX = 0;
     for (const fault of faults) {
       const [x, width] = this.#visible(fault) ?? [];
       if (x === undefined || width === undefined) continue;
-      this.#line([x - 5, y - 15, x, y - 7, x + 5, y - 15]);
+      if (x >= freeX - 3 || fault.label === '') {
+        this.#line([x - 5, y - 15, x, y - 7, x + 5, y - 15]);
+      } else this.#line([x - 3, y - 8, x, y - 3, x + 3, y - 8]);
       this.#fill('fault');
       if (fault.label === '') continue;
-      this.#line([x, y - 10.5, x + width, y - 10.5]);
+      this.#line([Math.max(x, Math.min(freeX - 4, x + width)), y - 10.5, x + width, y - 10.5]);
       this.#stroke('fault', 1, [2, 3]);
-      if (this.#laneHeight < 26) continue;
-      const textX = Math.max(x + 9, this.#left + 4, freeX);
-      freeX = textX + 8 + this.#text(fault.label, textX, y - 14, 'fault', '600 10px');
+      const ownX = Math.max(x + 9, layout.left + 4);
+      // A label gives way to the previous one, but only as far as its own fault reaches.
+      if (layout.laneHeight < 26 || freeX > Math.max(ownX, x + width)) continue;
+      const labelWidth = this.#widthOf(fault.label, '600 10px');
+      const textX = Math.max(freeX, layout.left, Math.min(ownX, layout.right - labelWidth));
+      const room = layout.right - textX + 1;
+      freeX = textX + 8 + this.#text(fault.label, textX, y - 14, 'fault', '600 10px', room);
+    }
+  }
+
+  #steps({ steps = [] }: Lane, y: number): void {
+    const layout = this.#layout;
+    const { fromMs, toMs } = this.#view.range;
+    const visible = steps.filter(({ atMs }) => fromMs <= atMs && atMs <= toMs);
+    if (visible.length === 0 || visible.length > (layout.right - layout.left) / 4) return;
+    this.#context.beginPath();
+    for (const { atMs, isMinor } of visible) {
+      const side = isMinor ? 2 : 4;
+      this.#context.rect(layout.x(atMs) - side / 2, y + 9 - side / 2, side, side);
+    }
+    this.#fill('text');
+  }
+
+  /** Tints the lanes during their labelled faults, if the lanes are tall. */
+  #faultTints(): void {
+    if (this.#layout.laneHeight < tallLaneHeight) return;
+    this.#context.globalAlpha = 0.09;
+    this.#context.fillStyle = this.#colour('fault');
+    for (const [lane, { faults = [] }] of this.#model.lanes.entries()) {
+      for (const fault of faults) {
+        const [x, width] = this.#visible(fault) ?? [];
+        if (x === undefined || width === undefined || fault.label === '') continue;
+        this.#context.fillRect(x, this.#layout.laneY(lane) - 22, width, 34);
+      }
+    }
+    this.#context.globalAlpha = 1;
+  }
+
+  /** Draws each log's length and its committed part as areas, scaled to the visible indexes. */
+  #logs(): void {
+    const layout = this.#layout;
+    const { range } = this.#view;
+    const logs = this.#model.lanes.map(({ log = [] }) => {
+      const first = Math.max(
+        0,
+        log.findLastIndex(({ atMs }) => atMs <= range.fromMs),
+      );
+      return log.slice(first, log.findLastIndex(({ atMs }) => atMs <= range.toMs) + 1);
+    });
+    const points = logs.flat();
+    if (points.length === 0) return;
+    const lowest = points.reduce((least, it) => Math.min(least, it.commitIndex), Infinity);
+    const highest = points.reduce((most, it) => Math.max(most, it.lastIndex), 1);
+    const baseIndex = Math.max(0, lowest - Math.max(1, (highest - lowest) / 4));
+    const fullHeight = Math.min(30, layout.laneHeight - 46);
+    const heightOf = (index: number) =>
+      index === 0 ? 0 : Math.max(1, (fullHeight * (index - baseIndex)) / (highest - baseIndex));
+    const endX = Math.min(layout.right, layout.x(this.#model.extent.toMs));
+    for (const [lane, log] of logs.entries()) {
+      const bottom = layout.laneY(lane) + 13 + fullHeight;
+      for (const field of ['lastIndex', 'commitIndex'] as const) {
+        this.#context.beginPath();
+        let x = layout.left;
+        for (const [n, point] of log.entries()) {
+          if (n === 0) x = Math.max(x, Math.round(layout.x(point.atMs)));
+          const next = log[n + 1];
+          if (next?.[field] === point[field]) continue;
+          const nextX = next === undefined ? endX : Math.round(layout.x(next.atMs));
+          if (nextX > x) this.#context.rect(x, bottom, nextX - x, -heightOf(point[field]));
+          x = Math.max(x, nextX);
+        }
+        this.#fill(field === 'lastIndex' ? 'log' : 'committed');
+      }
     }
   }
 
   #ticks(ticks: readonly number[], y: number): void {
+    const layout = this.#layout;
     this.#context.beginPath();
-    let lastX = this.#left - 4;
+    let lastX = layout.left - 4;
     for (const ms of ticks) {
-      const x = this.#x(ms);
-      if (x > this.#right) break;
+      const x = layout.x(ms);
+      if (x > layout.right) break;
       if (x < lastX + 4) continue;
       this.#context.rect(x, y, 1, 4);
       lastX = x;
@@ -297,53 +336,70 @@ class Painter {
   }
 
   #arrows(): void {
-    const [context, { arrows = [], lanes }] = [this.#context, this.#model];
+    const layout = this.#layout;
+    const { arrows = [], lanes } = this.#model;
     const { range } = this.#view;
+    const countMax = (layout.right - layout.left) / 2;
+    let visible = arrows.filter((it) => it.toMs >= range.fromMs && it.fromMs <= range.toMs);
+    if (visible.length > countMax) visible = visible.filter(({ style }) => style !== 'faint');
+    const isCrowded = visible.length > countMax;
     const lastX: number[] = [];
-    const visible = arrows.filter((it) => it.toMs >= range.fromMs && it.fromMs <= range.toMs);
-    const isCrowded = visible.length > (this.#right - this.#left) / 2;
-    for (const { from, to, fromMs, toMs, term, style, lostAfter } of visible) {
-      const x1 = this.#x(fromMs);
+    for (const arrow of visible) {
+      const { from, to, fromMs, term, style } = arrow;
+      const x = layout.x(fromMs);
       const bin = (from * lanes.length + to) * 2 + Number(style === 'solid');
-      if (x1 < (lastX[bin] ?? Number.NEGATIVE_INFINITY) + (isCrowded ? 24 : 2)) continue;
-      lastX[bin] = x1;
-      const direction = Math.sign(to - from);
-      const y1 = this.#y(from) + direction * 3;
-      const part = lostAfter ?? 1;
-      const [dx, dy] = [this.#x(toMs) - x1, this.#y(to) - direction * 5 - y1];
-      const [x2, y2] = [x1 + dx * part, y1 + dy * part];
-      context.globalAlpha = style === 'faint' || isCrowded ? 0.3 : 0.85;
-      this.#line([x1, y1, x2, y2]);
-      this.#stroke(
-        termColourName(term),
-        style === 'solid' ? 1.3 : 1,
-        style === 'dashed' ? [4, 3] : [],
-      );
-      if (isCrowded) continue;
-      if (lostAfter === undefined) {
-        const [ux, uy] = [dx, dy].map((it) => (it * 3) / Math.hypot(dx, dy)) as [number, number];
-        const [baseX, baseY] = [x2 - ux * 2.2, y2 - uy * 2.2];
-        this.#line([x2, y2, baseX - uy, baseY + ux, baseX + uy, baseY - ux]);
-        this.#fill(termColourName(term));
-      } else {
-        this.#line([x2 - 3, y2 - 3, x2 + 3, y2 + 3, x2, y2, x2 + 3, y2 - 3, x2 - 3, y2 + 3]);
-        this.#stroke('fault', 1.8);
-      }
+      if (Math.abs(x - (lastX[bin] ?? Number.NEGATIVE_INFINITY)) < (isCrowded ? 24 : 2)) continue;
+      lastX[bin] = x;
+      this.#context.globalAlpha = style === 'faint' || isCrowded ? 0.3 : 0.85;
+      const width = { solid: 1.3, thick: 3, dashed: 1, faint: 1 }[style];
+      this.#arrow(arrow, termColourName(term), width, !isCrowded);
     }
-    context.globalAlpha = 1;
+    this.#context.globalAlpha = 1;
+  }
+
+  #arrow(arrow: Arrow, colour: string, width: number, hasTip: boolean): void {
+    const [x1, y1, x2, y2] = this.#layout.segmentOf(arrow);
+    this.#line([x1, y1, x2, y2]);
+    this.#stroke(colour, width, arrow.style === 'dashed' ? [4, 3] : []);
+    if (!hasTip) return;
+    if (arrow.lostAfter !== undefined) {
+      this.#line([x2 - 3, y2 - 3, x2 + 3, y2 + 3, x2, y2, x2 + 3, y2 - 3, x2 - 3, y2 + 3]);
+      return this.#stroke('fault', 1.8);
+    }
+    const scale = Math.max(3, width * 1.8) / Math.hypot(x2 - x1, y2 - y1);
+    const [ux, uy] = [(x2 - x1) * scale, (y2 - y1) * scale];
+    const [baseX, baseY] = [x2 - ux * 2.2, y2 - uy * 2.2];
+    this.#line([x2, y2, baseX - uy, baseY + ux, baseX + uy, baseY - ux]);
+    this.#fill(colour);
+  }
+
+  #causeChain(): void {
+    const { points = [], arrows = [] } = this.#view.causeChain ?? {};
+    for (const arrow of arrows) this.#arrow(arrow, 'text', 2, true);
+    for (const [n, { atMs, lane }] of points.entries()) {
+      this.#circle(this.#layout.x(atMs), this.#layout.laneY(lane), n === 0 ? 6 : 4);
+      this.#fill('text');
+      this.#stroke('panel', 1.5);
+    }
   }
 
   #clients(): void {
-    const height = Math.min(15, this.#clientHeight - 2);
+    const layout = this.#layout;
+    const height = Math.min(15, layout.clientHeight - 2);
     const points: (readonly [x: number, y: number])[] = [];
     for (const [row, { bars }] of (this.#model.clients ?? []).entries()) {
-      const y = this.#clientY(row);
+      const y = layout.clientY(row);
       let lastX = Number.NEGATIVE_INFINITY;
       for (const [n, bar] of bars.entries()) {
         const [x, width] = this.#visible(bar) ?? [];
-        if (x === undefined || width === undefined || (x > this.#left && x < lastX + 3)) continue;
+        if (x === undefined || width === undefined) continue;
+        if (bar.isUnexplained) {
+          this.#box(x - 3, y, Math.max(3, width) + 6, height + 5);
+          this.#stroke('bad', 2);
+        }
+        if (x > layout.left && x < lastX + 3) continue;
         lastX = x;
-        if (width < 2 && bar.outcome === 'done' && this.#x(bars[n + 1]?.fromMs ?? 1e12) < x + 40) {
+        if (width < 2 && bar.outcome === 'done' && layout.x(bars[n + 1]?.fromMs ?? 1e12) < x + 24) {
           this.#context.fillStyle = this.#colour('term0');
           this.#context.fillRect(x, y - height / 2, 2, height);
           continue;
@@ -355,14 +411,15 @@ class Painter {
           this.#fill(bar.outcome === 'done' ? 'term0-pale' : 'fault');
           this.#stroke(bar.outcome === 'done' ? 'term0' : 'fault', 1);
         }
-        if (bar.pointMs !== undefined && width > 8) points.push([this.#x(bar.pointMs) + 6, y]);
+        if (bar.pointMs !== undefined)
+          points.push([Math.min(layout.x(bar.pointMs) + 6, x + barWidth - 1), y]);
         if (height < 11) continue;
-        const nextX = Math.min(this.#right, this.#x(bars[n + 1]?.fromMs ?? 1e12));
+        const nextX = Math.min(layout.right, layout.x(bars[n + 1]?.fromMs ?? 1e12));
         const write = (at: number, room: number) =>
           this.#text(bar.label, at, y, 'text', '10.5px', room);
-        const inside = Math.max(x, this.#left) + 16;
+        const inside = Math.max(x, layout.left) + 16;
         if (write(inside, Math.min(x + width, nextX) - inside - 4) > 0) continue;
-        write(x + barWidth + 5, nextX - x - barWidth - 8);
+        write(x + barWidth + 8, nextX - x - barWidth - 11);
       }
     }
     for (const [x, y] of points) {
@@ -372,64 +429,95 @@ class Painter {
   }
 
   #violations(): void {
-    let freeY = this.#bottom - 8;
-    for (const { atMs, label } of this.#model.violations ?? []) {
-      const x = this.#x(atMs);
-      if (x < this.#left || x > this.#right) continue;
-      this.#line([x, this.#top, x, this.#bottom]);
+    const layout = this.#layout;
+    let freeY = layout.laneY(this.#model.lanes.length - 0.5) - 5;
+    for (const { atMs, label, lane } of this.#model.violations ?? []) {
+      const x = layout.x(atMs);
+      if (x < layout.left || x > layout.right) continue;
+      this.#line([x, layout.top, x, layout.bottom]);
       this.#stroke('bad', 2, [5, 3]);
       if (this.#view.isCompact) continue;
-      this.#context.font = `700 11px ${this.#colour('font')}`;
-      const width = this.#context.measureText(`✗ ${label}`).width;
-      this.#text(`✗ ${label}`, x - width - 7, freeY, 'bad', '700 11px');
+      if (lane !== undefined) {
+        this.#circle(x, layout.laneY(lane), 12);
+        this.#stroke('bad', 2.5);
+      }
+      const width = this.#widthOf(`✗ ${label}`, '700 11px');
+      const textX = x - width - 7 < layout.left ? x + 7 : x - width - 7;
+      this.#text(`✗ ${label}`, textX, freeY, 'bad', '700 11px');
       freeY -= 14;
     }
   }
 
   #cursor(): void {
-    const [context, { cursorMs, isCompact, range }] = [this.#context, this.#view];
+    const layout = this.#layout;
+    const [context, { cursorMs, isCompact, causeChain }] = [this.#context, this.#view];
     if (cursorMs === undefined) return;
-    const x = Math.min(this.#right, Math.max(this.#left, this.#x(cursorMs)));
-    context.globalAlpha = 0.58;
-    context.fillStyle = this.#colour('panel');
-    context.fillRect(x, this.#top - 4, this.#right - x + 1, this.#bottom - this.#top + 4);
-    context.globalAlpha = 1;
-    this.#line([x, isCompact ? 0 : 18, x, this.#bottom + 2]);
-    this.#stroke('accent', 2);
+    if (!isCompact) this.#overview(cursorMs);
+    const x = Math.min(layout.right, Math.max(layout.left, layout.x(cursorMs)));
+    if (causeChain === undefined) {
+      context.globalAlpha = 0.58;
+      context.fillStyle = this.#colour('panel');
+      context.fillRect(x, layout.top - 4, layout.right - x + 1, layout.bottom - layout.top + 4);
+      context.globalAlpha = 1;
+    } else if (x !== layout.x(cursorMs)) return;
+    this.#line([x, isCompact ? 0 : 18, x, layout.bottom + 2]);
+    this.#stroke('accent', causeChain === undefined ? 2 : 1);
     if (isCompact) {
-      context.beginPath();
-      context.arc(x, this.#bottom + 5, 5, 0, 2 * Math.PI);
+      this.#circle(x, layout.bottom + 5, 5);
       return this.#fill('accent');
     }
     this.#box(x - 18, 11, 36, 17);
     this.#fill('accent');
     this.#text('now', x - 11, 11, 'panel', '700 11px');
-    this.#overview(range);
   }
 
   /** Draws the whole run as a strip of its leaders and faults, with the visible part framed. */
-  #overview(range: Interval): void {
-    const { extent, lanes } = this.#model;
+  #overview(cursorMs: number): void {
+    const layout = this.#layout;
+    const { extent, lanes, violations = [], failureRates = [] } = this.#model;
+    const { range, marksMs = [] } = this.#view;
     const y = this.#size.height - overviewHeight / 2;
     const horizonMs = Math.min(extent.toMs, this.#view.horizonMs ?? extent.toMs);
     const box = (fromMs: number, toMs: number, height: number) => {
-      const x = this.#x(Math.max(fromMs, extent.fromMs), extent);
-      this.#box(x, y, Math.max(2, this.#x(Math.min(toMs, extent.toMs), extent) - x), height);
+      const x = layout.x(Math.max(fromMs, extent.fromMs), extent);
+      this.#box(x, y, Math.max(2, layout.x(Math.min(toMs, extent.toMs), extent) - x), height);
     };
     box(extent.fromMs, extent.toMs, 11);
     this.#fill('bg');
     this.#stroke('line', 1);
-    for (const { spans, faults = [] } of lanes) {
+    for (const { spans } of lanes) {
       for (const { fromMs, toMs, role, term, absence } of spans) {
         if (role !== 'leader' || absence !== undefined || fromMs > horizonMs) continue;
         box(fromMs, Math.min(toMs, horizonMs), 3);
         this.#fill(termColourName(term));
       }
-      for (const { fromMs } of faults.filter((fault) => fault.fromMs <= horizonMs)) {
-        box(fromMs, fromMs, 11);
-        this.#fill('fault');
-      }
     }
+    const mark = (timesMs: readonly number[], colour: string, height: number) => {
+      const shownMs = timesMs.filter((ms) => ms <= horizonMs);
+      this.#context.beginPath();
+      for (const x of new Set(shownMs.map((ms) => Math.round(layout.x(ms, extent)))))
+        this.#context.rect(x - 1, y - height / 2, 2, height);
+      this.#fill(colour);
+    };
+    mark(
+      lanes.flatMap(({ faults = [] }) => faults.map(({ fromMs }) => fromMs)),
+      'fault',
+      11,
+    );
+    mark(marksMs, 'text', 19);
+    mark(
+      violations.map(({ atMs }) => atMs),
+      'bad',
+      19,
+    );
+    mark([cursorMs], 'accent', 15);
+    this.#context.beginPath();
+    for (const { fromMs, toMs, rate } of failureRates) {
+      const x = layout.x(fromMs, extent);
+      const width = Math.max(1, layout.x(toMs, extent) - x - 1);
+      this.#context.rect(x, y - 9, width, -rate * failureRatesHeight);
+    }
+    this.#fill('bad');
     box(range.fromMs, range.toMs, 15);
     this.#stroke('accent', 1.5);
   }

@@ -1,5 +1,5 @@
 /** Chooses between the light and the dark theme, and names the colours of `theme.css`. */
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 
 const root = document.documentElement;
 const prefersDark = matchMedia('(prefers-color-scheme: dark)');
@@ -23,7 +23,7 @@ export function toggleTheme(): void {
 /** Returns the current theme, and renders the component again when it changes. */
 export function useTheme(): string | undefined {
   const [theme, setCurrent] = useState(root.dataset['theme']);
-  useEffect(() => {
+  useLayoutEffect(() => {
     listeners.add(setCurrent);
     return () => void listeners.delete(setCurrent);
   }, []);

@@ -1,53 +1,35 @@
 /** Tests the page of a run in a real browser: keys, pointer, links and themes. */
-import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import process from 'node:process';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import { pathToFileURL } from 'node:url';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { hangTimeoutMs } from '../../properties/support/eventually.js';
+import { axeFindings, hasChromium, launchChromium, SharedPage } from '../browser.fixture.js';
 import { brokenFilm, eventfulFilm } from './pageFilms.fixture.js';
 import { toHtml } from './toHtml.js';
 
-const executablePath = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
-const isWithoutBrowser = !existsSync(executablePath);
-if (isWithoutBrowser) {
-  console.warn(
-    'Chromium was not found (set CHROMIUM to its path): skipping the tests of the run page',
-  );
-}
 /** Options for polling asynchronous effects in the browser. */
 const pollOptions = { timeout: hangTimeoutMs };
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe('the browser code', () => {
-  it('passes the type check', () => {
-    const root = fileURLToPath(new URL('../..', import.meta.url));
-    const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
-    const args = [compiler, '-p', 'sim/page/browser'];
-    const { stdout, status } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
-    expect([stdout, status]).toEqual(['', 0]);
-  });
-});
-
 /** Browser script: redraws, and returns the texts that overflow the right edge of the canvas. */
-const findClippedTexts = `new Promise((resolve) => {
-  const cut = [];
+const findClippedTexts = `(() => {
+  const [drawn, cut] = [[], []];
   const { prototype } = CanvasRenderingContext2D;
   const fillText = prototype.fillText;
-  prototype.fillText = function (said, x, y) {
-    const end = this.textAlign === 'left' ? x + this.measureText(said).width : x;
-    if (end > this.canvas.clientWidth - 13) cut.push(said);
-    return fillText.call(this, said, x, y);
+  prototype.fillText = function (text, x, y) {
+    drawn.push(text);
+    if (x + this.measureText(text).width > this.canvas.clientWidth) cut.push(text);
+    return fillText.call(this, text, x, y);
   };
-  dispatchEvent(new Event('resize'));
-  requestAnimationFrame(() => requestAnimationFrame(() => resolve(cut)));
-})`;
+  document.getElementById('lanes').dispatchEvent(new WheelEvent('wheel', { deltaX: -1 }));
+  return { drawn, cut };
+})()`;
 
-/** Browser script: pans for 20 frames, and returns the mean number of canvas calls per frame. */
+/** Browser script: pans for four frames, and returns the mean number of canvas calls per frame. */
 const measurePanning = `new Promise((resolve) => {
   let [calls, frames] = [0, 0];
   const { prototype } = CanvasRenderingContext2D;
@@ -59,7 +41,7 @@ const measurePanning = `new Promise((resolve) => {
     };
   }
   const frame = () => {
-    if (frames++ >= 20) return resolve(calls / 20);
+    if (frames++ >= 4) return resolve(calls / 4);
     const turned = new WheelEvent('wheel', { deltaX: frames % 2 ? 9 : -7, cancelable: true });
     document.getElementById('lanes').dispatchEvent(turned);
     requestAnimationFrame(frame);
@@ -67,64 +49,37 @@ const measurePanning = `new Promise((resolve) => {
   requestAnimationFrame(frame);
 })`;
 
-describe.skipIf(isWithoutBrowser)('the page', () => {
+describe.skipIf(!hasChromium)('the page', () => {
   const command = 'npx raftchart replay schedule.json';
   const futures = { of: 4, moments: [0, 1, 2, 3].map((n) => ({ at: n * 300, broken: n })) };
   let browser: Browser;
-  /** The page of the failing run, shared by tests that need no special browser options. */
-  let failurePage: Page;
-  /** All network requests, console messages and errors of the pages. */
-  const problems: string[] = [];
+  let tab: SharedPage;
 
   beforeAll(async () => {
     writeFileSync(path.join(folder, 'broken.html'), toHtml(brokenFilm(), { command, futures }));
     writeFileSync(path.join(folder, 'big.html'), toHtml(eventfulFilm()));
-    browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
-    failurePage = await openPage('broken.html');
+    writeFileSync(path.join(folder, 'empty.html'), toHtml(eventfulFilm(0)));
+    browser = await launchChromium();
+    tab = new SharedPage(browser, { permissions: ['clipboard-read', 'clipboard-write'] });
   });
-  afterAll(async () => {
-    await browser?.close();
-  });
+  afterAll(() => browser?.close());
 
-  async function openPage(
-    name: string,
-    pageOptions: Parameters<Browser['newPage']>[0] = {},
-  ): Promise<Page> {
-    const page = await browser.newPage({ viewport: { width: 1_300, height: 850 }, ...pageOptions });
-    page.setDefaultTimeout(hangTimeoutMs);
-    page.on('pageerror', (error) => problems.push(String(error)));
-    page.on('console', (message) => problems.push(message.text()));
-    page.on('request', (request) => {
-      if (!/^(?:file|data):/u.test(request.url())) problems.push(request.url());
-    });
-    const [file, hash = ''] = name.split('#');
-    const url = pathToFileURL(path.join(folder, file!)).href;
-    await page.goto(hash === '' ? url : `${url}#${hash}`);
-    return page;
-  }
-
+  const open = (name: string, options?: Pick<BrowserContextOptions, 'viewport' | 'colorScheme'>) =>
+    tab.open(`${pathToFileURL(folder).href}/${name}`, options);
   const cursorOf = async (page: Page) =>
     Number(await page.getByRole('slider').getAttribute('aria-valuenow'));
   const panelOf = (page: Page) => page.getByRole('complementary');
-  const screenshot = (page: Page, name: string) =>
-    page.screenshot({ path: path.join(process.env['SCREENSHOTS'] ?? folder, `${name}.png`) });
+  const headingOf = (page: Page) => panelOf(page).getByRole('heading', { level: 2 }).textContent();
 
   it('starts with the violated invariant, the detail and the replay command', async () => {
-    const page = failurePage;
-    await page.keyboard.press('b');
+    const page = await open('broken.html');
     expect(await page.getByRole('heading', { level: 1 }).textContent()).toBe(
       'Leader Completeness is violated',
     );
     expect(await page.getByRole('banner').textContent()).toContain('without entry');
     expect(await page.getByText(command).isVisible()).toBe(true);
-    expect(await panelOf(page).textContent()).toContain('LEADS');
-    await screenshot(page, 'broken-light');
-  });
+    expect(await panelOf(page).textContent()).toMatch(/LEADS.*3 of 4 forks/u);
 
-  it('copies the command and the schedule', async () => {
-    const page = await openPage('broken.html', {
-      permissions: ['clipboard-read', 'clipboard-write'],
-    });
     const clipboardText = () => page.evaluate<string>('navigator.clipboard.readText()');
     await page.getByRole('button', { name: 'Copy', exact: true }).click();
     await expect.poll(clipboardText, pollOptions).toBe(command);
@@ -133,12 +88,11 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     await expect
       .poll(async () => JSON.parse(await clipboardText()), pollOptions)
       .toMatchObject({ servers: 3, seed: 1 });
-    await page.close();
+    expect(await axeFindings(page)).toEqual([]);
   });
 
   it('navigates with keys: by event, by server, by milestone and to causes', async () => {
-    const page = failurePage;
-    await page.keyboard.press('b');
+    const page = await open('broken.html');
     const last = await cursorOf(page);
     await page.keyboard.press('ArrowLeft');
     expect(await cursorOf(page)).toBe(last - 1);
@@ -152,28 +106,24 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await cursorOf(page)).toBe(1);
     await page.keyboard.press('Shift+ArrowRight');
     expect(await panelOf(page).textContent()).toContain('LEADS');
-    expect(await page.locator('.state.active').allTextContents()).toContain('establishing');
-    await page.keyboard.press('Shift+ArrowRight');
-    expect(await panelOf(page).getByRole('heading', { level: 2 }).textContent()).toMatch(
-      /^s2: fault/u,
+    expect(await panelOf(page).getByRole('img').getAttribute('aria-label')).toMatch(
+      /^Statechart of s\d: leader\.establishing$/u,
     );
+    await page.keyboard.press('Shift+ArrowRight');
+    expect(await headingOf(page)).toMatch(/^s2: fault/u);
     await page.keyboard.press('ArrowDown');
-    expect(await panelOf(page).getByRole('heading', { level: 2 }).textContent()).toMatch(/^s2: /u);
-  });
+    expect(await headingOf(page)).toMatch(/^s2: (?!fault)/u);
 
-  it('opens and closes the list of keys', async () => {
-    const page = failurePage;
-    await page.keyboard.press('b');
     await page.keyboard.press('?');
-    expect(await page.getByRole('dialog').isVisible()).toBe(true);
-    await screenshot(page, 'keys');
+    await page.getByRole('dialog').waitFor();
+    expect(await axeFindings(page, 'dialog')).toEqual([]);
     await page.keyboard.press('Escape');
     expect(await page.getByRole('dialog').isVisible()).toBe(false);
   });
 
   it('searches', async () => {
-    const page = failurePage;
-    await page.keyboard.press('b');
+    const page = await open('broken.html');
+    await page.keyboard.press('Home');
     await page.keyboard.press('/');
     await page.keyboard.type('leads s3');
     expect(await page.getByRole('status').textContent()).toMatch(/^\d+ of \d+$/u);
@@ -183,77 +133,73 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     expect(await panelOf(page).textContent()).not.toContain('LEADS');
   });
 
-  it('opens at the event that a link names', async () => {
-    const page = await openPage('big.html#t=5000');
-    const link = panelOf(page).getByRole('link');
+  it('selects the step or the request under the pointer, and grows with the screen', async () => {
+    const page = await open('broken.html', { viewport: { width: 1_300, height: 600 } });
+    const boxOf = async () => (await page.getByRole('slider').boundingBox())!;
+    const { height: heightBefore } = await boxOf();
+    await page.setViewportSize({ width: 1_300, height: 900 });
+    await expect
+      .poll(async () => (await boxOf()).height, pollOptions)
+      .toBeGreaterThan(heightBefore * 1.3);
+    await page.keyboard.press('0');
+    const { x, y, width, height } = await boxOf();
+    const { endMs, bars } = JSON.parse((await page.locator('#run').textContent())!);
+    // The lanes have margins of 56 and 18 px. The row of the one client is above the overview.
+    const requestX = x + 56 + ((width - 74) * bars[2].from) / endMs;
+    await page.mouse.click(requestX, y + height - 53);
+    expect(await panelOf(page).textContent()).toContain(`requested 1 at ${bars[2].from} ms`);
+    const middleLaneY = y + 24 + (height - 96) / 2;
+    await page.mouse.click(requestX, middleLaneY);
+    expect(await headingOf(page)).toMatch(/^s2: /u);
+    await page.mouse.move(requestX + 0.1, middleLaneY);
+    expect(await page.getByRole('tooltip').allInnerTexts()).toEqual([
+      expect.stringMatching(/^s2: /u),
+    ]);
+
+    const clickLeft = () => page.mouse.click(x + 70, middleLaneY).then(() => cursorOf(page));
+    const beforeZoom = await clickLeft();
+    await page.mouse.move(requestX, middleLaneY);
+    await page.mouse.wheel(0, -600);
+    await expect.poll(clickLeft, pollOptions).toBeGreaterThan(beforeZoom);
+  });
+
+  it('fits a phone, follows the colour scheme, and toggles it on request', async () => {
+    const viewport = { width: 360, height: 740 };
+    const page = await open('broken.html', { viewport, colorScheme: 'dark' });
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+    expect(await page.evaluate(findClippedTexts)).toEqual({
+      drawn: expect.arrayContaining(['s1', 'client 0', 'isolate s3']),
+      cut: [],
+    });
+    expect(await axeFindings(page)).toEqual([]);
+    const background = () => page.evaluate('getComputedStyle(document.body).backgroundColor');
+    const dark = await background();
+    await page.keyboard.press('t');
+    expect([dark, await background()]).toEqual(['rgb(16, 21, 29)', 'rgb(246, 247, 249)']);
+  });
+
+  it('opens 10,000 events at a link, and pans them with less than a canvas call each', async () => {
+    const page = await open('big.html#t=5000');
     const number = await cursorOf(page);
-    const href = await link.getAttribute('href');
+    const href = await panelOf(page).getByRole('link').getAttribute('href');
     const [, at] = /^#t=([\d.]+)&event=(\d+)$/u.exec(href!)!;
     expect(Number(at)).toBeLessThanOrEqual(5_000);
     expect(Number(at)).toBeGreaterThan(4_900);
     await page.keyboard.press('End');
+    const eventCount = await cursorOf(page);
     await page.evaluate(`location.hash = ${JSON.stringify(href)}`);
     await expect.poll(() => cursorOf(page), pollOptions).toBe(number);
-    await page.close();
-  });
 
-  it('moves the cursor to a clicked event', async () => {
-    const page = failurePage;
-    await page.keyboard.press('b');
-    const box = (await page.getByRole('slider').boundingBox())!;
-    const [x, y] = [box.x + box.width / 2, box.y + 110];
-    await page.mouse.click(x, y);
-    const before = await cursorOf(page);
-    await page.mouse.wheel(0, -600);
-    await page.mouse.click(x + 200, y);
-    expect(await cursorOf(page)).not.toBe(before);
-    await page.mouse.move(x + 200, y);
-    await screenshot(page, 'pointer');
-  });
-
-  it('follows the preferred colour scheme, and toggles it on request', async () => {
-    const page = await openPage('broken.html', { colorScheme: 'dark' });
-    const backgroundColour = () =>
-      page.evaluate<string>('getComputedStyle(document.documentElement).backgroundColor');
-    const dark = await backgroundColour();
-    await screenshot(page, 'broken-dark');
-    await page.keyboard.press('t');
-    const light = await backgroundColour();
-    expect([dark, light]).toEqual(['rgb(13, 17, 23)', 'rgb(255, 255, 255)']);
-    await page.close();
-  });
-
-  it('fits on a phone', async () => {
-    const page = await openPage('broken.html', { viewport: { width: 390, height: 800 } });
-    const width = await page.evaluate<number>('document.documentElement.scrollWidth');
-    expect(width).toBeLessThanOrEqual(390);
-    expect(await page.evaluate(findClippedTexts)).toEqual([]);
-    await screenshot(page, 'telephone');
-    await page.close();
-  });
-
-  it('grows with the screen', async () => {
-    const page = await openPage('broken.html', { viewport: { width: 1_300, height: 600 } });
-    const heightOf = async () => (await page.getByRole('slider').boundingBox())!.height;
-    const before = await heightOf();
-    await page.setViewportSize({ width: 1_900, height: 1_300 });
-    await expect.poll(heightOf, pollOptions).toBeGreaterThan(before * 1.3);
-    await screenshot(page, 'wide');
-    await page.close();
-  });
-
-  it('pans over thousands of events with fewer than two canvas calls for each', async () => {
-    const page = await openPage('big.html');
-    const events = Number(await page.getByRole('slider').getAttribute('aria-valuemax'));
-    expect(events).toBeGreaterThan(5_000);
-    await screenshot(page, 'big');
+    await page.keyboard.press('0');
     const callsPerFrame = await page.evaluate<number>(measurePanning);
-    await page.close();
-    expect(callsPerFrame).toBeGreaterThan(0);
-    expect(callsPerFrame).toBeLessThan(2 * events);
+    expect(eventCount).toBeGreaterThan(9_000);
+    expect(callsPerFrame).toBeGreaterThan(100);
+    expect(callsPerFrame).toBeLessThan(eventCount);
   });
 
-  it('made no network requests, and logged no errors', () => {
-    expect(problems).toEqual([]);
+  it('shows a run that has hardly begun', async () => {
+    const page = await open('empty.html');
+    for (const key of ['End', 'ArrowUp', 'c', 'b', '+', 'n']) await page.keyboard.press(key);
+    expect(await page.getByRole('heading', { level: 1 }).textContent()).toBe('All invariants held');
   });
 });

@@ -3,7 +3,7 @@
  * `tools/pageParts.ts` generates it for builds and tests.
  */
 
-/** The browser modules, concatenated into one script. */
+/** The bundled script, escaped for a script element. */
 export const pageScript: string;
 
 /** The style sheets, concatenated. */

@@ -1,10 +1,9 @@
-/** The light and dark colours of run pages and diagrams, by purpose. */
+/** The light and dark colours of the SVG diagram of a run, by purpose. */
 
 export type RunPalette = Readonly<Record<ColourName, string>>;
 
 export type ColourName =
   | 'paper'
-  | 'panel'
   | 'ink'
   | 'muted'
   | 'grid'
@@ -27,7 +26,6 @@ export type ColourName =
 
 export const lightPalette: RunPalette = {
   paper: '#ffffff',
-  panel: '#f6f8fb',
   ink: '#1e2633',
   muted: '#5b6577',
   grid: '#e3e8ef',
@@ -51,7 +49,6 @@ export const lightPalette: RunPalette = {
 
 export const darkPalette: RunPalette = {
   paper: '#0d1117',
-  panel: '#161b22',
   ink: '#e6ecf3',
   muted: '#95a1b2',
   grid: '#262d37',
@@ -72,10 +69,3 @@ export const darkPalette: RunPalette = {
   unknown: '#d9b545',
   notDone: '#5a6678',
 };
-
-/** Formats a palette as CSS custom properties: `--paper:#ffffff;...`. */
-export function customProperties(palette: RunPalette): string {
-  return Object.entries(palette)
-    .map(([name, colour]) => `--${name}:${colour};`)
-    .join('');
-}

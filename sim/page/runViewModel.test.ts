@@ -154,12 +154,6 @@ describe('a run on a page', () => {
     expect(run.events[5]).toMatchObject({ title: 'client 5 requests 7', operation: 0, lane: -1 });
   });
 
-  it('has the chart of a server', () => {
-    const names = run.chart.map(({ name }) => name);
-    expect(names).toEqual(['follower', 'preCandidate', 'candidate', 'leader']);
-    expect(run.chart[3]!.inner.map(({ name }) => name)).toContain('serving');
-  });
-
   it('rejects an incomplete trace', () => {
     const incomplete = { ...film, trace: trace.slice(1) };
     expect(() => pageRun(incomplete)).toThrow('event 1 is missing from the trace');

@@ -4,7 +4,6 @@
  */
 
 import type { ServerId } from '../../machines/entry.js';
-import { server } from '../../machines/server.js';
 import { scheduleText } from '../format/scheduleFormat.js';
 import type { Violation } from '../law.js';
 import type { Operation } from '../run.js';
@@ -31,8 +30,6 @@ export interface PageRun {
   readonly command?: string;
   /** The events in order: the event with number n is at index n - 1. */
   readonly events: readonly PageEvent[];
-  /** The state hierarchy of a server. */
-  readonly chart: readonly ChartNode[];
   readonly lanes: readonly Lane[];
   readonly arrows: readonly Arrow[];
   readonly bands: readonly FaultBand[];
@@ -67,7 +64,6 @@ export function pageRun(film: Film, { command, futures }: PageOptions = {}): Pag
     schedule: scheduleText({ schedule, seed }),
     ...(command !== undefined && { command }),
     events: pageEvents(film, trace),
-    chart: chartNodes(),
     lanes: lanesOf(film),
     arrows: arrowsOf(servers, trace),
     bands: bandsOf(servers, trace, run.virtualMs),
@@ -146,27 +142,6 @@ function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): Pa
 function serverOf(event: TraceEvent): ServerId | undefined {
   if (event.type === 'lost') return event.from;
   return 'server' in event ? event.server : undefined;
-}
-
-/** A state of the server statechart, with its substates. */
-export interface ChartNode {
-  readonly name: string;
-  readonly inner: readonly ChartNode[];
-}
-
-/** The part of XState's state node that is needed here. */
-interface StateNode {
-  readonly key: string;
-  readonly states: Readonly<Record<string, StateNode>>;
-}
-
-/** Returns the top-level states, which are the roles, with their substates. */
-function chartNodes(): readonly ChartNode[] {
-  return childrenOf(server.root);
-}
-
-function childrenOf({ states }: Pick<StateNode, 'states'>): ChartNode[] {
-  return Object.values(states).map((node) => ({ name: node.key, inner: childrenOf(node) }));
 }
 
 /** A period in which a server had one role and term. */

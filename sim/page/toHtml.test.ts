@@ -14,7 +14,7 @@ function embeddedRun(html: string): PageRun {
 describe('the page of a run', () => {
   it('starts with the violated invariant, its statement and the detail', () => {
     const [violation] = broken.run.violations;
-    const parts = ['<h1', violation!.sentence, violation!.detail, 'replay a&amp;b.json', '<canvas'];
+    const parts = ['<h1', violation!.sentence, violation!.detail, 'replay a&amp;b.json', '<main'];
     const offsets = parts.map((part) => page.indexOf(part));
     expect(offsets).toEqual([...offsets].sort((a, b) => a - b));
     expect(offsets[0]).toBeGreaterThan(0);
@@ -23,7 +23,7 @@ describe('the page of a run', () => {
 
   it('references no external resources', () => {
     expect(page).not.toMatch(/(?:src|href)="(?!data:,)/u);
-    expect(page).not.toMatch(/@import|url\(|https?:/u);
+    expect(page).not.toMatch(/@import|url\((?!#)|https?:(?!\/\/www\.w3\.org\/)/u);
     expect(page).not.toMatch(/^(?:import|export) /mu);
   });
 

@@ -3,20 +3,19 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { LiveFrame } from '../../../services/monitoring/live/liveFrame.js';
 import { Icon } from '../../browser/parts.js';
-import { toggleTheme } from '../../browser/theme.js';
+import { ThemeButton } from '../../browser/ThemeButton.js';
 import { type Headline, headlineOf } from '../headline.js';
 import { type History, historyMs } from '../history.js';
 import type { Connection } from './connection.js';
 import { Graph } from './Graph.js';
 import { GroupsPanels, ServerPanels } from './GroupPanels.js';
 import { MachinePanels } from './MachinePanels.js';
-import { clockText, countText, durationText } from './parts.js';
+import { clockText, countText, durationText } from './formats.js';
 
 const icons = {
   ok: 'M4 13l5 5L20 6',
   warn: 'M12 3L2 21h20zM12 10v4m0 3.5v.1',
   bad: 'M5 5l14 14m0-14L5 19',
-  theme: 'M20 14.5A8.5 8.5 0 1 1 9.5 4a7 7 0 0 0 10.5 10.5z',
 };
 const windowMsMin = 20_000;
 
@@ -43,9 +42,7 @@ export function App({ connection }: { readonly connection: Connection }): JSX.El
           {Boolean(frame?.otherGroups.length) && ', for the groups in its process'}
         </p>
         <strong>raftchart</strong>
-        <button type="button" aria-label="Switch between light and dark" onClick={toggleTheme}>
-          <Icon path={icons.theme} />
-        </button>
+        <ThemeButton />
       </header>
       <main class={isSilent ? 'stale' : ''}>
         {frame !== undefined && frame.groups.length > 0 && (

@@ -6,10 +6,11 @@ import type {
   LiveMember,
 } from '../../../services/monitoring/live/liveFrame.js';
 import { Cluster } from '../../browser/Cluster.js';
-import type { Interval } from '../../browser/drawTimeline.js';
+import type { Interval } from '../../browser/timelineTypes.js';
 import { Timeline } from '../../browser/Timeline.js';
 import type { History } from '../history.js';
-import { Card, clockText, countText, durationText, Table } from './parts.js';
+import { Card, Table } from '../../browser/panels.js';
+import { clockText, countText, durationText } from './formats.js';
 
 /** Shows one group as a ring, as lanes over time, and as a table. */
 export function ServerPanels(props: {

@@ -6,7 +6,8 @@ import type { MachineOverview } from '../../../services/replicated/listing/machi
 import { StateChart } from '../../browser/StateChart.js';
 import { columnLayout } from '../columnLayout.js';
 import { sumOf } from '../history.js';
-import { Card, countText, Scroller, Table } from './parts.js';
+import { Card, Scroller, Table } from '../../browser/panels.js';
+import { countText } from './formats.js';
 
 export function MachinePanels({ groups }: { groups: readonly LiveGroup[] }): JSX.Element | null {
   const all = groups.flatMap(({ machines }) => machines);

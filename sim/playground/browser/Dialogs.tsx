@@ -1,6 +1,7 @@
 /** The dialogs: the list of invariants, sharing, and help. */
-import type { ComponentChildren, JSX } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { Dialog, KeyList } from '../../browser/panels.js';
 import { toggleTheme } from '../../browser/theme.js';
 import type { Session } from './session.js';
 import { seconds } from './TimePanel.js';
@@ -8,22 +9,6 @@ import { seconds } from './TimePanel.js';
 interface Props {
   readonly session: Session;
   readonly onClose: () => void;
-}
-
-function Dialog(props: { title: string; onClose: () => void; children: ComponentChildren }) {
-  const ref = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => ref.current!.showModal(), []);
-  return (
-    <dialog ref={ref} aria-label={props.title} onClose={props.onClose}>
-      <div class="row">
-        <h2 class="title">{props.title}</h2>
-        <button type="button" onClick={() => ref.current!.close()}>
-          Close
-        </button>
-      </div>
-      {props.children}
-    </dialog>
-  );
 }
 
 export function InvariantsDialog({ session: { recording, player }, onClose }: Props): JSX.Element {
@@ -135,16 +120,7 @@ export function HelpDialog({ session, onClose }: Props): JSX.Element {
         Colour and number are the term. The arc around a server is its election timer. Filled
         messages are requests, and hollow ones responses.
       </p>
-      <dl>
-        {Object.entries(keyHelp).map(([keys, action]) => (
-          <>
-            <dt>
-              <kbd>{keys}</kbd>
-            </dt>
-            <dd>{action}</dd>
-          </>
-        ))}
-      </dl>
+      <KeyList keys={keyHelp} />
       <div class="row">
         <button type="button" onClick={toggleTheme}>
           Switch light and dark

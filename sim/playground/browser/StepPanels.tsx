@@ -1,8 +1,9 @@
 /** The statechart of the selected server, and the details of the current step. */
 import type { JSX } from 'preact';
 import { StateChart } from '../../browser/StateChart.js';
+import { StepDetails } from '../../browser/StepDetails.js';
 import { serverChartLayout } from '../../page/chartLayout.js';
-import { type Step, serverName } from '../recording.js';
+import { serverName } from '../recording.js';
 import type { Session } from './session.js';
 
 export function ChartPanel({ session }: { readonly session: Session }): JSX.Element {
@@ -39,44 +40,7 @@ export function StepPanel({ session }: { readonly session: Session }): JSX.Eleme
           event {(index + 1).toLocaleString('en')} of {events.length.toLocaleString('en')}
         </span>
       </h2>
-      {step ? <StepDetails step={step} /> : <p>{text}</p>}
+      {step ? <StepDetails {...step} /> : <p>{text}</p>}
     </section>
-  );
-}
-
-function StepDetails({ step }: { readonly step: Step }): JSX.Element {
-  const rows = {
-    event: [
-      <>
-        {step.event} <span class="muted">{step.fields}</span>
-      </>,
-    ],
-    guards: step.guards.map(({ guard, holds }) => (
-      <>
-        <b class={holds ? 'ok' : 'bad'}>{holds ? '✓ yes' : '✗ no'}</b> {guard}
-      </>
-    )),
-    rules: step.rules.length === 0 ? [] : [step.rules.join(', ')],
-    changes: step.changes.map(([name, before, after]) => (
-      <>
-        {name} {before && <s class="muted">{before}</s>} → {after || 'none'}
-      </>
-    )),
-    effects: step.effects,
-  };
-  return (
-    <dl>
-      {Object.entries(rows).map(([name, lines]) => (
-        <>
-          <dt>{name}</dt>
-          <dd class={`mono ${name}`}>
-            {lines.length === 0 && <span class="muted">none</span>}
-            {lines.map((line) => (
-              <div>{line}</div>
-            ))}
-          </dd>
-        </>
-      ))}
-    </dl>
   );
 }

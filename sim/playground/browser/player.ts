@@ -1,5 +1,5 @@
 /** The cursor in a recording, and the playback that moves it. Seeking never runs the simulator. */
-import type { Interval } from '../../browser/drawTimeline.js';
+import type { Interval } from '../../browser/timelineTypes.js';
 import {
   countBefore,
   type RecordedEvent,

@@ -1,5 +1,5 @@
 /** Turns a recording into the lanes, arrows and bars of the timeline. */
-import type { Arrow, Lane, Span, TimelineModel } from '../../browser/drawTimeline.js';
+import type { Arrow, Lane, Span, TimelineModel } from '../../browser/timelineTypes.js';
 import { clientName, faultText, operationText } from '../faultText.js';
 import { type Recording, roleIn, serverName } from '../recording.js';
 

@@ -1,5 +1,6 @@
-/** The cards, tables and number formats of the live view. */
+/** The cards, tables, lists and dialogs that the pages share. */
 import type { ComponentChildren, JSX } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 
 export function Card(props: {
   readonly title: string;
@@ -59,18 +60,39 @@ export function Table(props: {
   );
 }
 
-const wholeNumber = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
-
-export function countText(count: number | undefined): string {
-  return count === undefined ? '–' : wholeNumber.format(count);
+/** A modal dialog, which is open while it is rendered. */
+export function Dialog(props: {
+  title: string;
+  onClose: () => void;
+  children: ComponentChildren;
+}): JSX.Element {
+  const ref = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => ref.current!.showModal(), []);
+  return (
+    <dialog ref={ref} aria-label={props.title} onClose={props.onClose}>
+      <div class="row">
+        <h2 class="title">{props.title}</h2>
+        <button type="button" onClick={() => ref.current!.close()}>
+          Close
+        </button>
+      </div>
+      {props.children}
+    </dialog>
+  );
 }
 
-export function durationText(ms: number | undefined): string {
-  if (ms === undefined) return '–';
-  if (ms < 1_000) return `${Number(ms.toPrecision(3))} ms`;
-  return ms < 120_000 ? `${Math.round(ms / 1_000)} s` : `${countText(ms / 60_000)} min`;
-}
-
-export function clockText(ms: number): string {
-  return new Date(ms).toTimeString().slice(0, 8);
+/** Lists keyboard shortcuts. `keys` maps the keys to what they do. */
+export function KeyList({ keys }: { keys: Readonly<Record<string, string>> }): JSX.Element {
+  return (
+    <dl class="rows">
+      {Object.entries(keys).map(([key, action]) => (
+        <>
+          <dt>
+            <kbd>{key}</kbd>
+          </dt>
+          <dd>{action}</dd>
+        </>
+      ))}
+    </dl>
+  );
 }

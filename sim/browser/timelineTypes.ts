@@ -1,0 +1,90 @@
+/** What a timeline shows. Each page converts its own data to these types. */
+
+export interface Interval {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** An interval during which a server kept its role and term. */
+export interface Span extends Interval {
+  readonly role: string;
+  readonly term: number;
+  /** Why the server took no part, such as `down`. */
+  readonly absence?: string | undefined;
+}
+
+/** A log's indexes from `atMs` until the next point. */
+export interface LogPoint {
+  readonly atMs: number;
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+}
+
+export interface Lane {
+  readonly name: string;
+  readonly spans: readonly Span[];
+  /** The times of heartbeats that are drawn as tick marks instead of arrows. */
+  readonly ticks?: readonly number[];
+  readonly faults?: readonly (Interval & { readonly label: string })[];
+  /** The growth of the server's log, in order of time. It is drawn under the lane. */
+  readonly log?: readonly LogPoint[];
+  /** The server's steps, in order of time. They are drawn as dots if few of them are visible. */
+  readonly steps?: readonly { readonly atMs: number; readonly isMinor: boolean }[];
+}
+
+export interface Arrow extends Interval {
+  /** `from` and `to` are the lane numbers of the sender and the receiver. */
+  readonly from: number;
+  readonly to: number;
+  readonly term: number;
+  /** Faint arrows are left out where the diagram is crowded. */
+  readonly style: 'solid' | 'thick' | 'dashed' | 'faint';
+  /** The fraction of its way that the message travelled before it was lost. */
+  readonly lostAfter?: number | undefined;
+}
+
+export interface OperationBar extends Interval {
+  readonly label: string;
+  readonly outcome: 'done' | 'notDone' | 'unknown';
+  /** The linearization point. */
+  readonly pointMs?: number | undefined;
+  /** Whether no order of the operations explains this one's result. */
+  readonly isUnexplained?: boolean | undefined;
+}
+
+export interface TimelineModel {
+  /** The time span of the whole run, which the overview shows. */
+  readonly extent: Interval;
+  readonly lanes: readonly Lane[];
+  readonly arrows?: readonly Arrow[];
+  readonly clients?: readonly { readonly name: string; readonly bars: readonly OperationBar[] }[];
+  readonly violations?: readonly {
+    readonly atMs: number;
+    readonly label: string;
+    readonly lane?: number | undefined;
+  }[];
+  /** The fraction of the forks from each interval that fail. The overview shows it as bars. */
+  readonly failureRates?: readonly (Interval & { readonly rate: number })[] | undefined;
+}
+
+/** A selected event and its causes. The selected event's point comes first. */
+export interface CauseChain {
+  readonly points: readonly { readonly atMs: number; readonly lane: number }[];
+  readonly arrows: readonly Arrow[];
+}
+
+export interface TimelineView {
+  /** The visible time span. */
+  readonly range: Interval;
+  /** The cursor's time. Without `causeChain`, everything after it is drawn paler. */
+  readonly cursorMs?: number | undefined;
+  readonly causeChain?: CauseChain | undefined;
+  /** Times that the overview marks, such as the matches of a search. */
+  readonly marksMs?: readonly number[] | undefined;
+  /** Nothing after this time is drawn. */
+  readonly horizonMs?: number | undefined;
+  /** Draws only thin lanes. */
+  readonly isCompact?: boolean | undefined;
+  /** Labels the time axis. Default: seconds. */
+  readonly formatTime?: ((ms: number) => string) | undefined;
+}

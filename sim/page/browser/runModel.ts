@@ -1,0 +1,76 @@
+/** The run that the page embeds, with the lookups that navigation needs. Events go by index. */
+import type { PageEvent, PageRun } from '../runViewModel.js';
+
+export class RunModel {
+  readonly run: PageRun;
+  /** The events at which leadership changed, or a fault started or healed. */
+  readonly milestones: readonly number[];
+  /** The steps of each lane. */
+  readonly steps: readonly (readonly number[])[];
+
+  constructor(run: PageRun) {
+    this.run = run;
+    this.milestones = this.#indexesWhere(({ isMilestone }) => isMilestone === true);
+    this.steps = run.lanes.map((_, number) =>
+      this.#indexesWhere(({ lane, type }) => lane === number && type === 'step'),
+    );
+  }
+
+  /** The step that caused the violation; undefined if there is no violation. */
+  get violationIndex(): number | undefined {
+    const { violation, lanes } = this.run;
+    if (violation === undefined) return undefined;
+    const last = this.indexAt(violation.at);
+    const lane = lanes.findIndex(({ id }) => id === violation.server);
+    return this.lastStep(lane, last) ?? last;
+  }
+
+  /** Returns the last event at or before a time, or else the first event. */
+  indexAt(ms: number): number {
+    return Math.max(
+      0,
+      this.run.events.findLastIndex(({ at }) => at <= ms),
+    );
+  }
+
+  /** Returns the last step of a lane at or before an event. */
+  lastStep(lane: number, index: number): number | undefined {
+    return this.steps[lane]?.findLast((step) => step <= index);
+  }
+
+  /** Returns an event followed by its chain of causes, newest first. */
+  causes(index: number, lengthMax: number): number[] {
+    const chain = [index];
+    for (let current = index; chain.length < lengthMax; ) {
+      const cause = (this.run.events[current]?.cause ?? 0) - 1;
+      if (cause < 0 || cause >= current) break;
+      chain.push(cause);
+      current = cause;
+    }
+    return chain;
+  }
+
+  /** Returns the title of an event, preceded by its server. */
+  titleOf(index: number): string {
+    const { lane, title } = this.run.events[index]!;
+    return lane < 0 ? title : `${this.run.lanes[lane]!.id}: ${title}`;
+  }
+
+  /** Returns the events whose descriptions contain all words of the query. */
+  find(query: string): number[] {
+    const words = query.toLowerCase().split(/\s+/u).filter(Boolean);
+    if (words.length === 0) return [];
+    return this.#indexesWhere(({ summary, type, state }, index) => {
+      const text = [this.titleOf(index), summary, type, state].join(' ').toLowerCase();
+      return words.every((word) => text.includes(word));
+    });
+  }
+
+  #indexesWhere(matches: (event: PageEvent, index: number) => boolean): number[] {
+    return this.run.events.flatMap((event, index) => (matches(event, index) ? index : []));
+  }
+}
+
+export function formatTime(ms: number): string {
+  return `${Math.round(ms * 10_000) / 10_000} ms`;
+}
