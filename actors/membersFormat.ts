@@ -36,11 +36,33 @@ export interface MembersReport {
    * The replication status of each follower. Only a leader reports it, and only if the request
    * carries {@link withFollowersPayload}. Release 0.2.0 omits it.
    */
-  readonly followers?: Status['followers'];
+  readonly followers?: Status['followers'] | undefined;
+  /** The URL of the process's live view, in response to a {@link ViewUrl}. 0.2.0 omits it. */
+  readonly viewUrl?: string | undefined;
 }
 
 /** A `members` request with this payload asks the leader to include its followers' status. */
 export const withFollowersPayload: Uint8Array = Uint8Array.of(1);
+
+/** The payload of a `members` request that exchanges the URLs of two servers' live views. */
+export interface ViewUrl {
+  /** The sender, and the URL of its live view. */
+  readonly id: ServerId;
+  readonly url: string;
+}
+
+const viewUrlBytesMax = 1_024;
+
+export function encodeViewUrl(sender: ViewUrl): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(sender));
+}
+
+/** Decodes the untrusted payload of a `members` request. Returns undefined for any other one. */
+export function decodeViewUrl(bytes: Uint8Array): ViewUrl | undefined {
+  if (bytes.length < 2 || bytes.length > viewUrlBytesMax) return undefined;
+  const { id, url } = (parseJson(bytes) ?? {}) as Partial<Record<keyof ViewUrl, unknown>>;
+  return typeof id === 'string' && typeof url === 'string' ? { id, url } : undefined;
+}
 
 export function encodeReport(report: MembersReport): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(report));

@@ -43,7 +43,7 @@ import { LeaderHooks } from './applying/leaderHooks.js';
 import { connectTransport } from './connectTransport.js';
 import { DiskWrites } from './durability/diskWrites.js';
 import { Mailbox, type MailboxOptions } from './mailbox.js';
-import type { MembersChange, MembersReport } from './membersFormat.js';
+import type { MembersChange, MembersReport, ViewUrl } from './membersFormat.js';
 import {
   type ChangeStartCallback,
   MembershipManager,
@@ -96,6 +96,8 @@ export class ServerActor {
   readonly id: ServerId;
   /** Pauses requests from clients and from the state machine while a backup captures the state. */
   readonly pause: WritePause;
+  /** Set by the live view: receives the URL of a member's view, and returns this process's. */
+  exchangeViewUrl: ((sender: ViewUrl) => string | undefined) | undefined;
   readonly #options: ServerActorOptions;
   readonly #settings: Settings;
   readonly #time: ServerTime;

@@ -7,7 +7,12 @@ import { errorMessageOf } from '../applying/applier.js';
 import { DeferredResult } from '../applying/slicing.js';
 import { commandKindOf } from '../applying/stateMachine.js';
 import { Watches, type WatchLimits } from '../applying/watches.js';
-import { decodeChange, encodeReport, withFollowersPayload } from '../membersFormat.js';
+import {
+  decodeChange,
+  decodeViewUrl,
+  encodeReport,
+  withFollowersPayload,
+} from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
@@ -128,9 +133,10 @@ export class RequestHandler {
       else {
         const includesFollowers =
           bytes[0] === withFollowersPayload[0] && actor.leaderId === actor.id;
-        const fullReport = includesFollowers
-          ? { ...report, followers: actor.status().followers }
-          : report;
+        const followers = includesFollowers ? actor.status().followers : undefined;
+        const sender = decodeViewUrl(bytes);
+        const viewUrl = sender && actor.exchangeViewUrl?.(sender);
+        const fullReport = { ...report, followers, viewUrl };
         respond({ type: 'done', index: report.index, bytes: encodeReport(fullReport) });
       }
     };

@@ -67,7 +67,6 @@ describe.runIf(triesAll)('the live view', () => {
         '--groups=2',
         `--redis=${addresses[3 + n]}`,
         `--http=${addresses[6 + n]}`,
-        `--http-peers=${addresses.slice(6).join()}`,
       ),
     );
     const origins = addresses.slice(6).map((address) => `http://${address}`);
@@ -88,6 +87,12 @@ describe.runIf(triesAll)('the live view', () => {
       expect(await page.locator('.graph').first().innerText()).toMatch(/writes\s+[1-9]/u);
     });
     expect(await page.content()).not.toContain('secret-');
+
+    // The key "b" is in slot 3300. Its size and the rate hold back the slots that move after it.
+    await redis.set('b', 'x'.repeat(1_000_000));
+    const connect = `--connect=${addresses.slice(3, 6).join()}`;
+    workspace.run('shards', 'move', '0-8191', 'main/2', '--rate=1kb', connect);
+    await shows(page, 'table[aria-label=Moves]', /main\s+main\/2\s+[1-7],\d{3}\s+waiting/u);
 
     await runs[leader]!.kill('SIGKILL');
     await shows(page, 'h1', /^Serving\. Can lose no more servers\.$/u);

@@ -22,7 +22,7 @@ export function addLiveViewOptions(command: Command): void {
         command.error('error: --http-token needs at least 16 letters, digits or any of . _ ~ -');
     });
   if (command.name() === 'start') return;
-  const peers = "the other servers' --http addresses, which the live view falls back to";
+  const peers = "where viewers reach the other servers' live views, if not at their --http";
   command.option('--http-peers <addresses>', peers, addressesValue);
 }
 
@@ -34,10 +34,13 @@ function hostsValue(text: string): readonly string[] {
 
 export function liveViewOptionsOf(http: Address, flags: LiveViewFlags): LiveViewOptions {
   const { httpToken, httpHosts = [], httpPeers = [] } = flags;
+  const url = `http://${addressText(http)}/`;
   return {
     token: httpToken || undefined,
     hosts: /^[\w.-]+$/u.test(http.host) ? [http.host, ...httpHosts] : httpHosts,
     peers: httpPeers.map((peer) => `http://${addressText(peer)}/`),
+    // A URL cannot hold an IPv6 address with a zone.
+    url: http.port > 0 && URL.canParse(url) ? url : undefined,
   };
 }
 

@@ -2,18 +2,21 @@
 import { decodeReport, withFollowersPayload } from '../../../actors/membersFormat.js';
 import type { Status } from '../../../actors/observing/status.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
-import type { ForwardAnswer, ForwardStream } from '../../../actors/transport/transport.js';
+import type {
+  ForwardAnswer,
+  ForwardRequest,
+  ForwardStream,
+} from '../../../actors/transport/transport.js';
 
 /** An older report is not shown, and a request that has waited this long is given up. */
 const reportAgeMsMax = 2_000;
 
-const request = {
-  kind: 'members',
-  sessionId: 0,
-  sequence: 0,
-  firstUnacknowledged: 0,
-  bytes: withFollowersPayload,
-} as const;
+/** Returns a `members` request that is answered at once. */
+export function membersRequest(bytes: Uint8Array): ForwardRequest {
+  return { kind: 'members', sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
+}
+
+const request = membersRequest(withFollowersPayload);
 
 export class LeaderReport {
   readonly #actor: ServerActor;

@@ -1,17 +1,21 @@
 import { describe, expect, it } from 'vitest';
+import { encodeViewUrl } from '../../../actors/membersFormat.js';
 import { headlineOf } from '../../../sim/live/headline.js';
 import { History } from '../../../sim/live/history.js';
 import { Monitor } from '../monitor.js';
 import { setUp } from '../monitoredServers.fixture.js';
+import { membersRequest } from './leaderReport.js';
 import { frameIntervalMs, LiveFeed, missedFramesMax } from './liveFeed.js';
 import type { LiveFrame } from './liveFrame.js';
+import { askIntervalMs } from './peerViews.js';
 
 /** Starts servers in virtual time, with a viewer on each. */
-async function watched(count: number) {
+async function watched(count: number, urls: readonly string[] = []) {
   const cluster = await setUp(count);
   const { clock, servers } = cluster;
-  const views = servers.map((server) => {
-    const feed = new LiveFeed(new Monitor(server, clock), clock, { showKeys: false, peers: [] });
+  const views = servers.map((server, n) => {
+    const options = { showKeys: false, peers: [], url: urls[n] };
+    const feed = new LiveFeed(new Monitor(server, clock), clock, options);
     const view = { feed, history: new History(), frame: undefined as unknown as LiveFrame };
     const offer = (json: string) => {
       view.frame = JSON.parse(json);
@@ -59,6 +63,30 @@ describe('the live view', () => {
     const roles = views[2]!.history.spansOf('c', 's0').map((it) => it.absence ?? it.role);
     expect(roles.slice(roles.indexOf('leader'))).not.toContain('follower');
     expect(roles).toContain('leader');
+  });
+
+  it('finds the pages of the members that have one, and remembers a silent one’s', async () => {
+    const urls = ['http://db0:7201/', 'http://db1:7201/'];
+    const { clock, setLinks, views } = await watched(3, urls);
+    clock.advance(askIntervalMs);
+    setLinks('cut', ['s1']);
+    clock.advance(2 * askIntervalMs);
+    expect(views.map(({ frame }) => frame.foundPeers)).toEqual([[urls[1]], [urls[0]], []]);
+    expect(views[1]!.feed.peerViews.viewerUrls).toEqual([urls[0]]);
+  });
+
+  it('gives viewers no URL from a request, and keeps none of a non-member', async () => {
+    const { clock, transports, views } = await watched(2, ['http://db0:7201/']);
+    const stream = transports[1]!.forward('s0', 1);
+    const senders = [
+      { id: 's1', url: 'http://db1:7201/' },
+      { id: 's1', url: 'not a URL' },
+      { id: 's9', url: 'http://db9:7201/' },
+    ];
+    for (const sender of senders) stream.request(membersRequest(encodeViewUrl(sender)), () => {});
+    clock.advance(askIntervalMs);
+    expect(views[0]!.frame.foundPeers).toEqual([]);
+    expect(views[0]!.feed.peerViews.viewerUrls).toEqual(['http://db1:7201/']);
   });
 
   it('measures throughput and lag', async () => {

@@ -9,6 +9,7 @@
  * - `liveFrame.ts`: the frame. This file makes frames from a monitor's observations.
  * - `groupHealth.ts`: whether a group serves, and how many servers it can lose.
  * - `leaderReport.ts`: a follower asks its leader about the other followers.
+ * - `peerViews.ts`: the members exchange the URLs of their pages.
  * - `nodeLiveRoutes.ts`: the page and the stream. `nodeLiveAccess.ts`: who may see them.
  * - `sim/live`: the page, which draws with `sim/browser`. `tools/livePage.ts` bundles it.
  *
@@ -24,12 +25,15 @@
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { HasMachineOverviews } from '../../replicated/listing/machineOverview.js';
+import { clipRanges, countShardsByGroup } from '../../shardable/shardRanges.js';
+import type { ShardStatus } from '../../shards/shardStatus.js';
 import { bucketBoundsMs, type HistogramData } from '../histogram.js';
 import type { Monitor } from '../monitor.js';
 import type { Observation, ServerObservation } from '../observation.js';
 import { groupHealth } from './groupHealth.js';
 import { LeaderReport } from './leaderReport.js';
 import type { LiveFrame, LiveGroup } from './liveFrame.js';
+import { PeerViews } from './peerViews.js';
 
 export const frameIntervalMs = 250;
 export const viewersMax = 32;
@@ -46,9 +50,12 @@ export interface Viewer {
 export interface FeedOptions {
   readonly showKeys: boolean;
   readonly peers: readonly string[];
+  /** The URL of this process's page. */
+  readonly url?: string | undefined;
 }
 
 export class LiveFeed {
+  readonly peerViews: PeerViews;
   readonly #monitor: Monitor;
   readonly #clock: Clock;
   readonly #options: FeedOptions;
@@ -60,6 +67,7 @@ export class LiveFeed {
     this.#monitor = monitor;
     this.#clock = clock;
     this.#options = options;
+    this.peerViews = new PeerViews(monitor, options.url);
   }
 
   get isFull(): boolean {
@@ -77,6 +85,7 @@ export class LiveFeed {
     this.#cancelTimer = undefined;
     for (const report of this.#reports.values()) report.close();
     this.#reports.clear();
+    this.peerViews.close();
   }
 
   /** Ends the streams of all current viewers. */
@@ -87,6 +96,12 @@ export class LiveFeed {
   #end(viewer: Viewer, reason: 'closed' | 'stalled'): void {
     this.remove(viewer);
     viewer.end(reason);
+  }
+
+  /** Brings the next frame forward, so that viewers learn a new peer before this process dies. */
+  #broadcastSoon(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = this.#clock.schedule(0, () => this.#broadcast());
   }
 
   #broadcast(): void {
@@ -114,10 +129,13 @@ export class LiveFeed {
     const groups = [...names].map((name) => this.#group(name, observation, unusedReports));
     for (const report of unusedReports.values()) report.close();
     const planned = servers.flatMap(({ shards }) => Object.keys(shards?.status.plan.groups ?? {}));
+    this.peerViews.poll(() => this.#broadcastSoon());
     return {
       atMs: this.#clock.monotonicMs(),
       servers: [...new Set(servers.map(({ status }) => status.id))],
+      ownUrl: this.peerViews.ownUrl,
       peers: this.#options.peers,
+      foundPeers: this.peerViews.urls,
       groups,
       otherGroups: [...new Set(planned)].filter((name) => !names.has(name)),
       latencies: {
@@ -159,6 +177,7 @@ export class LiveFeed {
       keyCount: services.find(({ keysByGroup }) => name in keysByGroup)?.keysByGroup[name],
       shardCount: shards?.status.owned.reduce((n, { first, last }) => n + last - first + 1, 0),
       moves: shards?.status.open ?? [],
+      plannedMoves: shards ? plannedMovesOf(name, shards.status) : [],
       blockedMoves: shards?.blocked ?? [],
       machines: (stateMachine as Partial<HasMachineOverviews>)?.machineOverviews?.() ?? [],
       failedInstances: failed.map((it) => ({ ...it, error: it.error.slice(0, errorLengthMax) })),
@@ -170,6 +189,11 @@ export class LiveFeed {
 function rankOf({ status: { role, term, leaderId } }: ServerObservation): number {
   if (role === 'stopped') return -1;
   return 3 * term + Number(leaderId !== undefined) + Number(role === 'leader');
+}
+
+function plannedMovesOf(name: string, { owned, plan }: ShardStatus): LiveGroup['plannedMoves'] {
+  const counts = countShardsByGroup(owned.flatMap((range) => clipRanges(plan.ranges, range)));
+  return [...counts].filter(([group]) => group !== name);
 }
 
 function sumOfBuckets(histograms: readonly HistogramData[]): number[] {

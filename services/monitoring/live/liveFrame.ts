@@ -1,5 +1,6 @@
 /** What the live view's page receives. Counters are totals, so a page may miss any frame. */
 import type { FailedInstance } from '../../../actors/failedActors.js';
+import { isLoopback } from '../../../actors/transport/address.js';
 import type { MachineOverview } from '../../replicated/listing/machineOverview.js';
 import type { OpenMove } from '../../shards/openMove.js';
 import type { BlockedMoves } from '../../shards/shardStatus.js';
@@ -9,8 +10,12 @@ export interface LiveFrame {
   readonly atMs: number;
   /** The ids of the servers whose view this is. */
   readonly servers: readonly string[];
-  /** The URLs of the live views of the cluster's processes. */
+  /** The URL of this process's page, if the process knows it. */
+  readonly ownUrl: string | undefined;
+  /** The URLs of the pages of the cluster's processes, as the operator has listed them. */
   readonly peers: readonly string[];
+  /** The URLs of the other members' pages, as the members have reported them. */
+  readonly foundPeers: readonly string[];
   readonly groups: readonly LiveGroup[];
   /** The groups of the shard plan that have no server in this process. */
   readonly otherGroups: readonly string[];
@@ -33,6 +38,8 @@ export interface LiveGroup {
   readonly keyCount: number | undefined;
   readonly shardCount: number | undefined;
   readonly moves: readonly OpenMove[];
+  /** How many of the group's shards the plan gives to each other group. */
+  readonly plannedMoves: readonly (readonly [to: string, shardCount: number])[];
   readonly blockedMoves: readonly BlockedMoves[];
   readonly machines: readonly MachineOverview[];
   /** Empty unless keys may be shown. */
@@ -52,4 +59,9 @@ export interface LiveMember {
   readonly lagMs?: number | undefined;
   /** A condition that needs attention, in a few words. */
   readonly warning?: string | undefined;
+}
+
+/** Whether the host name of a URL, which has brackets for IPv6, is on loopback. */
+export function isLoopbackName(hostname: string): boolean {
+  return isLoopback({ host: hostname.replaceAll(/^\[|\]$/gu, ''), port: 0 });
 }

@@ -5,6 +5,7 @@ import { isIP, type Server } from 'node:net';
 import { isLoopback } from '../../../actors/transport/address.js';
 import type { WebRequest } from '../../web/server/access.js';
 import type { RouteRequest, RouteResponse } from '../routes.js';
+import { isHttpUrl, type PeerViews } from './peerViews.js';
 
 export interface AccessOptions {
   /** The secret that viewers present. Without it, only a server on loopback shows the page. */
@@ -13,6 +14,11 @@ export interface AccessOptions {
   readonly hosts?: readonly string[] | undefined;
   /** The URLs of the other processes' pages, which take over if this process goes silent. */
   readonly peers?: readonly string[] | undefined;
+  /**
+   * The URL of this process's page. Members that have one tell it to each other, which makes
+   * `peers` unnecessary. The host `0.0.0.0` or `[::]` stands for the host of the server's address.
+   */
+  readonly url?: string | undefined;
 }
 
 const tokenPattern = /^[\w.~-]{16,}$/u;
@@ -21,27 +27,29 @@ const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-rea
 export class LiveAccess {
   readonly #tokenDigest: Buffer | undefined;
   readonly #hosts: ReadonlySet<string>;
-  readonly #peerPorts: ReadonlySet<string>;
+  readonly #peers: readonly string[];
+  readonly #peerViews: PeerViews;
 
   /** Throws a RangeError for an invalid option. */
-  constructor({ token, hosts = [], peers = [] }: AccessOptions) {
+  constructor({ token, hosts = [], peers = [] }: AccessOptions, peerViews: PeerViews) {
     if (token !== undefined && !tokenPattern.test(token))
       throw new RangeError('token: use at least 16 letters, digits or characters of . _ ~ -');
     const badHost = hosts.find((host) => hostNameOf(host) === undefined);
     if (badHost !== undefined) throw new RangeError(`hosts: ${badHost} is not a host name`);
-    const badPeer = peers.find((peer) => !/^https?:\/\//u.test(peer) || !URL.canParse(peer));
+    const badPeer = peers.find((peer) => !isHttpUrl(peer));
     if (badPeer !== undefined) throw new RangeError(`peers: ${badPeer} is not an HTTP URL`);
     const urls = peers.map((peer) => new URL(peer));
     this.#tokenDigest = token === undefined ? undefined : digestOf(token);
     this.#hosts = new Set([...hosts, ...urls.map(({ host }) => host)].map((it) => hostNameOf(it)!));
-    this.#peerPorts = new Set(urls.map(({ port }) => port));
+    this.#peers = peers;
+    this.#peerViews = peerViews;
   }
 
   /** Returns the response to a request that may not see the view, or else undefined. */
   rejectionOf({ query, exchange: { request } }: RouteRequest): RouteResponse | undefined {
     const host = hostNameOf(hostHeaderOf(request)) ?? '';
     // A name that an attacker controls can resolve to this server (DNS rebinding).
-    if (host !== 'localhost' && isIP(host) === 0 && !this.#hosts.has(host)) {
+    if (host !== 'localhost' && isIP(host) === 0 && !this.#answersTo(host)) {
       const remedy = 'list its name in --http-hosts, or in the option hosts';
       return { status: 403, body: `the live view does not answer to this Host; ${remedy}\n` };
     }
@@ -63,7 +71,14 @@ export class LiveAccess {
     if (!URL.canParse(origin)) return false;
     const { host, port } = new URL(origin);
     const isLocal = isLoopback({ host: hostNameOf(host) ?? '', port: 0 });
-    return host === hostHeaderOf(request) || (isLocal && this.#peerPorts.has(port));
+    const peers = [...this.#peers, ...this.#peerViews.viewerUrls];
+    const isPeer = isLocal && peers.some((peer) => new URL(peer).port === port);
+    return host === hostHeaderOf(request) || isPeer;
+  }
+
+  #answersTo(name: string): boolean {
+    const { ownUrl } = this.#peerViews;
+    return this.#hosts.has(name) || (ownUrl !== undefined && new URL(ownUrl).hostname === name);
   }
 }
 

@@ -70,7 +70,7 @@ describe('the routes of the live view', () => {
     expect(await status({ authorization, host: 'db.example:7201' })).toBe(200);
     expect(await status({ authorization, host: '192.0.2.1:7201' })).toBe(200);
     expect(await status({ authorization, host: 'other.example' })).toBe(403);
-    for (const bad of [{ token: '' }, { hosts: ['http://a'] }, { peers: ['a:1'] }])
+    for (const bad of [{ token: '' }, { hosts: ['http://a'] }, { peers: ['a:1'] }, { url: 'a:1' }])
       expect(() => createMonitoringHandler([], { liveView: bad })).toThrow(RangeError);
   });
 

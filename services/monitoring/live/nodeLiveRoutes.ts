@@ -20,9 +20,9 @@ export interface LiveView {
 
 /** Throws a RangeError for an invalid option. */
 export function liveView(monitor: Monitor, clock: Clock, options: LiveViewOptions): LiveView {
-  const access = new LiveAccess(options);
-  const { showKeys, peers = [] } = options;
-  const feed = new LiveFeed(monitor, clock, { showKeys: showKeys === true, peers });
+  const { showKeys, peers = [], url } = options;
+  const feed = new LiveFeed(monitor, clock, { showKeys: showKeys === true, peers, url });
+  const access = new LiveAccess(options, feed.peerViews);
   const routes = new Map<string, Route>([
     ['/', (request) => access.rejectionOf(request) ?? pageResponse()],
     ['/events', (request) => access.rejectionOf(request) ?? streamResponse(request, feed, access)],

@@ -7,10 +7,10 @@ import { ThemeButton } from '../../browser/ThemeButton.js';
 import { type Headline, headlineOf } from '../headline.js';
 import { type History, historyMs } from '../history.js';
 import type { Connection } from './connection.js';
+import { clockText, countText, durationText } from './formats.js';
 import { Graph } from './Graph.js';
 import { GroupsPanels, ServerPanels } from './GroupPanels.js';
 import { MachinePanels } from './MachinePanels.js';
-import { clockText, countText, durationText } from './formats.js';
 
 const icons = {
   ok: 'M4 13l5 5L20 6',
@@ -45,11 +45,31 @@ export function App({ connection }: { readonly connection: Connection }): JSX.El
         <ThemeButton />
       </header>
       <main class={isSilent ? 'stale' : ''}>
+        {isSilent && <Advice connection={connection} />}
         {frame !== undefined && frame.groups.length > 0 && (
           <Panels frame={isSilent ? asSilent(frame) : frame} history={history} nowMs={receivedMs} />
         )}
       </main>
     </>
+  );
+}
+
+/** Says how to see the cluster while no process answers. */
+function Advice({ connection }: { readonly connection: Connection }): JSX.Element | null {
+  const { frame, peerHosts } = connection;
+  const ids = frame?.groups.flatMap(({ members }) => members.map(({ id }) => id)) ?? [];
+  const others = [...new Set(ids)].filter((id) => !frame!.servers.includes(id));
+  if (others.length === 0) return null;
+  return (
+    <p class="advice">
+      {peerHosts.length > 0
+        ? `This page keeps trying ${peerHosts.join(', ')} too, without success.`
+        : 'This page knows no other server that it could continue with.'}{' '}
+      To see the cluster, open the live view of {others.join(' or ')}. The page continues by itself
+      if every server has <code>--http</code> and the same token. Behind a proxy, a tunnel or mapped
+      ports, also give each server <code>--http-peers</code> (in an app, <code>peers</code>) with
+      the addresses that this browser can reach.
+    </p>
   );
 }
 

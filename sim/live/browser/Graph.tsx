@@ -1,9 +1,9 @@
 /** Draws a few measurements over time. The lines differ in their dashes as well as in colour. */
 import type { JSX } from 'preact';
-import type { Interval } from '../../browser/timelineTypes.js';
-import { useSize } from '../../browser/parts.js';
-import type { Sample } from '../history.js';
 import { Card } from '../../browser/panels.js';
+import { useSize } from '../../browser/parts.js';
+import type { Interval } from '../../browser/timelineTypes.js';
+import type { Sample } from '../history.js';
 import { clockText } from './formats.js';
 
 export interface GraphProps {

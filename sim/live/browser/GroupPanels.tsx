@@ -6,10 +6,10 @@ import type {
   LiveMember,
 } from '../../../services/monitoring/live/liveFrame.js';
 import { Cluster } from '../../browser/Cluster.js';
-import type { Interval } from '../../browser/timelineTypes.js';
-import { Timeline } from '../../browser/Timeline.js';
-import type { History } from '../history.js';
 import { Card, Table } from '../../browser/panels.js';
+import { Timeline } from '../../browser/Timeline.js';
+import type { Interval } from '../../browser/timelineTypes.js';
+import type { History } from '../history.js';
 import { clockText, countText, durationText } from './formats.js';
 
 /** Shows one group as a ring, as lanes over time, and as a table. */
@@ -75,16 +75,28 @@ function stateText({ role, membership, absence, silentMs }: LiveMember): string 
   return state === 'follower' ? membership : `${state}, ${membership}`;
 }
 
+/** Returns one row for each destination. It stays while the group pauses between two ranges. */
+function moveRows({ name, moves, plannedMoves, blockedMoves }: LiveGroup): string[][] {
+  const remaining = new Map(plannedMoves);
+  const destinations = [...remaining.keys(), ...[...moves, ...blockedMoves].map(({ to }) => to)];
+  return [...new Set(destinations)].map((to) => {
+    const ranges = moves
+      .filter((move) => move.to === to)
+      .map(({ first, last }) => (first === last ? first : `${first} to ${last}`));
+    const blocked = blockedMoves.find((move) => move.to === to);
+    let state = ranges.length > 0 ? `moving ${ranges.join(', ')}` : 'waiting';
+    if (blocked !== undefined) state = `blocked: ${blocked.reason}`;
+    return [name, to, countText(remaining.get(to)), state];
+  });
+}
+
 export function GroupsPanels(props: {
   readonly frame: LiveFrame;
   readonly selected: LiveGroup;
   readonly onSelect: (name: string) => void;
 }): JSX.Element {
   const { groups, otherGroups } = props.frame;
-  const moves = groups.flatMap(({ name, moves: open, blockedMoves }) => [
-    ...open.map(({ to, first, last }) => [name, to, `${first} to ${last}`, 'moving']),
-    ...blockedMoves.map(({ to, reason }) => [name, to, '–', `blocked: ${reason}`]),
-  ]);
+  const moves = groups.flatMap(moveRows);
   const ownRows = groups.map((group) => [
     <button
       key="name"
@@ -119,7 +131,7 @@ export function GroupsPanels(props: {
         {moves.length === 0 ? (
           <p class="muted">No shards are moving.</p>
         ) : (
-          <Table label="Moves" columns={['from', 'to', 'shards', 'state']} rows={moves} />
+          <Table label="Moves" columns={['from', 'to', 'shards left', 'state']} rows={moves} />
         )}
       </Card>
     </>

@@ -3,10 +3,10 @@ import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { LiveGroup } from '../../../services/monitoring/live/liveFrame.js';
 import type { MachineOverview } from '../../../services/replicated/listing/machineOverview.js';
+import { Card, Scroller, Table } from '../../browser/panels.js';
 import { StateChart } from '../../browser/StateChart.js';
 import { columnLayout } from '../columnLayout.js';
 import { sumOf } from '../history.js';
-import { Card, Scroller, Table } from '../../browser/panels.js';
 import { countText } from './formats.js';
 
 export function MachinePanels({ groups }: { groups: readonly LiveGroup[] }): JSX.Element | null {

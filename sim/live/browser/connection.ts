@@ -1,6 +1,7 @@
 /** Follows one stream of frames. If it ends or goes silent, continues with another process's. */
 import type { LiveFrame } from '../../../services/monitoring/live/liveFrame.js';
 import { History } from '../history.js';
+import { isLoadedDirectly, peerStreamUrls, streamUrl } from './streamUrls.js';
 
 /** The pause after every process has been tried in vain. */
 const retryDelayMs = 1_000;
@@ -18,8 +19,16 @@ export class Connection {
   /** The host that sent `frame`. */
   host = location.host;
   onChange: () => void = () => {};
-  #urls = [streamUrl(location.href)];
+  readonly #page = new URL(location.href);
+  /** The streams to try in turn. The first is that of the process that served the page. */
+  #urls = [streamUrl(location.href, this.#page)];
+  #isLoadedDirectly = false;
   #failureCount = 0;
+
+  /** The hosts of the other processes that the page tries. */
+  get peerHosts(): readonly string[] {
+    return this.#urls.map((url) => new URL(url).host).filter((host) => host !== this.host);
+  }
 
   start(): void {
     this.#follow(this.#urls[0]!);
@@ -47,7 +56,10 @@ export class Connection {
   }
 
   #receive(frame: LiveFrame, url: string): void {
-    this.#urls = [...new Set([this.#urls[0]!, ...frame.peers.map(streamUrl), url])];
+    if (url === this.#urls[0]) this.#isLoadedDirectly = isLoadedDirectly(frame.ownUrl, this.#page);
+    const peerUrls = peerStreamUrls(frame, this.#page, this.#isLoadedDirectly);
+    // A process that has just got its first viewer has not found its peers yet.
+    if (peerUrls.length > 0) this.#urls = [...new Set([this.#urls[0]!, ...peerUrls, url])];
     this.#failureCount = 0;
     this.frame = frame;
     this.receivedMs = Date.now();
@@ -56,16 +68,4 @@ export class Connection {
     this.history.add(frame, this.receivedMs);
     this.onChange();
   }
-}
-
-/** Returns the URL of the stream that belongs to a page, with this page's token. */
-function streamUrl(page: string): string {
-  const url = new URL(page);
-  // A process on this page's machine is reached under the name that this page was loaded from.
-  if (['0.0.0.0', '[::]', '127.0.0.1'].includes(url.hostname)) url.hostname = location.hostname;
-  url.pathname = url.pathname.replace(/\/?$/u, '/events');
-  const token = new URLSearchParams(location.search).get('token');
-  url.search = token === null ? '' : new URLSearchParams({ token }).toString();
-  url.hash = '';
-  return url.href;
 }
