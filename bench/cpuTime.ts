@@ -1,5 +1,5 @@
 /** Reads CPU time and memory use from Linux's /proc. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** Linux reports CPU time in hundredths of a second on every platform that Node supports. */
 const ticksPerSecond = 100;
@@ -8,6 +8,14 @@ const ticksPerSecond = 100;
 export function processCpuSeconds(pids: readonly number[]): number {
   const secondsOf = (pid: number) => parseCpuSeconds(readFileSync(`/proc/${pid}/stat`, 'utf8'));
   return pids.reduce((sum, pid) => sum + secondsOf(pid), 0);
+}
+
+/** Like {@link processCpuSeconds}, but precise to nanoseconds, and without threads that ended. */
+export function preciseCpuSeconds(pids: readonly number[]): number {
+  const files = pids.flatMap((pid) =>
+    readdirSync(`/proc/${pid}/task`).map((thread) => `/proc/${pid}/task/${thread}/schedstat`),
+  );
+  return files.reduce((sum, file) => sum + Number.parseFloat(readFileSync(file, 'utf8')) / 1e9, 0);
 }
 
 /** Parses user plus system time from /proc/<pid>/stat, whose name field may hold any text. */

@@ -18,6 +18,7 @@ import { run as kvSize } from './size/kvSize.js';
 import { run as stackSize } from './size/largeCluster.js';
 import { run as restart } from './size/restart.js';
 import { run as transactions } from './transactions/transactions.js';
+import { run as viewer } from './viewer.js';
 
 /** Prints its tables and returns whether every target was met. Throws if it cannot measure. */
 type Benchmark = (print: (line: string) => void, size?: number) => Promise<boolean>;
@@ -39,6 +40,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   redis,
   shards,
   transactions,
+  viewer,
 };
 
 async function main(args: readonly string[]): Promise<number> {

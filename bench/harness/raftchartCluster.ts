@@ -14,6 +14,8 @@ export class RaftchartCluster extends ProcessCluster {
   readonly addresses: readonly string[];
   /** Number of Raft groups. Every process hosts a server of each group. */
   readonly groups: number;
+  /** The ports of `--http`, by server index. Empty unless {@link enableHttp} was called. */
+  httpPorts: readonly number[] = [];
   readonly #folder: string;
   readonly #nodeArgs: readonly string[];
 
@@ -43,6 +45,11 @@ export class RaftchartCluster extends ProcessCluster {
     this.addresses = raftPorts.map((port) => `127.0.0.1:${port}`);
   }
 
+  /** Gives `--http` to the servers that start from now on. */
+  async enableHttp(): Promise<void> {
+    this.httpPorts = await freePorts(serverCount);
+  }
+
   protected override spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess {
     const id = serverIdOf(server);
     const servers = this.addresses.map((address, i) => `${serverIdOf(i)}=${address}`);
@@ -53,6 +60,7 @@ export class RaftchartCluster extends ProcessCluster {
       `--cluster=${this.name}`,
       `--redis=127.0.0.1:${this.clientPorts[server]}`,
       `--data=${join(this.#folder, id)}`,
+      ...(this.httpPorts.length > 0 ? [`--http=127.0.0.1:${this.httpPorts[server]}`] : []),
       ...(bootstrap ? ['--bootstrap', `--groups=${this.groups}`] : []),
     ];
     return spawnRaftchart(args, join(this.#folder, `${id}.log`), this.#nodeArgs);
