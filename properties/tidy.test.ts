@@ -352,9 +352,7 @@ describe('spreading an array into a call overflows the stack if it is large, so'
       'sim/network/connection.ts: draw',
     ];
     const product = shipped.filter(({ path }) =>
-      /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios))/u.test(
-        path,
-      ),
+      /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios))/u.test(path),
     );
     expect(product.flatMap(spreadCalls).sort()).toEqual(bounded);
   });

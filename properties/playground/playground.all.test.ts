@@ -3,11 +3,12 @@ import { describe, expect, inject, it } from 'vitest';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
 import { extended, firstScenario, withoutLaterFaults } from '../../sim/playground/edits.js';
 import { knownBugs, lostWriteLaw } from '../../sim/playground/knownBugs.js';
-import type { Recording } from '../../sim/playground/recording.js';
+import { lessons } from '../../sim/playground/lessons.js';
+import { leaderAmong, type Recording } from '../../sim/playground/recording.js';
 import { tools } from '../../sim/playground/tools.js';
 import { play } from '../search/play.js';
 import { recordFile } from './recordFile.js';
-import { record, serversAt, use } from './scenarios.fixture.js';
+import { record, serversAt, use, useAll } from './scenarios.fixture.js';
 import { challengeCase, lostWriteIn, shrunk } from './searchLostWrite.js';
 
 const isSampling = !inject('triesAll');
@@ -142,12 +143,51 @@ describe.skipIf(isSampling)('the challenge', () => {
   it('is not won by the search with the real servers', () => {
     expect(cases.filter((testCase) => lostWriteIn(testCase, undefined))).toEqual([]);
   });
+});
 
-  it('can be won by hand', () => {
-    let run = use(record({ ...base.scenario, bug: 'B6' }), 600, 'Delay: Duplicate all');
-    for (const server of [0, 1, 2]) {
-      for (const peer of [3, 4]) run = use(run, 700, 'Cut: Both ways', server, peer);
-    }
+describe.skipIf(isSampling)('the hint of a known bug', () => {
+  const writes = (count: number) => Array.from({ length: count }, () => ['Write: Add 10'] as const);
+  const onEach = (name: string, servers: readonly number[]) =>
+    servers.map((server) => [name, server] as const);
+
+  /** Each hint as clicks on the page's first run, from the time `ms` on. S1 leads at first. */
+  const clicksByBug: Record<string, (run: Recording, ms: number) => Recording> = {
+    B8(run, ms) {
+      run = useAll(run, ms, [['Cut: Isolate', 0], ...writes(8)]);
+      const { returned } = run.operations.find(
+        ({ called, input, outcome }) => called > ms && input !== undefined && outcome === 'done',
+      )!;
+      const successor = leaderAmong(serversAt(run, returned!))!;
+      const kills = onEach('Kill: Process', [successor, successor === 1 ? 2 : 1]);
+      return useAll(run, returned! + 30, [...kills, ['Cut: Isolate', 0]]);
+    },
+    B24(run, ms) {
+      const faults = [...onEach('Cut: Isolate', [3, 4]), ['Disk: Hang', 0] as const];
+      run = useAll(useAll(run, ms, faults), ms + 10, writes(3));
+      run = useAll(run, ms + 100, onEach('Kill: Power', [0, 1, 2]));
+      return useAll(run, ms + 120, [['Restart', 0], ...faults]);
+    },
+    B6(run, ms) {
+      const cuts = [0, 1, 2].flatMap((a) => [3, 4].map((b) => ['Cut: Both ways', a, b] as const));
+      return useAll(run, ms, [['Delay: Duplicate all'], ...cuts, ...writes(1)]);
+    },
+    B19(run, ms) {
+      const delays = [1, 2, 3, 4].map((to) => ['Delay: By 100 ms', 0, to] as const);
+      run = useAll(useAll(run, ms, writes(1)), ms + 1, delays);
+      run = useAll(run, ms + 1, writes(1));
+      const { returned } = run.operations.findLast(({ client }) => client === 1)!;
+      return use(run, returned!, 'Kill: Process', 0);
+    },
+    B16: ({ scenario: { bug } }) =>
+      record({ ...lessons.find(({ id }) => id === 'figure-8')!.scenario, bug }),
+  };
+
+  it.each(knownBugs.filter(({ hint }) => hint))('loses a write: $name', ({ id: bug }) => {
+    const { scenario } = base;
+    const start = record({ ...scenario, bug, schedule: { ...scenario.schedule, forMs: 2_500 } });
+    const run = clicksByBug[bug]!(start, 720);
     expect(lawsBroken(run)).toContain(lostWriteLaw);
+    expect(run.isWithinModel).toBe(true);
+    expect(lawsBroken(record({ ...run.scenario, bug: undefined }))).toEqual([]);
   });
 });

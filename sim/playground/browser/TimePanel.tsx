@@ -1,9 +1,9 @@
 /** The playback controls and the timeline, and their short form at the bottom of a phone. */
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
-import type { Interval } from '../../browser/timelineTypes.js';
 import { Icon } from '../../browser/parts.js';
 import { Timeline } from '../../browser/Timeline.js';
+import type { Interval } from '../../browser/timelineTypes.js';
 import { type Player, slowdowns } from './player.js';
 import type { Session } from './session.js';
 import { timelineModel } from './timelineModel.js';
