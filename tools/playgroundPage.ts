@@ -9,7 +9,10 @@ export async function playgroundPage(project: string): Promise<string> {
     bundle(file('sim/playground/browser/main.tsx'), 'browser'),
     bundle(file('properties/playground/browser/worker.ts'), 'browser'),
   ]);
-  const style = readStyles(project, ['sim/browser/theme.css', 'sim/playground/browser/playground.css']);
+  const style = readStyles(project, [
+    'sim/browser/theme.css',
+    'sim/playground/browser/playground.css',
+  ]);
   const body = `<!-- Includes Preact and XState (MIT licence), and RxJS (Apache licence 2.0). -->
 <p id="loading">Starting the servers… This page needs JavaScript.</p>
 <div id="app"></div>

@@ -8,9 +8,16 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { deflateRawSync } from 'node:zlib';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest';
-import { axeFindings, hasChromium, launchChromium, openPage } from '../../sim/browser.fixture.js';
+import { eventually } from '../../properties/support/eventually.js';
+import {
+  axeFindings,
+  hasChromium,
+  launchChromium,
+  openPage,
+  SharedPage,
+} from '../../sim/browser.fixture.js';
 import { firstScenario } from '../../sim/playground/edits.js';
 import { lessons } from '../../sim/playground/lessons.js';
 
@@ -33,6 +40,16 @@ async function serve(): Promise<string> {
   });
   return /http\S+/u.exec(String(await once(server.stdout, 'data')))![0];
 }
+
+/** The beginning of the page's first run. Every edit simulates a run again, so this saves time. */
+const shortRun = `${fragmentOf(
+  JSON.stringify({
+    ...firstScenario.schedule,
+    seed: firstScenario.seed,
+    forMs: 1_900,
+    load: firstScenario.schedule.load.filter(({ at }) => at < 1_900),
+  }),
+)}&at=720`;
 
 const badLinks = [
   ['#nonsense', 'it holds no schedule'],
@@ -70,9 +87,11 @@ describe('raftchart playground', () => {
 describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   const file = path.join(folder, 'playground.html');
   let browser: Browser;
+  let tab: SharedPage;
   beforeAll(async () => {
     expect(raftchart('playground', '--out', file).status).toBe(0);
     browser = await launchChromium();
+    tab = new SharedPage(browser, { reducedMotion: 'reduce', offline: true });
   });
   afterAll(() => browser.close());
 
@@ -83,13 +102,8 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   const region = (page: Page, name: string) => page.getByRole('region', { name }).innerText();
 
   /** Opens the offline file. With reduced motion, the page starts paused. */
-  async function open(fragment = '', options: BrowserContextOptions = {}): Promise<Page> {
-    const url = pathToFileURL(file).href + fragment;
-    const page = await openPage(browser, url, {
-      reducedMotion: 'reduce',
-      offline: true,
-      ...options,
-    });
+  async function open(fragment = shortRun, options?: Parameters<SharedPage['open']>[1]) {
+    const page = await tab.open(pathToFileURL(file).href + fragment, options);
     await settled(page);
     return page;
   }
@@ -106,11 +120,11 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
     await button(page, /^S1, leader/u).waitFor();
     expect(await page.getByRole('button', { name: /^S\d, follower/u }).count()).toBe(4);
     await click(page, 'Kill the leader');
-    await page.getByLabel('Speed').selectOption('1/5 speed');
+    await page.getByLabel('Speed').selectOption('real time');
     await button(page, /^S[2-5], leader/u).waitFor();
   });
 
-  it('shares a run whose digest is the same in a second page and in Node', async () => {
+  it('shares a run whose digest is the same in a fresh page and in Node', async () => {
     const page = await open();
     await click(page, /^Drop$/u, / from S1 to S2/u, /^Cut$/u, 'One way', /^S3,/u, /^S1,/u);
     await click(page, /^Clock$/u, /^S4,/u, /^Members$/u, 'Add a server', /^Write$/u, /^S1,/u);
@@ -121,15 +135,16 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
     const saved = await (await saving).path();
     const { windows, deviations } = JSON.parse(readFileSync(saved, 'utf8'));
     expect([windows.length, deviations.length]).toEqual([5, 1]);
-    await page.waitForFunction('document.querySelector("dialog input").value !== ""');
+    await eventually(async () => expect(await page.getByLabel('Link').inputValue()).not.toBe(''));
     const link = await page.getByLabel('Link').inputValue();
     for (const source of [saved, link]) {
       expect(raftchart('replay', source).stdout).toContain(`digest ${digest}`);
     }
-    const second = await open(new URL(link).hash);
-    expect(await region(second, 'Logs')).toBe(await region(page, 'Logs'));
-    await click(second, 'Share');
-    await shows(second, digest);
+    const logs = await region(page, 'Logs');
+    await open(new URL(link).hash);
+    expect(await region(page, 'Logs')).toBe(logs);
+    await click(page, 'Share');
+    await shows(page, digest);
   });
 
   it('forks at a change in the past, by keyboard alone', async () => {
@@ -186,7 +201,7 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   });
 
   it('finds and shrinks a lost write once a bug is on', async () => {
-    const page = await open('', { colorScheme: 'dark' });
+    const page = await open(shortRun, { colorScheme: 'dark' });
     await page.getByLabel('Known bug').selectOption('B8');
     await click(page, 'Search');
     await shows(page, /Write lost/u);
@@ -203,7 +218,7 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
     expect(await axeFindings(page)).toEqual([]);
     for (const name of ['Share', 'Help', /invariants/u]) {
       await click(page, name);
-      expect(await axeFindings(page)).toEqual([]);
+      expect(await axeFindings(page, 'dialog')).toEqual([]);
       await page.keyboard.press('Escape');
     }
   });
