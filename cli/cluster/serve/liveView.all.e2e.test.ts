@@ -88,11 +88,11 @@ describe.runIf(triesAll)('the live view', () => {
     });
     expect(await page.content()).not.toContain('secret-');
 
-    // The key "b" is in slot 3300. Its size and the rate hold back the slots that move after it.
-    await redis.set('b', 'x'.repeat(1_000_000));
+    // These keys are in slots of main. At this rate, each delays the next slots by minutes.
+    for (const key of ['b', 'c', 'f', 'g', 'j', 'k']) await redis.set(key, 'x'.repeat(300_000));
     const connect = `--connect=${addresses.slice(3, 6).join()}`;
     workspace.run('shards', 'move', '0-8191', 'main/2', '--rate=1kb', connect);
-    await shows(page, 'table[aria-label=Moves]', /main\s+main\/2\s+[1-7],\d{3}\s+waiting/u);
+    await shows(page, 'table[aria-label=Moves]', /main\s+main\/2\s+[\d,]+\s+waiting/u);
 
     await runs[leader]!.kill('SIGKILL');
     await shows(page, 'h1', /^Serving\. Can lose no more servers\.$/u);
