@@ -21,6 +21,13 @@ const writeAfterWatch: KvSchedule = {
   ],
 };
 
+/** The write times out while the disk hangs, and is applied afterwards. */
+const writeOnStalledDisk: KvSchedule = {
+  ...benignGroups(['main'], 1, 9_000),
+  windows: [{ at: 1_500, dur: 6_000, group: 'main', fault: { kind: 'stallDisk', server: 0 } }],
+  load: [{ at: 1_510, client: 0, command: ['INCR n'] }],
+};
+
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'pinned'>>> = {
   'routed-twice': {
     bug: 'After a redirect, the router sends a command to the new owner twice.',
@@ -106,6 +113,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
   'unknown-reported-as-rejected': {
     bug: 'The hosting reports a write whose outcome is unknown as not done.',
     breaks: [serializability],
+    pinned: writeOnStalledDisk as never,
     text: [
       {
         file: 'services/kv/hosting/commandOutcome.ts',

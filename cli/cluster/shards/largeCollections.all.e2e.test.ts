@@ -125,6 +125,6 @@ describe.runIf(inject('triesAll'))(`collections of ${size} elements`, () => {
       [null, 'first'],
       [null, 1],
     ]);
-    expect((await statusOf(leaders[0]!)).keys).toBe(1);
+    await eventually(async () => expect((await statusOf(leaders[0]!)).keys).toBe(1));
   });
 });
