@@ -1,6 +1,7 @@
 /** Monotonic reads within a connection, and backpressure for long replies. */
 import { describe, expect, it } from 'vitest';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import { aggregate, bulkText, ok, replyType } from '../protocol/reply.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome, PortResult } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
@@ -171,4 +172,24 @@ it('submits FLUSHALL alone, and DBSIZE of several groups only after earlier requ
     for (const [, done] of batch) done({ type: 'done', index: 1, value: latin1Bytes('+OK') });
   }
   expect(batches).toEqual([['set', 'set'], ['clear'], ['set', 'get'], ['count'], ['set']]);
+});
+
+describe('a long aggregate', () => {
+  it.each([2, 3] as const)('is written in several ticks, in RESP%i', (protocol) => {
+    const elements = Array.from({ length: 2_000 }, (_, n) => bulkText(`${n}`.padEnd(700, '.')));
+    const pipeline = new Pipeline({} as CommandPort, () => {});
+    const writer = new ReplyWriter();
+    for (const reply of [aggregate(replyType.pairs, elements), ok]) {
+      writer.write(reply, protocol);
+      pipeline.enqueueReply(reply, { protocol, isSilent: false });
+    }
+    const expected = Buffer.concat(writer.take());
+    const parts: Uint8Array[] = [];
+    while (pipeline.isReady) {
+      pipeline.writeTo(writer, Number.POSITIVE_INFINITY);
+      parts.push(Buffer.concat(writer.take()));
+    }
+    expect(parts).toHaveLength(3);
+    expect(Buffer.concat(parts).equals(expected)).toBe(true);
+  });
 });

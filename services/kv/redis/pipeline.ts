@@ -24,7 +24,7 @@ import { operation } from '../store/kvCommand.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import { type OrderedRead, ReadOrder } from './readOrder.js';
 import { ReplyWindow } from './replyWindow.js';
-import type { ReplyWriter, RespVersion } from './respReply.js';
+import { isLongAggregate, type ReplyWriter, type RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
 import { WatchPlacement } from './watchPlacement.js';
 
@@ -52,6 +52,8 @@ export class Pipeline {
   #tail: PendingRequest | undefined = undefined;
   /** The oldest request that has not been submitted to the port. */
   #nextToSubmit: PendingRequest | undefined = undefined;
+  /** The remaining steps of writing the oldest reply, if that is long and partly written. */
+  #unwrittenParts: Iterator<undefined> | undefined;
   #inFlightCount = 0;
   /** Whether the requests in flight go through the log: writes, and reads that joined them. */
   #isWriting = false;
@@ -155,11 +157,14 @@ export class Pipeline {
     this.#submitQueued();
   }
 
-  /** Writes ready replies in order, until the writer holds at least `bytesMax` bytes. */
+  /**
+   * Writes ready replies in order, until the writer holds at least `bytesMax` bytes. A long
+   * aggregate takes several calls, which must pass the same writer.
+   */
   writeTo(writer: ReplyWriter, bytesMax: number): void {
     let request = this.#head;
     while (request?.reply !== undefined && writer.length < bytesMax) {
-      if (!request.isSilent) writer.write(request.reply, request.version);
+      if (!request.isSilent && !this.#writeReply(writer, request.reply, request.version)) break;
       this.#requestCount--;
       this.#byteCount -= request.size;
       const { next }: PendingRequest = request;
@@ -174,6 +179,18 @@ export class Pipeline {
     this.#submitQueued();
   }
 
+  /** Writes a reply or its next part. Returns whether the reply is complete. */
+  #writeReply(writer: ReplyWriter, reply: Reply, version: RespVersion): boolean {
+    if (!isLongAggregate(reply)) {
+      writer.write(reply, version);
+      return true;
+    }
+    this.#unwrittenParts ??= writer.writeInParts(reply, version);
+    if (this.#unwrittenParts.next().done !== true) return false;
+    this.#unwrittenParts = undefined;
+    return true;
+  }
+
   /** Drops the first request not yet submitted to the port, and all requests after it. */
   dropUnsubmitted(): void {
     if (this.#nextToSubmit !== undefined) this.#truncateFrom(this.#nextToSubmit);
@@ -184,6 +201,7 @@ export class Pipeline {
     this.#head = undefined;
     this.#tail = undefined;
     this.#nextToSubmit = undefined;
+    this.#unwrittenParts = undefined;
     this.#requestCount = 0;
     this.#byteCount = 0;
     this.#deferredCount = 0;

@@ -25,6 +25,20 @@ const minusOne = [0x2d, 0x31] as const;
 const textPrefix = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
 /** Maximum nesting depth of a reply. This release produces no deeper replies. */
 const depthMax = 256;
+/** An aggregate of more bytes than this is written in parts of about this size. */
+const partBytes = 512 * 1024;
+const aggregateTypes: readonly (number | undefined)[] = [
+  replyType.array,
+  replyType.set,
+  replyType.map,
+  replyType.pairs,
+  replyType.nestedMap,
+];
+
+/** Whether a reply should be written with `writeInParts`, because it would block the event loop. */
+export function isLongAggregate(reply: Reply): boolean {
+  return reply.length > partBytes && aggregateTypes.includes(reply[0]);
+}
 
 export class ReplyWriter {
   #slab = new Uint8Array(slabBytes);
@@ -57,6 +71,20 @@ export class ReplyWriter {
       this.#offset = this.#start + lengthBefore;
       const text = `ERR unreadable reply: ${error.message}. Do all servers run the same release?`;
       this.#writeLine(errorReply(text), 0, errorReply(text).length);
+    }
+  }
+
+  /** Writes an aggregate, one part in each step. Throws `MalformedDataError`. */
+  *writeInParts(reply: Reply, version: RespVersion): Generator<undefined, void> {
+    const nestsPairs = this.#writeAggregateHeader(reply, reply[0]!, version);
+    const elements = new FieldReader(reply, 1);
+    for (let index = 0, partEnd = partBytes; elements.hasMore; index++) {
+      if (nestsPairs && index % 2 === 0) this.#writePairHeader();
+      elements.next();
+      this.#write(reply, elements.start, elements.end, version, 1);
+      if (elements.end < partEnd) continue;
+      partEnd = elements.end + partBytes;
+      yield;
     }
   }
 
@@ -170,6 +198,17 @@ export class ReplyWriter {
 
   #writeAggregate(reply: Uint8Array, type: number, version: RespVersion, depth: number): void {
     if (depth >= depthMax) throw new MalformedDataError(`it is nested deeper than ${depthMax}`);
+    const nestsPairs = this.#writeAggregateHeader(reply, type, version);
+    const elements = new FieldReader(reply, 1);
+    for (let index = 0; elements.hasMore; index++) {
+      if (nestsPairs && index % 2 === 0) this.#writePairHeader();
+      elements.next();
+      this.#write(reply, elements.start, elements.end, version, depth + 1);
+    }
+  }
+
+  /** Returns whether each pair of elements must be wrapped in an array. */
+  #writeAggregateHeader(reply: Uint8Array, type: number, version: RespVersion): boolean {
     const countingReader = new FieldReader(reply, 1);
     let count = 0;
     for (; countingReader.hasMore; count++) countingReader.next();
@@ -180,15 +219,12 @@ export class ReplyWriter {
     else if (version === 2) this.#writeHeader(replyType.array, count);
     else if (isMap) this.#writeHeader(replyType.map, Math.floor(count / 2));
     else this.#writeHeader(type, count);
-    const elements = new FieldReader(reply, 1);
-    for (let index = 0; elements.hasMore; index++) {
-      if (nestsPairs && index % 2 === 0) {
-        this.#reserve(framingBytes);
-        this.#writeHeader(replyType.array, 2);
-      }
-      elements.next();
-      this.#write(reply, elements.start, elements.end, version, depth + 1);
-    }
+    return nestsPairs;
+  }
+
+  #writePairHeader(): void {
+    this.#reserve(framingBytes);
+    this.#writeHeader(replyType.array, 2);
   }
 
   /** Writes a type byte, a length and a line end. */
