@@ -86,7 +86,11 @@ export class RecordLog {
     const offset = this.#usedBytes;
     const targetOffset = putRecordHeader(this.#buffer, offset, key, version, expiresAt);
     if (outOfLine === undefined) putValue(this.#buffer, targetOffset, value);
-    else this.#storeOutOfLine(offset, outOfLine);
+    else {
+      // The value's field is empty. The buffer may hold bytes of writes that were rolled back.
+      this.#buffer[targetOffset] = 0;
+      this.#storeOutOfLine(offset, outOfLine);
+    }
     this.#usedBytes += size;
     if (version > this.#versionMax) this.#versionMax = version;
     return offset;

@@ -76,6 +76,15 @@ describe('EVAL', () => {
     expect(snapshotOf(store).equals(snapshotOf(twin))).toBe(true);
   });
 
+  it('stores a large value in the memory that a rolled-back script has used', () => {
+    const store = new TestStore();
+    const large = 'x'.repeat(5_000);
+    store.run('SET k old');
+    evaluate(store, `redis.call('SET', 'k', 'rolled back') ${recurse}`);
+    store.run(['SET', 'k', large]);
+    expect(store.run('GET k')).toBe(large);
+  });
+
   it('refuses writes in EVAL_RO and under the flag no-writes', () => {
     const store = new TestStore();
     const write = "return redis.call('SET', 'k', 'v')";
