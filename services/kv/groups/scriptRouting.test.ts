@@ -77,6 +77,16 @@ describe('a script that one group has', () => {
     expect(send(other, encode(shaOnB))).toEqual([expect.stringMatching(/^-NOSCRIPT/u)]);
     expect(send(one, transaction(shaOnB))).toEqual([[1]]);
   });
+
+  it('fails after one timeout, not two, if the group that needs it is down', () => {
+    const { cluster, send, one } = setUp();
+    send(one, evalOnA, encode('GET b'));
+    cluster.group('g2').isUp = false;
+    const outcomes: string[] = [];
+    one.execute(encode(shaOnB), ({ type }) => outcomes.push(type));
+    cluster.clock.advance(1_500);
+    expect(outcomes).toEqual(['notDone']);
+  });
 });
 
 it('SCRIPT EXISTS, FLUSH and LOAD cover all groups', () => {

@@ -102,13 +102,15 @@ export class SentScripts {
 
 /** A search's result: the source, `absent` if every group lacks it, or else `unreachable`. */
 type Found = Uint8Array | 'absent' | 'unreachable';
+/** A load's result. `failed` means that the source was found, but the destination is unavailable. */
+type Loaded = Found | 'failed';
 
 export class ScriptRouting {
   readonly #options: ScriptRoutingOptions;
   /** For each group, the scripts that it is known to have. */
   readonly #known = new Map<string, Set<string>>();
   /** The callbacks that wait for a script to be loaded into a group, by group and SHA-1. */
-  readonly #loading = new Map<string, ((found: Found) => void)[]>();
+  readonly #loading = new Map<string, ((loaded: Loaded) => void)[]>();
   /** Unsent commands without keys. They queue here, as the shard router does not order them. */
   readonly #keyless: ((onSent: () => void) => void)[] = [];
   #isKeylessWaiting = false;
@@ -127,10 +129,11 @@ export class ScriptRouting {
     }
     const known = this.#knownIn(group);
     const isTransaction = command[0] === operation.transaction;
-    let isComplete = true;
+    let mayRun = true;
     const load = (sha: string, next: () => void) =>
-      this.#load(group, sha, isTransaction, (found) => {
-        isComplete &&= found !== 'unreachable';
+      this.#load(group, sha, isTransaction, (loaded) => {
+        // After a failed load, the command would block its slots for a second timeout.
+        if (loaded === 'failed' || (loaded === 'unreachable' && isTransaction)) mayRun = false;
         next();
       });
     const onOutcome: OnOutcome = (outcome) => {
@@ -140,8 +143,8 @@ export class ScriptRouting {
     };
     const missing = shas.filter((sha) => !known.has(sha));
     forEachThen(missing, load, () => {
-      if (isTransaction && !isComplete) done(unreachable);
-      else access(group).execute(command, onOutcome);
+      if (mayRun) access(group).execute(command, onOutcome);
+      else done(unreachable);
       onSent?.();
     });
   }
@@ -217,22 +220,22 @@ export class ScriptRouting {
   }
 
   /** Loads a script into a group, if any group has it. */
-  #load(group: string, sha: string, mayBeStale: boolean, done: (found: Found) => void): void {
+  #load(group: string, sha: string, mayBeStale: boolean, done: (loaded: Loaded) => void): void {
     const key = `${sha} ${mayBeStale} ${group}`;
     const waiting = this.#loading.get(key);
     if (waiting !== undefined) return void waiting.push(done);
     const callbacks = [done];
     this.#loading.set(key, callbacks);
-    const finish = (found: Found) => {
+    const finish = (loaded: Loaded) => {
       this.#loading.delete(key);
-      for (const callback of callbacks) callback(found);
+      for (const callback of callbacks) callback(loaded);
     };
     const send = (source: Uint8Array, mayRetry: boolean): void => {
       const command = encodeCommand(scriptOpcode.load, 0, latin1Bytes('load'), source);
       this.#options.access(group).execute(command, (outcome) => {
         if (outcome.type === 'unknown' && mayRetry) return send(source, false);
         if (isSuccess(outcome)) this.#knownIn(group).add(sha);
-        finish(outcome.type === 'done' ? source : 'unreachable');
+        finish(outcome.type === 'done' ? source : 'failed');
       });
     };
     this.#findSource(sha, mayBeStale, (found) =>
