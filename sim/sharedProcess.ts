@@ -86,6 +86,11 @@ export class SharedProcess {
     this.scheduler = new ProcessScheduler(options.clock);
   }
 
+  /** Identifies the current start of the process. Undefined unless it accepts clients. */
+  get listeningIncarnation(): number | undefined {
+    return this.#onSocket === undefined ? undefined : this.#incarnation;
+  }
+
   add(member: ProcessMember): void {
     this.#members.push(member);
   }

@@ -19,6 +19,10 @@ export interface GuidedStep {
   readonly turnMs: number;
   /** Whether the step has an unknown outcome, and no log shows that it ran. */
   readonly isDoubtful: boolean;
+  /** When the client sent the request, in ms. */
+  readonly calledMs: number;
+  /** When the client got the reply or lost its connection, in ms. Infinite if it still waits. */
+  readonly endedMs: number;
 }
 
 type ReplyTimes = Pick<GuidedStep, 'readyMs' | 'turnMs'>;
@@ -33,6 +37,9 @@ const estimates: readonly Estimate[] = [
   ({ loggedMs, turnMs }) => loggedMs ?? turnMs - 20,
   ({ loggedMs }) => loggedMs ?? 0,
 ];
+
+/** A step with an unknown outcome rarely runs later than this after a disconnection, in ms. */
+const lateEffectMs = 250;
 
 type Steps<I, O> = readonly Operation<I, O>[];
 
@@ -64,20 +71,49 @@ function orderOf<S, I extends GuidedStep, O>(
   stateLimits: readonly number[],
 ): Steps<I, O> | undefined {
   const certain = observableSteps(steps.filter(({ input }) => !input.isDoubtful));
-  const candidates = certain.length < steps.length ? [certain, steps] : [steps];
-  const attempts = candidates.flatMap((kept) => estimates.map((estimate) => ({ kept, estimate })));
+  const candidates: { kept: Steps<I, O>; model: Model<any, I, O> }[] = [{ kept: certain, model }];
+  if (certain.length < steps.length)
+    candidates.push({ kept: steps, model: withDeadlines(model) }, { kept: steps, model });
+  const attempts = candidates.flatMap((item) =>
+    estimates.map((estimate) => ({ ...item, estimate })),
+  );
   const exhausted = new Set<(typeof attempts)[number]>();
   for (const states of stateLimits) {
     for (const attempt of attempts) {
       if (exhausted.has(attempt)) continue;
       const { kept, estimate } = attempt;
       const narrowed = kept.map((step) => narrow(step, estimate));
-      const verdict = checkLinearizable(narrowed, model, { states });
+      const verdict = checkLinearizable(narrowed, attempt.model, { states });
       if (verdict.verdict === 'linearizable') return verdict.order.map((index) => kept[index]!);
       if (verdict.verdict === 'violated') exhausted.add(attempt);
     }
   }
   return undefined;
+}
+
+/**
+ * Forbids a step with an unknown outcome once a much later step has run. Otherwise the search would
+ * try the step again at every later dead end.
+ */
+function withDeadlines<S, I extends GuidedStep, O>(
+  model: Model<S, I, O>,
+): Model<{ readonly state: S; readonly nowMs: number }, I, O> {
+  return {
+    initial: { state: model.initial, nowMs: 0 },
+    step({ state, nowMs }, input, output) {
+      const isKnown = output !== undefined;
+      if (!isKnown && nowMs > Math.max(input.endedMs, input.loggedMs ?? 0) + lateEffectMs)
+        return false;
+      const next = model.step(state, input, output);
+      return (
+        next !== false && { state: next, nowMs: isKnown ? Math.max(nowMs, input.calledMs) : nowMs }
+      );
+    },
+    footprint: (input) => input.slots,
+    isReadOnly: (input, output) => model.isReadOnly!(input, output),
+    canonical: ({ state, nowMs }) => `${nowMs} ${model.canonical!(state)}`,
+    answer: ({ state }, input) => model.answer!(state, input),
+  };
 }
 
 function narrow<I extends GuidedStep, O>(step: Operation<I, O>, estimate: Estimate) {

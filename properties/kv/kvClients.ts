@@ -2,10 +2,13 @@
  * The Redis clients of a simulated run. Each has one connection, pipelines its requests, and turns
  * to the next process when the connection closes. No client repeats a request.
  */
+import { latin1Bytes } from '../../services/kv/protocol/latin1.js';
+import { sha1Hex } from '../../services/kv/protocol/sha1.js';
 import type { WorkloadContext } from '../../sim/groups/workload.js';
 import type { SimulatedSocket } from '../../sim/network/socket.js';
 import type { Operation } from '../../sim/run.js';
-import { isWrite, type Words } from './kvCommands.js';
+import { isWrite, keysOf, kvCommands } from './kvCommands.js';
+import type { Words } from './model/command.js';
 import { encodeRequests, isError, ReplyParser, type RespValue } from './respClient.js';
 
 /** One command, one transaction or one whole SCAN, with its reply. */
@@ -16,6 +19,10 @@ export interface KvOperation extends Operation<string, RespValue> {
   readonly connection: number;
   /** For a transaction, the WATCH operations that guard it. */
   readonly watches: readonly KvOperation[];
+  /** For each command, the name under which it was sent. A script is EVAL or EVALSHA. */
+  readonly sentNames?: readonly string[];
+  /** Set if this was the oldest unanswered request when a running process closed the connection. */
+  wasDropped?: true;
 }
 
 export interface PipelineOptions {
@@ -39,6 +46,9 @@ interface Connection {
   /** The reply callback of each unanswered request. It gets undefined if the connection closes. */
   readonly pending: ((reply: RespValue | undefined) => void)[];
   watches: KvOperation[];
+  /** The names of the scripts that have run on this connection. */
+  readonly knownScripts: Set<string>;
+  isClosedByClient: boolean;
 }
 
 export class KvClients {
@@ -47,6 +57,8 @@ export class KvClients {
   readonly #connections = new Map<number, Connection>();
   /** For each client, how many times it has moved on to the next process. */
   readonly #failovers = new Map<number, number>();
+  /** The names of the scripts that have run on any connection. */
+  readonly #knownScripts = new Set<string>();
   #connectionCount = 0;
 
   constructor(context: WorkloadContext) {
@@ -61,20 +73,49 @@ export class KvClients {
     if (connection === undefined) return done?.([]);
     let pendingCount = requests.length;
     const onSettled = () => --pendingCount === 0 && done?.(operations);
-    const operations = requests.map((commands) =>
-      this.#begin(client, connection, commands, onSettled),
+    const sent = requests.map((commands) => this.#wireFormOf(commands, connection));
+    const operations = requests.map((commands, n) =>
+      this.#begin(client, connection, commands, sent[n]!, onSettled),
     );
-    const onWire = (words: Words) => (words[0] === 'SCAN' ? scanStep('0') : words);
-    connection.socket.send(encodeRequests(requests.flat().map(onWire)));
+    connection.socket.send(encodeRequests(sent.flat()));
     if (stallMs !== undefined) connection.socket.stall(stallMs);
     if (abortAfterMs !== undefined)
-      clock.schedule(abortAfterMs, () => pendingCount > 0 && connection.socket.destroy());
+      clock.schedule(abortAfterMs, () => pendingCount > 0 && close(connection));
   }
 
   /** Makes a client use the next process for its next request. */
   failOver(client: number): void {
-    this.#connections.get(client)?.socket.destroy();
+    close(this.#connections.get(client));
     if (this.#connections.delete(client)) this.#passOver(client);
+  }
+
+  /** Returns the commands as they are sent. A script that has run before is sent by its SHA-1. */
+  #wireFormOf(commands: readonly Words[], connection: Connection): readonly Words[] {
+    // Inside MULTI, a missing script would fail alone. The connection's own process has its source.
+    const known = commands.length > 1 ? connection.knownScripts : this.#knownScripts;
+    return commands.map((words) => {
+      const [name, ...args] = words;
+      const script = kvCommands[name!]?.script;
+      if (script === undefined) return name === 'SCAN' ? scanStep('0') : words;
+      const call = known.has(name!) ? ['EVALSHA', sha1Hex(latin1Bytes(script))] : ['EVAL', script];
+      return [...call, String(keysOf([words]).length), ...args];
+    });
+  }
+
+  /** Whether a reply says that the request had no effect. */
+  #isRejection(reply: RespValue): boolean {
+    if (!isError(reply)) return false;
+    // With several groups, those that have a script's source may be unreachable.
+    const mayLackScript = this.#context.groups.size > 1;
+    return rejection.test(reply.error) || (mayLackScript && reply.error.startsWith('NOSCRIPT '));
+  }
+
+  #noteScripts({ commands, sentNames }: KvOperation, connection: Connection): void {
+    for (const [position, [name]] of commands.entries()) {
+      if (sentNames![position] !== 'EVAL') continue;
+      this.#knownScripts.add(name!);
+      connection.knownScripts.add(name!);
+    }
   }
 
   #passOver(client: number): void {
@@ -93,18 +134,32 @@ export class KvClients {
         receive(reply);
       }
     };
-    const onClose = () => {
-      if (this.#connections.get(client)?.pending === pending) this.failOver(client);
-      for (const receive of pending.splice(0)) receive(undefined);
-    };
     for (let attempt = 0; attempt < processes.length; attempt++) {
       const target = processes[(client + (this.#failovers.get(client) ?? 0)) % processes.length]!;
+      const { listeningIncarnation } = target;
+      const onClose = () => {
+        const isDropped =
+          !connection.isClosedByClient && target.listeningIncarnation === listeningIncarnation;
+        const oldest = this.history.find(
+          (item) => item.connection === connection.number && item.returned === undefined,
+        );
+        if (isDropped && oldest !== undefined) oldest.wasDropped = true;
+        if (this.#connections.get(client) === connection) this.failOver(client);
+        for (const receive of pending.splice(0)) receive(undefined);
+      };
       const socket = target.connect({ onData, onClose });
       if (socket === undefined) {
         this.#passOver(client);
         continue;
       }
-      const connection = { number: ++this.#connectionCount, socket, pending, watches: [] };
+      const connection: Connection = {
+        number: ++this.#connectionCount,
+        socket,
+        pending,
+        watches: [],
+        knownScripts: new Set(),
+        isClosedByClient: false,
+      };
       this.#connections.set(client, connection);
       return connection;
     }
@@ -115,6 +170,7 @@ export class KvClients {
     client: number,
     connection: Connection,
     commands: readonly Words[],
+    sent: readonly Words[],
     onSettled: () => void,
   ): KvOperation {
     const { clock, tracer } = this.#context;
@@ -126,6 +182,7 @@ export class KvClients {
       called: clock.nowMs,
       outcome: 'unknown',
       commands,
+      sentNames: sent.map(([sentName]) => sentName!),
       connection: connection.number,
       watches: name === 'MULTI' ? connection.watches.splice(0) : [],
     };
@@ -136,9 +193,9 @@ export class KvClients {
       operation.returned = clock.nowMs;
       if (reply !== undefined) {
         const isAborted = name === 'MULTI' && reply === null;
-        const isRejected = isError(reply) && rejection.test(reply.error);
-        operation.outcome = isAborted || isRejected ? 'notDone' : 'done';
+        operation.outcome = isAborted || this.#isRejection(reply) ? 'notDone' : 'done';
         operation.output = reply;
+        if (operation.outcome === 'done') this.#noteScripts(operation, connection);
       }
       tracer.settled(index, operation);
       onSettled();
@@ -148,6 +205,12 @@ export class KvClients {
     connection.pending.push(name === 'SCAN' ? continueScan(connection, [], settle) : settle);
     return operation;
   }
+}
+
+function close(connection: Connection | undefined): void {
+  if (connection === undefined) return;
+  connection.isClosedByClient = true;
+  connection.socket.destroy();
 }
 
 function scanStep(cursor: string): Words {

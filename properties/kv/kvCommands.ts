@@ -1,143 +1,33 @@
 /**
- * The Redis commands of the search, with their meaning on a single, sequential store. To add a
- * command to the workload and the checks, add an entry to {@link kvCommands}.
+ * The Redis commands of the search, with their meaning on a single, sequential store. The
+ * specification shares no code with the store. To add a command to the workload and the checks, add
+ * an entry to one of the tables in `model/`.
  */
-import { byteLengthOf, type RespValue } from './respClient.js';
-
-/** The sequential store on which the commands are specified. */
-export interface ModelStore {
-  get(key: string): string | undefined;
-  /** Writes a value, and keeps the key's expiry. */
-  update(key: string, value: string): void;
-  /** Deletes a key with its expiry. Returns whether the key existed. */
-  delete(key: string): boolean;
-  /** Makes the key expire after the time to live that the current command specifies. */
-  expire(key: string): void;
-  /** Removes the key's expiry. Returns whether it had one. */
-  persist(key: string): boolean;
-}
-
-/** The arguments of a command, without its name. */
-type Arguments = readonly string[];
-
-export interface KvCommand {
-  /**
-   * The forms in which schedules use the command. These words are replaced: `key` by a key,
-   * `volatile` by a key that may expire, `counter` by a key that holds a number, `value` by a
-   * unique value, and `ttl` by a time in ms.
-   */
-  readonly forms: readonly string[];
-  readonly isWrite: boolean;
-  /** Whether the argument at this position is a key. */
-  isKey(position: number): boolean;
-  /** Applies the command, and returns its reply. */
-  run(store: ModelStore, args: Arguments): RespValue;
-  /** Returns the time to live that the command gives to its first key, in ms. */
-  ttlMs?(args: Arguments): number | undefined;
-}
-
-const first = (position: number) => position === 0;
-const firstTwo = (position: number) => position < 2;
-const every = () => true;
-const everyOther = (position: number) => position % 2 === 0;
-
-function replace(store: ModelStore, key: string, value: string): 'OK' {
-  store.persist(key);
-  store.update(key, value);
-  return 'OK';
-}
-
-function replaceAll(store: ModelStore, args: Arguments): 'OK' {
-  for (let i = 0; i < args.length; i += 2) replace(store, args[i]!, args[i + 1]!);
-  return 'OK';
-}
-
-const exists = (store: ModelStore, key: string) => store.get(key) !== undefined;
-
-function setIfAbsent(store: ModelStore, args: Arguments): number {
-  if (args.some((key, position) => everyOther(position) && exists(store, key))) return 0;
-  replaceAll(store, args);
-  return 1;
-}
-
-const read = (forms: readonly string[], isKey: KvCommand['isKey'], run: KvCommand['run']) => ({
-  forms,
-  isWrite: false,
-  isKey,
-  run,
-});
-const write: typeof read = (forms, isKey, run) => ({ forms, isWrite: true, isKey, run });
+import { blockingCommands } from './model/blockingCommands.js';
+import { collectionCommands } from './model/collectionCommands.js';
+import type { Blocking, KvCommands, Words } from './model/command.js';
+import { scriptCommands } from './model/scriptCommands.js';
+import { stringCommands } from './model/stringCommands.js';
+import { type ModelStore, WrongType } from './model/values.js';
+import type { RespValue } from './respClient.js';
 
 /** The commands that name their keys. Each takes effect atomically, also inside MULTI. */
-export const kvCommands: Readonly<Record<string, KvCommand>> = {
-  GET: read(
-    ['key', 'key', 'volatile', 'counter'],
-    first,
-    (store, [key]) => store.get(key!) ?? null,
-  ),
-  MGET: read(['key key', 'key key key', 'volatile key volatile'], every, (store, keys) =>
-    keys.map((key) => store.get(key) ?? null),
-  ),
-  EXISTS: read(
-    ['key key', 'volatile key'],
-    every,
-    (store, keys) => keys.filter((key) => exists(store, key)).length,
-  ),
-  STRLEN: read(['key'], first, (store, [key]) => byteLengthOf(store.get(key!) ?? '')),
-  SET: {
-    ...write(['key value', 'volatile value PX ttl'], first, (store, [key, value, option]) => {
-      replace(store, key!, value!);
-      if (option === 'PX') store.expire(key!);
-      return 'OK';
-    }),
-    ttlMs: ([, , option, ms]) => (option === 'PX' ? Number(ms) : undefined),
-  },
-  SETNX: write(['key value', 'volatile value'], first, setIfAbsent),
-  GETSET: write(['key value'], first, (store, [key, value]) => {
-    const previous = store.get(key!) ?? null;
-    replace(store, key!, value!);
-    return previous;
-  }),
-  GETDEL: write(['key'], first, (store, [key]) => {
-    const previous = store.get(key!) ?? null;
-    store.delete(key!);
-    return previous;
-  }),
-  APPEND: write(['key value', 'key value', 'volatile value'], first, (store, [key, suffix]) => {
-    const value = `${store.get(key!) ?? ''}${suffix}`;
-    store.update(key!, value);
-    return byteLengthOf(value);
-  }),
-  INCR: write(['counter'], first, (store, [key]) => {
-    const count = Number(store.get(key!) ?? 0) + 1;
-    if (!Number.isInteger(count)) return { error: 'ERR value is not an integer or out of range' };
-    store.update(key!, String(count));
-    return count;
-  }),
-  MSET: write(['key value key value', 'key value key value key value'], everyOther, replaceAll),
-  MSETNX: write(['key value key value'], everyOther, setIfAbsent),
-  DEL: write(
-    ['key', 'key key'],
-    every,
-    (store, keys) => keys.filter((key) => store.delete(key)).length,
-  ),
-  RENAME: write(['key key'], firstTwo, (store, [source, destination]) => {
-    const value = store.get(source!);
-    if (value === undefined) return { error: 'ERR no such key' };
-    if (source === destination) return 'OK';
-    store.delete(source!);
-    return replace(store, destination!, value);
-  }),
-  PEXPIRE: {
-    ...write(['volatile ttl'], first, (store, [key]) => {
-      if (!exists(store, key!)) return 0;
-      store.expire(key!);
-      return 1;
-    }),
-    ttlMs: ([, ms]) => Number(ms),
-  },
-  PERSIST: write(['volatile'], first, (store, [key]) => Number(store.persist(key!))),
+export const kvCommands: KvCommands = {
+  ...stringCommands,
+  ...collectionCommands,
+  ...blockingCommands,
+  ...scriptCommands,
 };
+
+/** Applies a command to the model, and returns its reply. */
+export function runCommand(store: ModelStore, [name, ...args]: Words): RespValue {
+  try {
+    return kvCommands[name!]!.run(store, args);
+  } catch (error) {
+    if (error instanceof WrongType) return { error: error.message };
+    throw error;
+  }
+}
 
 /**
  * The other requests of a schedule. `KEYS *` and `FLUSHALL` are atomic for each key only. `SCAN`
@@ -145,9 +35,6 @@ export const kvCommands: Readonly<Record<string, KvCommand>> = {
  * operator's command.
  */
 const otherRequests = ['WATCH', 'KEYS', 'SCAN', 'FLUSHALL', 'READONLY', 'RAFTCHART'];
-
-/** A command's name and its arguments. */
-export type Words = readonly string[];
 
 /** Splits a request, such as `GET a` or `MULTI; GET a; INCR n; EXEC`, into its commands. */
 export function parseRequest(request: string): readonly Words[] {
@@ -167,8 +54,8 @@ export function validateRequest(request: string): string | undefined {
 }
 
 /** Whether the word at `index` of a command is a key. */
-export function isKeyAt([name]: Words, index: number): boolean {
-  return index > 0 && (name === 'WATCH' || kvCommands[name!]?.isKey(index - 1) === true);
+export function isKeyAt([name, ...args]: Words, index: number): boolean {
+  return index > 0 && (name === 'WATCH' || kvCommands[name!]?.isKey(index - 1, args) === true);
 }
 
 export function keysOf(commands: readonly Words[]): string[] {
@@ -177,4 +64,21 @@ export function keysOf(commands: readonly Words[]): string[] {
 
 export function isWrite([name]: Words): boolean {
   return name === 'FLUSHALL' || kvCommands[name!]?.isWrite === true;
+}
+
+/** Returns the commands of a request without MULTI and EXEC. */
+export function bodyOf(commands: readonly Words[]): readonly Words[] {
+  return commands[0]![0] === 'MULTI' ? commands.slice(1, -1) : commands;
+}
+
+/** Returns the reply to each command in the body of a request. Empty if the request did not run. */
+export function repliesOf(commands: readonly Words[], output: RespValue | undefined): RespValue[] {
+  if (commands[0]![0] === 'MULTI') return Array.isArray(output) ? output : [];
+  return output === undefined ? [] : [output];
+}
+
+/** Describes how a request waits. Undefined if it cannot block, as inside MULTI. */
+export function blockingOf(commands: readonly Words[]): Blocking | undefined {
+  const [name, ...args] = commands[0]!;
+  return kvCommands[name!]?.blocking?.(args);
 }

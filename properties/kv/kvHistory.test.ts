@@ -1,31 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { KvOperation } from './kvClients.js';
-import { isWrite, parseRequest } from './kvCommands.js';
+import { historyOf, type Row } from './history.fixture.js';
 import { checkKvHistory, type KvCheckOptions } from './kvHistory.js';
-import type { RespValue } from './respClient.js';
-
-/** A connection, the times of call and return, the request, and its reply if there was one. */
-type Row = readonly [number, number, number, string, RespValue?];
 
 function verdictOf(rows: readonly Row[], options: Partial<KvCheckOptions> = {}): string {
-  const history: KvOperation[] = [];
-  for (const [connection, called, returned, input, output] of rows) {
-    const commands = parseRequest(input);
-    const isWatch = (other: KvOperation) =>
-      other.connection === connection && other.input!.startsWith('WATCH');
-    history.push({
-      client: connection,
-      connection,
-      called,
-      returned,
-      input,
-      commands,
-      kind: commands.some(isWrite) ? 'command' : 'query',
-      watches: input.startsWith('MULTI') ? history.filter(isWatch) : [],
-      ...(output === undefined ? { outcome: 'unknown' } : { outcome: 'done', output }),
-    });
-  }
-  return checkKvHistory(history, {
+  return checkKvHistory(historyOf(rows), {
     isOrdered: true,
     hasSteadyClocks: true,
     settledMs: 5_000,
@@ -84,6 +62,41 @@ describe('the check of a Redis history', () => {
     expect(verdictOf([set, [1, 2, 3, 'KEYS *', ['a']]])).toBe('linearizable');
     expect(verdictOf([set, [1, 2, 3, 'KEYS *', []]])).toBe('violated');
     expect(verdictOf([set, [1, 2, 3, 'SCAN', ['a', 'a']]])).toBe('violated');
+  });
+
+  it('accepts the members of a set in any order, but not the elements of a list', () => {
+    const rows = (add: string, read: string): Row[] => [
+      [0, 0, 1, `${add} k v1. v2.`, 2],
+      [1, 2, 3, read, ['v2.', 'v1.']],
+    ];
+    expect(verdictOf(rows('SADD', 'SMEMBERS k'))).toBe('linearizable');
+    expect(verdictOf(rows('RPUSH', 'LRANGE k 0 -1'))).toBe('violated');
+  });
+
+  it('lets an element vanish only by a blocking pop without a reply', () => {
+    const rows = (pop: Row): Row[] => [[0, 0, 1, 'RPUSH q v1.', 1], pop, [0, 8, 9, 'LLEN q', 0]];
+    expect(verdictOf(rows([1, 0, 5, 'BLPOP q 1']))).toBe('linearizable');
+    expect(verdictOf(rows([1, 0, 5, 'BLPOP q 1', null]))).toBe('violated');
+  });
+
+  it('lets the pop of a closed connection put its element back, once', () => {
+    const rows = (length: number): Row[] => [
+      [0, 0, 1, 'RPUSH q v1.', 1],
+      [1, 2, 3, 'BLPOP q 0'],
+      [0, 4, 5, 'LLEN q', 0],
+      [0, 6, 7, 'LLEN q', length],
+    ];
+    expect(verdictOf(rows(1))).toBe('linearizable');
+    expect(verdictOf(rows(2))).toBe('violated');
+  });
+
+  it('rejects a blocking pop that passes over a key with elements', () => {
+    const rows = (keys: string): Row[] => [
+      [0, 0, 1, 'MULTI; RPUSH a v1.; RPUSH b v2.; EXEC', [1, 1]],
+      [1, 2, 3, `BLPOP ${keys} 0`, ['b', 'v2.']],
+    ];
+    expect(verdictOf(rows('b a'))).toBe('linearizable');
+    expect(verdictOf(rows('a b'))).toBe('violated');
   });
 
   it('gives up once its searches together exceed the limit on work', () => {

@@ -4,6 +4,7 @@
  *
  * Each operation becomes steps of the model:
  * - A command or a transaction is one step. KEYS, SCAN and FLUSHALL are one step for each key.
+ * - A blocking command is one step for each key that it tries (`blockingSteps.ts`).
  * - A time to live adds an optional step that deletes the key, no earlier than it is due.
  * - WATCH sets a mark that a write to the key removes, and a successful EXEC needs its marks. EXEC
  *   may abort without a cause.
@@ -17,9 +18,12 @@ import type { Model } from '../../sim/linearizability/model.js';
 import type { Operation } from '../../sim/linearizability/operation.js';
 import type { Verdict } from '../../sim/linearizability/verdict.js';
 import { type Linearization, linearizationPointsOf } from '../../sim/page/linearization.js';
+import { blockingStepsOf } from './blockingSteps.js';
 import { findGuidedOrder, type GuidedStep, replyTimesOf } from './guidedSearch.js';
 import type { KvOperation } from './kvClients.js';
-import { keysOf, kvCommands, type ModelStore, type Words } from './kvCommands.js';
+import { blockingOf, bodyOf, keysOf, kvCommands, runCommand } from './kvCommands.js';
+import type { Words } from './model/command.js';
+import type { ModelStore } from './model/values.js';
 import { ObservedValues, tokenNamesIn } from './observedValues.js';
 import type { RespValue } from './respClient.js';
 
@@ -259,6 +263,7 @@ class StepBuilder {
       const name = nameOf(operation);
       if (name === 'WATCH') this.#addWatch(index, operation);
       else if (name === 'FLUSHALL' || isListing(operation)) this.#addForEachKey(index, operation);
+      else if (blockingOf(operation.commands)) this.#addBlocking(index, operation);
       else if (name === 'MULTI' || name in kvCommands) this.#addCommands(index, operation);
     }
     return this.#steps;
@@ -297,9 +302,15 @@ class StepBuilder {
     }
   }
 
+  #addBlocking(index: number, operation: KvOperation): void {
+    const { commands } = operation;
+    for (const { run, output, text } of blockingStepsOf(operation, index, blockingOf(commands)!))
+      this.#add(index, keysOf(commands), run, output, text, output === null);
+  }
+
   #addCommands(index: number, operation: KvOperation): void {
     const isTransaction = nameOf(operation) === 'MULTI';
-    const commands = isTransaction ? operation.commands.slice(1, -1) : operation.commands;
+    const commands = bodyOf(operation.commands);
     const watches = operation.watches.filter((watch) => this.#relevantWatches.has(watch));
     const keys = keysOf(commands);
     const isSettled = operation.called >= this.#options.settledMs && this.#options.hasSteadyClocks;
@@ -308,14 +319,14 @@ class StepBuilder {
       operation.called;
     const run = (store: Store) => {
       if (isSettled && keys.some((key) => isOverdue(store, key))) return undefined;
-      const replies = commands.map(([name, ...args], position) => {
+      const replies = commands.map((words, position) => {
         store.commandId = `${index}.${position}`;
-        return kvCommands[name!]!.run(store, args);
+        return runCommand(store, words);
       });
       return isTransaction ? replies : replies[0];
     };
     const watchedKeys = watches.flatMap((watch) => keysOf(watch.commands));
-    const step = this.#add(index, [...keys, ...watchedKeys], run, operation.output);
+    const step = this.#add(index, [...keys, ...watchedKeys], run, normalizedOutputOf(operation));
     for (const mark of watches.flatMap((watch) => this.#marksOf(watch))) step?.needs.push(mark);
     for (const [position, words] of commands.entries()) this.#addExpiry(index, position, words);
   }
@@ -339,20 +350,23 @@ class StepBuilder {
     run: Step['run'],
     output: RespValue | undefined,
     text?: string,
+    changesNothing = false,
   ): Step | undefined {
     const operation = this.#history[index]!;
     const { client, kind, called, returned = called, outcome } = operation;
     const isAfterLoss = (key: string) =>
       returned >= (this.#options.lostKeys.get(key) ?? Number.POSITIVE_INFINITY);
     const isKnown = outcome === 'done' && !keys.some(isAfterLoss);
-    if (!isKnown && kind === 'query') return undefined;
+    if (!isKnown && (changesNothing || kind === 'query')) return undefined;
     // WATCH does not count as read-only, because its position decides which writes invalidate it.
-    const isReadOnly = kind === 'query' && nameOf(operation) !== 'WATCH';
+    const isReadOnly = changesNothing || (kind === 'query' && nameOf(operation) !== 'WATCH');
     const loggedMs = this.#loggedMsOf(operation);
     const input = {
       ...newStep(index, keys, run, text ?? operation.input!),
       isReadOnly,
       loggedMs,
+      calledMs: called,
+      endedMs: operation.returned ?? Number.POSITIVE_INFINITY,
       ...this.#replyTimes.get(operation),
       isDoubtful: outcome !== 'done' && loggedMs === undefined,
     };
@@ -381,12 +395,21 @@ class StepBuilder {
   }
 }
 
+function normalizedOutputOf({ commands, output }: KvOperation): RespValue | undefined {
+  const normalize = (reply: RespValue, position: number) =>
+    kvCommands[bodyOf(commands)[position]?.[0] ?? '']?.normalize?.(reply) ?? reply;
+  if (commands[0]![0] === 'MULTI') return Array.isArray(output) ? output.map(normalize) : output;
+  return output === undefined ? undefined : normalize(output, 0);
+}
+
 function newStep(index: number, keys: readonly string[], run: Step['run'], text: string): Step {
   const slots = [...new Set(keys.map(slotOfKey))];
   const traits = {
     isReadOnly: false,
     isDoubtful: false,
     loggedMs: undefined,
+    calledMs: 0,
+    endedMs: Number.POSITIVE_INFINITY,
     readyMs: 0,
     turnMs: 0,
   };

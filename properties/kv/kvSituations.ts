@@ -1,8 +1,10 @@
 /** Finds the situations in a history of Redis clients that a search must reach. */
 import type { KvOperation } from './kvClients.js';
-import { keysOf, kvCommands } from './kvCommands.js';
+import { blockingOf, bodyOf, keysOf, kvCommands, repliesOf } from './kvCommands.js';
 import { slotOfKey } from './kvHistory.js';
-import { isError } from './respClient.js';
+import { wholeReads } from './model/collectionCommands.js';
+import { tokenNamesIn } from './observedValues.js';
+import { byteLengthOf, isError } from './respClient.js';
 
 type SituationDetector = (operation: KvOperation, history: readonly KvOperation[]) => boolean;
 
@@ -25,6 +27,35 @@ const observesExpiry: SituationDetector = (read, history) => {
   const ttlMs = writeName === 'SET' ? kvCommands[writeName]!.ttlMs!(args) : undefined;
   return ttlMs !== undefined && read.called < write.returned! + ttlMs + 50;
 };
+
+/** Returns a detector of a command that has read elements of this many bytes from a collection. */
+const readsCollection =
+  (type: string | undefined, bytesMin: number): SituationDetector =>
+  ({ commands, output }) =>
+    repliesOf(commands, output).some((reply, position) => {
+      const command = kvCommands[bodyOf(commands)[position]![0]!];
+      if (command?.type === undefined || command.isWrite) return false;
+      const text = JSON.stringify(reply);
+      const hasElements = tokenNamesIn(text).length > 0;
+      return (
+        command.type === (type ?? command.type) && hasElements && byteLengthOf(text) >= bytesMin
+      );
+    });
+
+/** Returns a detector of a blocking command that got an element which was sent after its call. */
+const isWoken =
+  (kind: KvOperation['kind']): SituationDetector =>
+  (item, history) => {
+    if (item.kind !== kind || blockingOf(item.commands) === undefined) return false;
+    const [element] = tokenNamesIn(JSON.stringify(item.output ?? null));
+    const push = element && history.find(({ input }) => input!.includes(element));
+    return !!push && push.called > item.called;
+  };
+
+const sends =
+  (name: string): SituationDetector =>
+  (item) =>
+    isDone(item) && item.sentNames!.includes(name);
 
 const detectors: Readonly<Record<string, SituationDetector>> = {
   'a command on several slots was done': (item) =>
@@ -52,6 +83,24 @@ const detectors: Readonly<Record<string, SituationDetector>> = {
     isError(output) && output.error.startsWith('MOVED'),
   'a write had an unknown outcome': ({ kind, outcome }) =>
     kind === 'command' && outcome === 'unknown',
+  ...Object.fromEntries(
+    Object.keys(wholeReads).map((type) => [`a ${type} was read`, readsCollection(type, 0)]),
+  ),
+  'a collection larger than a chunk of a move was read': readsCollection(undefined, 256 * 1_024),
+  'a script ran by EVAL': sends('EVAL'),
+  'a script ran by EVALSHA': sends('EVALSHA'),
+  'a script ran in a transaction on several slots': (item, history) =>
+    isNamed(item, 'MULTI') && spansSlots(item) && sends('EVAL')(item, history),
+  'a script was rolled back': ({ output }) => isError(output) && output.error.includes('exceeded'),
+  'a push woke a blocked pop': isWoken('command'),
+  'an entry woke a blocked XREAD': isWoken('query'),
+  'a blocking command timed out': ({ commands, output }) =>
+    output === null && blockingOf(commands) !== undefined,
+  'the connection of a blocking pop closed': ({ commands, kind, outcome, returned }) =>
+    kind === 'command' &&
+    outcome === 'unknown' &&
+    returned !== undefined &&
+    blockingOf(commands) !== undefined,
 };
 
 export const kvSituations: readonly string[] = Object.keys(detectors);

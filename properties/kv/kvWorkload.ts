@@ -8,13 +8,17 @@ import type { Linearization } from '../../sim/page/linearization.js';
 import { NewestShardStatuses, statusView } from '../laws/shards/moveLaws.js';
 import { hasPermanentFault } from '../shards/groupSituations.js';
 import { withCoWrittenParts } from '../shards/lostData.js';
+import { Deliveries, isBehindEndlessWait, isEndlessWait } from './delivery.js';
 import { backupRequest, KvBackups } from './kvBackups.js';
 import { KvClients, type KvOperation } from './kvClients.js';
-import { isKeyAt, isWrite, keysOf, parseRequest, type Words } from './kvCommands.js';
+import { isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands.js';
 import { checkKvHistory, slotOfKey } from './kvHistory.js';
 import { KvOperator } from './kvOperator.js';
 import { joinOf, type KvSchedule, type Pipeline } from './kvSchedules.js';
 import { countKvSituations, kvSituations } from './kvSituations.js';
+import { appendOnlyKeysOf, appendsAcrossSlots, findListAnomaly } from './listAppends.js';
+import { wholeReads } from './model/collectionCommands.js';
+import type { Words } from './model/command.js';
 import { tokenNamesIn } from './observedValues.js';
 import { launchKvProcess } from './simulatedProcess.js';
 
@@ -25,6 +29,8 @@ const finalReader = 7;
 /** A repeated request moves on to the next process after this time, in ms. */
 const attemptMs = 1_500;
 const retryDelayMs = 100;
+/** The final reads are repeated at this interval while an element is undelivered, in ms. */
+const deliveryPollMs = 1_000;
 /** The operator adds the groups of other sites at this time, in ms. */
 const joinMs = 600;
 /** The final reads begin this long after the faults, in ms, so that expiries are overdue. */
@@ -53,6 +59,8 @@ export class KvWorkload implements Workload<Pipeline> {
   #orderViolation: string | undefined;
   /** Why the final reads have not succeeded yet. */
   #finalReadProblem: string | undefined;
+  /** Describes an undelivered element or an unserved client, as of the latest final reads. */
+  #deliveryProblem: string | undefined;
   readonly #slicedCounts = { 'an entry ran in slices': 0, 'a read ran in slices': 0 };
 
   constructor(schedule: KvSchedule, context: WorkloadContext) {
@@ -62,6 +70,7 @@ export class KvWorkload implements Workload<Pipeline> {
     this.#operator = new KvOperator(context);
     this.#backups = new KvBackups(context);
     this.laws = [
+      this.#deliveryLaw(),
       this.#serializabilityLaw(),
       this.#orderLaw(),
       this.#availabilityLaw(),
@@ -142,36 +151,77 @@ export class KvWorkload implements Workload<Pipeline> {
     const reads = () => {
       const keys = this.history.flatMap(({ commands }) => keysOf(commands));
       const liveKeys = new Set(keysOf(this.#withLiveKeys(keys.map((key) => ['GET', key]))));
-      return [...[...liveKeys].map((key) => `GET ${key}`), 'KEYS *', 'RAFTCHART CHECK'];
+      const commands = this.history.flatMap((operation) => operation.commands);
+      const types = new Set(commands.flatMap(([name]) => kvCommands[name!]?.type ?? []));
+      // A key may have any type that the run has used. The other reads get WRONGTYPE.
+      const readsOf = (key: string) => [`GET ${key}`, ...[...types].map((type) => wholeReads[type](key))];
+      return [...[...liveKeys].flatMap(readsOf), 'KEYS *', 'RAFTCHART CHECK'];
     };
     const isGood = ({ input, output }: KvOperation) =>
       input !== 'RAFTCHART CHECK' ||
       (typeof output === 'string' &&
         (JSON.parse(output) as { problems: [] }).problems.length === 0);
-    this.#repeat(reads, isGood);
+    this.#repeat(reads, isGood, (finalReads) => this.#checkDeliveries(finalReads));
+  }
+
+  #checkDeliveries(finalReads: readonly KvOperation[]): void {
+    const deliveries = new Deliveries(this.history, this.#lostKeys);
+    const mayPopsHang = hasPermanentFault(this.#schedule);
+    this.#deliveryProblem =
+      deliveries.findLoss(finalReads, mayPopsHang) ??
+      (mayPopsHang ? undefined : deliveries.findMissedWakeUp(finalReads));
+    if (this.#deliveryProblem !== undefined)
+      this.#context.clock.schedule(deliveryPollMs, () => this.#readAllKeys());
   }
 
   /** Sends a pipeline to one process after another, until every reply is good. */
-  #repeat(pipeline: () => Pipeline, isGood: (operation: KvOperation) => boolean): void {
+  #repeat(
+    pipeline: () => Pipeline,
+    isGood: (operation: KvOperation) => boolean,
+    onSuccess: (operations: readonly KvOperation[]) => void,
+  ): void {
     const done = (operations: readonly KvOperation[]) => {
       const bad = operations.find((item) => item.outcome !== 'done' || !isGood(item));
       if (operations.length > 0 && bad === undefined) {
         this.#finalReadProblem = undefined;
-        return;
+        return onSuccess(operations);
       }
       const reply = JSON.stringify(bad?.output) ?? 'no reply';
       this.#finalReadProblem = bad ? `${bad.input} still gets ${reply}` : 'no process listens';
       this.#clients.failOver(finalReader);
-      this.#context.clock.schedule(retryDelayMs, () => this.#repeat(pipeline, isGood));
+      this.#context.clock.schedule(retryDelayMs, () => this.#repeat(pipeline, isGood, onSuccess));
     };
     const requests = pipeline().map(parseRequest);
     this.#clients.send(finalReader, requests, { abortAfterMs: attemptMs, done });
+  }
+
+  #deliveryLaw(): GroupsLaw {
+    const watch: GroupsWatch = {
+      sometimes: {},
+      isWaiting: () => this.#deliveryProblem !== undefined,
+      allLeftAlone: () => this.#deliveryProblem,
+      ended: () => {
+        const deliveries = new Deliveries(this.history, this.#lostKeys);
+        // The result of a pop is lost with its group.
+        const hasLosses = (this.#schedule.losses?.length ?? 0) > 0;
+        return (
+          deliveries.findDuplicate() ?? (hasLosses ? undefined : deliveries.findDroppedClient())
+        );
+      },
+    };
+    return {
+      name: 'Delivery',
+      sentence:
+        'Pops deliver each element once, and a blocked client that stays connected is served.',
+      watch: () => watch,
+    };
   }
 
   #serializabilityLaw(): GroupsLaw {
     const sometimes = {
       'a history was strictly serializable': 0,
       'a history was too hard to check': 0,
+      'list-append transactions across slots were strictly serializable': 0,
       'a recovered group served again': 0,
       'a shards command ended with success': 0,
       ...this.#slicedCounts,
@@ -182,6 +232,11 @@ export class KvWorkload implements Workload<Pipeline> {
       appliedIn: (applied) => this.#onApplied(applied),
       groupLost: (loss) => this.#onLoss(loss),
       ended: () => {
+        const appendOnlyKeys = appendOnlyKeysOf(this.history, this.#lostKeys);
+        const anomaly = findListAnomaly(this.history, appendOnlyKeys);
+        if (anomaly !== undefined) return anomaly;
+        if (this.history.some((item) => appendsAcrossSlots(item, appendOnlyKeys)))
+          sometimes['list-append transactions across slots were strictly serializable']++;
         const ordered = this.linearize();
         if (ordered.verdict === 'violated') {
           this.#orderViolation = ordered.explanation;
@@ -218,7 +273,12 @@ export class KvWorkload implements Workload<Pipeline> {
     const describeProblem = () => {
       if (this.#finalReadProblem !== undefined) return this.#finalReadProblem;
       if (this.#operator.unfinished !== undefined) return this.#operator.unfinished;
-      const hanging = this.history.find(({ returned }) => returned === undefined);
+      const hanging = this.history.find(
+        (item) =>
+          item.returned === undefined &&
+          !isEndlessWait(item) &&
+          !isBehindEndlessWait(item, this.history),
+      );
       if (hanging === undefined || hasPermanentFault(this.#schedule)) return undefined;
       return `${hanging.input} of client ${hanging.client} has waited since ${hanging.called} ms`;
     };

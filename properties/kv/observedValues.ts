@@ -4,6 +4,7 @@
  * hopeless once it builds such a value differently, or destroys it before all its readers have run.
  */
 import type { KvOperation } from './kvClients.js';
+import { kvCommands } from './kvCommands.js';
 import type { RespValue } from './respClient.js';
 
 /** Returns the names of the tokens in a text, such as `v12.`. */
@@ -29,6 +30,12 @@ export class ObservedValues {
     const tokens = history.flatMap(({ input = '' }) => input.match(tokenPattern) ?? []);
     for (const token of tokens)
       if (tokens.indexOf(token) === tokens.lastIndexOf(token)) this.#uniqueTokens.add(token);
+    // The rules below hold only for strings.
+    for (const words of history.flatMap(({ commands }) => commands)) {
+      if (kvCommands[words[0]!]?.type === undefined) continue;
+      for (const token of words.join(' ').match(tokenPattern) ?? [])
+        this.#uniqueTokens.delete(token);
+    }
     for (const value of outputs.flatMap((output) => this.#valuesIn(output))) {
       this.#readerCounts.set(value, (this.#readerCounts.get(value) ?? 0) + 1);
       let prefix = '';

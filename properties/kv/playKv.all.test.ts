@@ -9,6 +9,27 @@ import { filmKv, type KvCase, playKv } from './playKv.js';
 
 const caseOf = (run: number) => drawn(kvSchedules(), 1, run) as KvCase;
 
+/** The requests that some situations need. The test saves time by skipping other schedules. */
+const neededRequests: readonly (readonly [situation: RegExp, request: RegExp])[] = [
+  [/larger than a chunk/u, /<90000>/u],
+  [/list-append/u, /journal/u],
+  [/a list /u, /LRANGE/u],
+  [/a hash /u, /HGET/u],
+  [/a set /u, /SMEMBERS/u],
+  [/a zset /u, /ZRANGE/u],
+  [/stream|XREAD/u, /XREAD/u],
+  [/script/u, /EVAL/u],
+  [/block/u, /queue/iu],
+  [/expired/u, / PX /u],
+  [/large value/u, /(?:SET|APPEND) [^"]*<\d{5,}>/u],
+  [/WATCH|watched/u, /WATCH/u],
+];
+
+function mayReach(situation: string, { schedule }: KvCase): boolean {
+  const [, request] = neededRequests.find(([pattern]) => pattern.test(situation)) ?? [];
+  return request?.test(JSON.stringify(schedule.load)) ?? true;
+}
+
 describe('the search of the key-value process', () => {
   it('replays a run from its schedule file, with or without a trace', () => {
     const testCase = caseOf(0);
@@ -35,8 +56,10 @@ describe('the search of the key-value process', () => {
 
   it.runIf(triesAll)('reaches every required situation, and finds no violation', () => {
     const missed = new Set(requiredOfGroups);
-    for (let run = 0; run < 200 && missed.size > 0; run++) {
-      const { violations, sometimes } = playKv(caseOf(run));
+    for (let run = 0; run < 400 && missed.size > 0; run++) {
+      const testCase = caseOf(run);
+      if (![...missed].some((situation) => mayReach(situation, testCase))) continue;
+      const { violations, sometimes } = playKv(testCase);
       expect(violations, `run ${run}`).toEqual([]);
       for (const situation of missed) if (sometimes[situation]! > 0) missed.delete(situation);
     }

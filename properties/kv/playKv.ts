@@ -4,11 +4,16 @@
  *
  * Parts:
  * - `simulatedProcess.ts`: the production process on simulated sockets, disks and clocks.
- * - `kvCommands.ts`: the commands of the workload, and their sequential specification.
- * - `kvSchedules.ts`: the requests. `../shards/clusterFaults.ts` adds faults and shard moves.
+ * - `kvCommands.ts`, `model/`: the commands of the workload, and their sequential specification:
+ *   strings, collections, Lua scripts and blocking commands.
+ * - `kvSchedules.ts`, `loadWriter.ts`: the requests. `../shards/clusterFaults.ts` adds faults and
+ *   shard moves.
  * - `kvClients.ts`, `respClient.ts`: the clients, which record the history.
  * - `kvWorkload.ts`: the operator, the final reads, and the invariants on the history.
  * - `kvHistory.ts`: the check for strict serializability and the order of each connection.
+ *   It searches for an order, and gives up on a few histories.
+ * - `listAppends.ts`, `delivery.ts`: the checks of list-append transactions and of pops. They rely
+ *   on unique elements, need no search, and decide every history.
  *
  * Limits: the TCP transport between servers, TLS, Node's sockets and the real disk are replaced.
  * All processes run the same release, and the members of a group do not change.

@@ -15,6 +15,7 @@
 import { backupMutants } from './backups.js';
 import { clientMutants } from './clients.js';
 import { codecMutants } from './codec.js';
+import { dataTypeMutants } from './dataTypes.js';
 import { keyValueMutants } from './keyValue.js';
 import { membershipMutants } from './membership.js';
 import type { Mutant } from './mutant.js';
@@ -40,6 +41,7 @@ export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Shard moves': shardMutants,
   'Cross-group transactions': transactionMutants,
   'Router, hosting and Redis front end': keyValueMutants,
+  'Collections, scripts and blocking pops': dataTypeMutants,
   'Replicated actors': replicatedMutants,
   Backups: backupMutants,
   'Log store': storageMutants,

@@ -28,6 +28,23 @@ export const requiredOfGroups: readonly string[] = [
   'a cluster-aware client was redirected',
   'a write had an unknown outcome',
 
+  // collections, scripts and blocking commands
+  'a list was read',
+  'a hash was read',
+  'a set was read',
+  'a zset was read',
+  'a stream was read',
+  'a collection larger than a chunk of a move was read',
+  'list-append transactions across slots were strictly serializable',
+  'a script ran by EVAL',
+  'a script ran by EVALSHA',
+  'a script ran in a transaction on several slots',
+  'a script was rolled back',
+  'a push woke a blocked pop',
+  'an entry woke a blocked XREAD',
+  'a blocking command timed out',
+  'the connection of a blocking pop closed',
+
   // backups
   'a backup held an open move',
   'a backup held an open transaction',

@@ -102,7 +102,7 @@ export class SentScripts {
 
 /** A search's result: the source, `absent` if every group lacks it, or else `unreachable`. */
 type Found = Uint8Array | 'absent' | 'unreachable';
-/** A load's result. `failed` means that the source was found, but the destination is unavailable. */
+/** A load's result. `failed` means that the group that needs the source is unavailable. */
 type Loaded = Found | 'failed';
 
 export class ScriptRouting {

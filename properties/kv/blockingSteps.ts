@@ -1,0 +1,81 @@
+/**
+ * Specifies a blocking command as atomic steps of the model. The command tries its sources one by
+ * one, so each source is a step of its own:
+ * - With a result, the source of the result gave it, and each source before that one was empty.
+ * - After a timeout, each source was empty.
+ * - Without a reply, at most one source may have given elements, which may have been put back.
+ *
+ * An element that a pop has removed therefore reaches its client, unless the pop has no reply.
+ */
+import type { KvOperation } from './kvClients.js';
+import { runCommand } from './kvCommands.js';
+import type { Blocking } from './model/command.js';
+import type { ModelStore } from './model/values.js';
+import { isError, type RespValue } from './respClient.js';
+
+/** The model's store, with the marks that steps leave for each other. */
+type MarkedStore = ModelStore & { readonly state: Map<string, string> };
+
+export interface BlockingStep {
+  readonly text: string;
+  readonly run: (store: MarkedStore) => RespValue | undefined;
+  readonly output: RespValue | undefined;
+}
+
+/** Returns the steps of the blocking operation that has this index in the history. */
+export function blockingStepsOf(
+  operation: KvOperation,
+  index: number,
+  blocking: Blocking,
+): readonly BlockingStep[] {
+  const { input, output } = operation;
+  if (output === undefined) return unansweredStepsOf(operation, `popped ${index}`, blocking);
+  const sources = [...new Set(blocking.sources)];
+  const attempt = (store: ModelStore, source: string) =>
+    runCommand(store, blocking.attemptOn(source, output));
+  if (isError(output)) {
+    const run = (store: ModelStore) => {
+      const readOnlyStore = { ...noWrites, get: (key: string) => store.get(key) };
+      return sources.map((source) => attempt(readOnlyStore, source)).find(isError) ?? null;
+    };
+    return [{ text: input!, run, output }];
+  }
+  // A command with several sources names the source of its result first.
+  const resultIndex = Array.isArray(output) ? Math.max(0, sources.indexOf(output[0])) : 0;
+  const tried = output === null ? sources : sources.slice(0, resultIndex + 1);
+  return tried.map((source) => ({
+    text: sources.length === 1 ? input! : `${input}, for key ${source},`,
+    run: (store) => attempt(store, source),
+    output: source === tried.at(-1) ? output : null,
+  }));
+}
+
+const noWrites = { update() {}, delete: () => false, expire() {}, persist: () => false };
+
+/** The state has the mark once the command has popped. Its value is the pending put-back. */
+function unansweredStepsOf(
+  { input, returned }: KvOperation,
+  mark: string,
+  blocking: Blocking,
+): readonly BlockingStep[] {
+  const popFrom = (source: string) => (store: MarkedStore) => {
+    if (store.state.has(mark)) return undefined;
+    const reply = runCommand(store, blocking.attemptOn(source, undefined));
+    if (reply === null || isError(reply)) return undefined;
+    store.state.set(mark, blocking.putBack?.(reply as RespValue[]).join(' ') ?? '');
+    return reply;
+  };
+  const putBack = (store: MarkedStore) => {
+    const command = store.state.get(mark);
+    if (!command) return undefined;
+    store.state.set(mark, '');
+    return runCommand(store, command.split(' '));
+  };
+  const runs = [...new Set(blocking.sources)].map(popFrom);
+  const mayPutBack = returned !== undefined && blocking.putBack !== undefined;
+  return [...runs, ...(mayPutBack ? [putBack] : [])].map((run) => ({
+    text: input!,
+    run,
+    output: undefined,
+  }));
+}

@@ -1,0 +1,134 @@
+/**
+ * Checks that pops deliver each element once. The check counts elements, so it is never undecided.
+ * It covers the queues: the keys that only pushes, moves and pops change.
+ */
+import { withCoWrittenParts } from '../shards/lostData.js';
+import type { KvOperation } from './kvClients.js';
+import { blockingOf, bodyOf, isWrite, keysOf, kvCommands, repliesOf } from './kvCommands.js';
+import type { Words } from './model/command.js';
+import { tokenNamesIn } from './observedValues.js';
+import { isError, type RespValue } from './respClient.js';
+
+/** One command of an operation, with its reply if it ran. */
+interface Call {
+  readonly operation: KvOperation;
+  readonly words: Words;
+  readonly reply: RespValue | undefined;
+}
+
+const nameOf = ({ input, client, called }: KvOperation) =>
+  `${input} of client ${client} at ${called} ms`;
+const elementsIn = (value: RespValue | undefined) => tokenNamesIn(JSON.stringify(value ?? null));
+const popCountOf = ([name, ...args]: Words) => kvCommands[name!]?.popCount?.(args);
+const keepsElements = ([name]: Words) => kvCommands[name!]?.keepsElements === true;
+
+export class Deliveries {
+  readonly #history: readonly KvOperation[];
+  /** The writes on queues that may have taken effect. */
+  readonly #writes: readonly Call[];
+
+  constructor(history: readonly KvOperation[], lostKeys: ReadonlyMap<string, number>) {
+    this.#history = history;
+    const writes = history
+      .filter(({ outcome }) => outcome !== 'notDone')
+      .flatMap((operation) => {
+        const replies = repliesOf(operation.commands, operation.output);
+        return bodyOf(operation.commands).map((words, n) => ({
+          operation,
+          words,
+          reply: replies[n],
+        }));
+      })
+      .filter(({ words }) => isWrite(words));
+    const commands = writes.map(({ words }) => words);
+    const others = commands.filter((words) => !keepsElements(words) && popCountOf(words) === undefined);
+    const excluded = withCoWrittenParts(
+      [...lostKeys.keys(), ...keysOf(others)],
+      commands.map((words) => keysOf([words])),
+    );
+    const isFlushed = others.some(([name]) => name === 'FLUSHALL');
+    this.#writes = writes.filter(({ words }) => !isFlushed && !excluded.has(keysOf([words])[0]!));
+  }
+
+  /** Describes an element that was delivered more often than it was pushed. */
+  findDuplicate(): string | undefined {
+    const pushed = this.#pushes().flatMap(({ words }) => elementsIn(words));
+    for (const { operation, reply } of this.#pops()) {
+      for (const element of elementsIn(reply)) {
+        if (!pushed.includes(element))
+          return `${nameOf(operation)} got ${element}, which was delivered before or never pushed`;
+        pushed.splice(pushed.indexOf(element), 1);
+      }
+    }
+    return undefined;
+  }
+
+  /**
+   * Describes the acknowledged elements that were neither delivered nor found by the final reads,
+   * if there are more of them than the pops without a reply can have removed.
+   */
+  findLoss(finalReads: readonly KvOperation[], mayPopsHang: boolean): string | undefined {
+    const pops = this.#pops();
+    const found = [...pops.map(({ reply }) => reply), ...finalReads.map(({ output }) => output)];
+    const foundElements = new Set(found.flatMap(elementsIn));
+    const missing = this.#pushes()
+      .filter(({ reply }) => reply !== undefined && !isError(reply))
+      .flatMap(({ words }) => elementsIn(words))
+      .filter((element) => !foundElements.has(element));
+    const excusedCount = pops
+      .filter(({ operation: { outcome } }) => outcome === 'unknown')
+      .filter(({ operation: { returned } }) => mayPopsHang || returned !== undefined)
+      .reduce((sum, { words }) => sum + popCountOf(words)!, 0);
+    if (missing.length <= excusedCount) return undefined;
+    return `no client got ${missing.join(' ')}, and closed connections explain ${excusedCount}`;
+  }
+
+  /** Describes a pop that still waits, although the final reads found elements for it. */
+  findMissedWakeUp(finalReads: readonly KvOperation[]): string | undefined {
+    for (const operation of this.#history) {
+      const { commands, kind, returned } = operation;
+      const sources = blockingOf(commands)?.sources;
+      if (sources === undefined || kind === 'query' || returned !== undefined) continue;
+      if (isBehindEndlessWait(operation, this.#history)) continue;
+      const { type } = kvCommands[commands[0]![0]!]!;
+      const read = finalReads.find(({ commands: [words], output }) => {
+        const isOfSource = kvCommands[words![0]!]?.type === type && sources.includes(words![1]!);
+        return isOfSource && Array.isArray(output) && output.length > 0;
+      });
+      if (read !== undefined)
+        return `${nameOf(operation)} still waits, but ${read.input} finds elements`;
+    }
+    return undefined;
+  }
+
+  /** Describes a blocking command whose connection was closed by a process that kept running. */
+  findDroppedClient(): string | undefined {
+    const dropped = this.#history.find(
+      ({ commands, wasDropped }) => wasDropped === true && blockingOf(commands) !== undefined,
+    );
+    return dropped && `${nameOf(dropped)} was disconnected by a process that kept running`;
+  }
+
+  #pushes(): readonly Call[] {
+    return this.#writes.filter(({ words }) => keepsElements(words));
+  }
+
+  #pops(): readonly Call[] {
+    return this.#writes.filter(({ words }) => popCountOf(words) !== undefined);
+  }
+}
+
+/** Whether the operation is a blocking command without a timeout that has not ended. */
+export function isEndlessWait({ commands, returned }: KvOperation): boolean {
+  return returned === undefined && blockingOf(commands)?.hasTimeout === false;
+}
+
+/** Whether an earlier request of the operation's connection waits without a timeout. */
+export function isBehindEndlessWait(
+  operation: KvOperation,
+  history: readonly KvOperation[],
+): boolean {
+  return history
+    .slice(0, history.indexOf(operation))
+    .some((other) => other.connection === operation.connection && isEndlessWait(other));
+}

@@ -1,0 +1,146 @@
+/**
+ * The specification of the blocking commands. `run` is one attempt, which is all that happens
+ * inside MULTI. `../blockingSteps.ts` specifies the wait.
+ */
+import type { RespValue } from '../respClient.js';
+import { entriesAt, move, pop, popLowest } from './collectionCommands.js';
+import {
+  type Arguments,
+  type Blocking,
+  firstTwo,
+  type KvCommand,
+  type KvCommands,
+  ofType,
+  read,
+  write,
+} from './command.js';
+import type { ModelStore } from './values.js';
+
+/** Returns the first key from which `popFrom` takes anything, and what it takes. */
+function popFirst(keys: Arguments, popFrom: (key: string) => string[]): [string, string[]] | null {
+  for (const key of keys) {
+    const popped = popFrom(key);
+    if (popped.length > 0) return [key, popped];
+  }
+  return null;
+}
+
+/** Specifies a pop whose arguments are its keys and a timeout. */
+function singlePop(
+  name: string,
+  forms: readonly string[],
+  popFrom: (store: ModelStore, key: string) => string[],
+  putBack: (reply: readonly string[]) => readonly string[],
+): KvCommand {
+  return write(
+    forms,
+    (position, args) => position < args.length - 1,
+    (store, args) => popFirst(args.slice(0, -1), (key) => popFrom(store, key))?.flat() ?? null,
+    {
+      popCount: () => 1,
+      blocking: (args) => ({
+        hasTimeout: Number(args.at(-1)) > 0,
+        sources: args.slice(0, -1),
+        attemptOn: (source) => [name, source, '0'],
+        putBack: (reply) => putBack(reply as string[]),
+      }),
+    },
+  );
+}
+
+const pushNameOf = (side: string) => (side === 'LEFT' ? 'LPUSH' : 'RPUSH');
+
+const listPop = (name: string, side: string): KvCommand =>
+  singlePop(
+    name,
+    ['queue seconds', 'queue queue seconds'],
+    (store, key) => pop(store, key, side),
+    (reply) => [pushNameOf(side), ...reply],
+  );
+
+function parseMultiPop([seconds, keyCount, ...rest]: Arguments) {
+  const [side = '', , count = '1'] = rest.slice(Number(keyCount));
+  return { seconds, keys: rest.slice(0, Number(keyCount)), side, count };
+}
+
+const multiPop: KvCommand = write(
+  ['seconds 2 queue queue LEFT COUNT 2', 'seconds 1 queue RIGHT COUNT 2'],
+  (position, [, keyCount]) => position >= 2 && position < 2 + Number(keyCount),
+  (store, args) => {
+    const { keys, side, count } = parseMultiPop(args);
+    return popFirst(keys, (key) => pop(store, key, side, Number(count)));
+  },
+  {
+    popCount: (args) => Number(parseMultiPop(args).count),
+    blocking(args): Blocking {
+      const { seconds, keys, side, count } = parseMultiPop(args);
+      return {
+        hasTimeout: Number(seconds) > 0,
+        sources: keys,
+        attemptOn: (source) => ['BLMPOP', '0', '1', source, side, 'COUNT', count],
+        putBack: ([key, popped]) => [
+          pushNameOf(side),
+          key as string,
+          ...(popped as string[]).toReversed(),
+        ],
+      };
+    },
+  },
+);
+
+const blockingMove: KvCommand = write(['queue queue LEFT RIGHT seconds'], firstTwo, move, {
+  keepsElements: true,
+  blocking: (args) => ({
+    hasTimeout: Number(args.at(-1)) > 0,
+    sources: args.slice(0, 1),
+    attemptOn: () => ['BLMOVE', ...args],
+  }),
+});
+
+const sequenceOf = (id: string) => Number(id.slice('1-'.length));
+
+/** Returns the id before the first entry in a reply of XREAD. */
+function idBefore(reply: RespValue | undefined): string {
+  const firstId = Array.isArray(reply) ? (reply.flat(3)[1] as string) : undefined;
+  return firstId === undefined ? '$' : `1-${sequenceOf(firstId) - 1}`;
+}
+
+/** Specifies `XREAD BLOCK ms STREAMS key id`. */
+const streamRead: KvCommand = read(
+  ['BLOCK ms STREAMS stream 1-1', 'BLOCK ms STREAMS stream $'],
+  (position) => position === 3,
+  (store, [, , , key, id]) => {
+    const isNewer = ([other]: [string, unknown]) => sequenceOf(other) > sequenceOf(id!);
+    const entries = entriesAt(store, key!).filter((entry) => id !== '$' && isNewer(entry));
+    return entries.length === 0 ? null : [[key!, entries]];
+  },
+  {
+    blocking: (args) => ({
+      hasTimeout: Number(args[1]) > 0,
+      sources: [args[3]!],
+      // `$` stands for the last id at the start of the wait, which only the reply reveals.
+      attemptOn: (_, reply) => [
+        'XREAD',
+        ...(args[4] === '$' ? args.with(4, idBefore(reply)) : args),
+      ],
+    }),
+  },
+);
+
+export const blockingCommands: KvCommands = {
+  ...ofType('list', {
+    BLPOP: listPop('BLPOP', 'LEFT'),
+    BRPOP: listPop('BRPOP', 'RIGHT'),
+    BLMPOP: multiPop,
+    BLMOVE: blockingMove,
+  }),
+  ...ofType('zset', {
+    BZPOPMIN: singlePop(
+      'BZPOPMIN',
+      ['priorityQueue seconds', 'priorityQueue priorityQueue seconds'],
+      popLowest,
+      ([key, member, score]) => ['ZADD', key!, 'NX', score!, member!],
+    ),
+  }),
+  ...ofType('stream', { XREAD: streamRead }),
+};
