@@ -2,7 +2,7 @@
 import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { plannedIdOf } from '../../shards/identity/groupIdentity.js';
-import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
+import { isGroupLost, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { requestKindOf } from '../store/commands/commandTraits.js';
 import { toPortOutcome } from './commandOutcome.js';
@@ -44,16 +44,23 @@ export class GroupSessions {
     const identity = `${group} ${plannedIdOf(plan(), group)} ${plan().epoch}`;
     const existing = this.#clients.get(identity);
     if (existing !== undefined) return existing;
+    const clients = this.#clients;
     const port: RequestPort = {
       request(request, done) {
         // The servers that would receive the request have stopped.
         if (request.kind === 'closeSession') return done({ type: 'notDone', reason: 'stopped' });
+        if (isGroupLost(plan(), group)) {
+          // A group that was given up never answers, so its commands end before their timeout.
+          clients.delete(identity);
+          client.stop(() => {});
+          return done({ type: 'notDone', reason: `${group} was given up` });
+        }
         const kind = request.kind === 'command' ? requestKindOf(request.bytes) : request.kind;
         portOf(group).request({ ...request, kind }, done);
       },
     };
-    const client = new SessionClient({ port, clock, settings });
-    this.#clients.set(identity, client);
+    const client: SessionClient = new SessionClient({ port, clock, settings });
+    clients.set(identity, client);
     return client;
   }
 }
