@@ -62,6 +62,7 @@ const commandOf = (form: string) => kvCommands[form.split(' ')[0]!]!;
 const isFamily = (word: string): word is Family => families.some((family) => family === word);
 const isBlocking = (form: string) => commandOf(form).blocking !== undefined;
 const isScript = (form: string) => commandOf(form).script !== undefined;
+const addsElements = (form: string) => form.includes('element') && !isScript(form);
 const isRead = (form: string) => !commandOf(form).isWrite;
 
 const allForms = Object.entries(kvCommands).flatMap(([name, command]) =>
@@ -117,10 +118,19 @@ export class LoadWriter {
   }
 
   write(): GroupLoadItem<Pipeline>[] {
-    return this.#draft.requests.flatMap((request) => [
+    const items = this.#draft.requests.flatMap((request) => [
       ...this.#itemsOf(request),
       ...this.#backupsAt(request),
     ]);
+    return this.#consumerCount === 0 ? items : [...items, this.#lastPushes()];
+  }
+
+  /** Adds elements after all other requests, so that only the wait can serve a blocked client. */
+  #lastPushes(): GroupLoadItem<Pipeline> {
+    const pushes = this.#repertoire.forms.filter(addsElements);
+    const command = Array.from({ length: 6 }, () => this.#fill(this.#pick(pushes), []));
+    const at = this.#timeOf({ moment: null, ms: Number.POSITIVE_INFINITY });
+    return { at, client: firstConsumer + this.#consumerCount, command };
   }
 
   #chooseRepertoire(): Repertoire {
@@ -140,7 +150,7 @@ export class LoadWriter {
     const shapes: Shape[] = [...drawnShapes, 'pipeline', 'pipeline', 'reads'];
     // The checks of list-append transactions and of deliveries do not apply after FLUSHALL.
     const harmless = shapes.filter((shape) => shape !== 'FLUSHALL');
-    const growing = ownForms.filter((form) => form.includes('element') && !isScript(form));
+    const growing = ownForms.filter(addsElements);
     const copies = ownForms.filter((form) => form.startsWith('COPY'));
     const sample = [...growing, ...copies, ...ownForms.filter(() => this.#below(3) > 0)];
     const forms = [...sample, ...ownForms.filter(isBlocking)];

@@ -54,6 +54,17 @@ describe('the search of the key-value process', () => {
     expect(playKv({ schedule, seed: 1 }).violations).toEqual([]);
   });
 
+  it.runIf(triesAll)('ends a blocking pop once its group has been given up', () => {
+    const schedule: KvSchedule = {
+      ...benignGroups(['main', 'main/2'], 1, 3_000),
+      quietMs: 15_000,
+      sites: [['main'], ['main/2']],
+      losses: [{ at: 2_500, group: 'main/2' }],
+      load: [{ at: 2_600, client: 0, command: ['BLPOP a 0.1'] }],
+    };
+    expect(playKv({ schedule, seed: 1 }).violations).toEqual([]);
+  });
+
   it.runIf(triesAll)('reaches every required situation, and finds no violation', () => {
     const missed = new Set(requiredOfGroups);
     for (let run = 0; run < 400 && missed.size > 0; run++) {
