@@ -41,7 +41,9 @@ export class Deliveries {
       })
       .filter(({ words }) => isWrite(words));
     const commands = writes.map(({ words }) => words);
-    const others = commands.filter((words) => !keepsElements(words) && popCountOf(words) === undefined);
+    const others = commands.filter(
+      (words) => !keepsElements(words) && popCountOf(words) === undefined,
+    );
     const excluded = withCoWrittenParts(
       [...lostKeys.keys(), ...keysOf(others)],
       commands.map((words) => keysOf([words])),

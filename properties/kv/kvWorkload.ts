@@ -154,7 +154,10 @@ export class KvWorkload implements Workload<Pipeline> {
       const commands = this.history.flatMap((operation) => operation.commands);
       const types = new Set(commands.flatMap(([name]) => kvCommands[name!]?.type ?? []));
       // A key may have any type that the run has used. The other reads get WRONGTYPE.
-      const readsOf = (key: string) => [`GET ${key}`, ...[...types].map((type) => wholeReads[type](key))];
+      const readsOf = (key: string) => [
+        `GET ${key}`,
+        ...[...types].map((type) => wholeReads[type](key)),
+      ];
       return [...[...liveKeys].flatMap(readsOf), 'KEYS *', 'RAFTCHART CHECK'];
     };
     const isGood = ({ input, output }: KvOperation) =>
