@@ -15,13 +15,12 @@ import { slotOfKey } from './kvHistory.js';
 import {
   clientCount,
   keyPools,
-  LoadWriter,
+  LoadWriter, type Pipeline,
   shapes,
   stringForms,
   type Theme,
 } from './loadWriter.js';
 
-export type Pipeline = readonly string[];
 export type KvSchedule = GroupsSchedule<Pipeline>;
 
 export interface KvScheduleOptions {
@@ -74,9 +73,6 @@ function arbitraryWorkload() {
     elementBytes: fc.noBias(fc.constantFrom(0, 0, 700, 700, 1_500, 20_000, 90_000)),
   });
 }
-
-export type WorkloadDraft =
-  ReturnType<typeof arbitraryWorkload> extends fc.Arbitrary<infer T> ? T : never;
 
 export function kvSchedules(options: KvScheduleOptions = {}): fc.Arbitrary<KvSchedule> {
   const { groups: groupCount = 3, servers, faults } = options;

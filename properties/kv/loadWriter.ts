@@ -9,10 +9,11 @@
  * - `ttl`, `seconds`, `ms`: a time to live in ms, and the timeout of a blocking command.
  */
 import type { GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
-import type { ClusterFaults } from '../shards/clusterFaults.js';
+import type { ClusterFaults, DraftTime } from '../shards/clusterFaults.js';
 import { backupRequest } from './kvBackups.js';
 import { kvCommands } from './kvCommands.js';
-import type { Pipeline, WorkloadDraft } from './kvSchedules.js';
+
+export type Pipeline = readonly string[];
 
 /** The keys that may replace each placeholder for a string. */
 export const keyPools: Readonly<Record<string, readonly string[]>> = {
@@ -98,7 +99,28 @@ interface Repertoire {
   readonly shapes: readonly Shape[];
 }
 
-type DraftRequest = WorkloadDraft['requests'][number];
+interface DraftRequest {
+  readonly time: DraftTime;
+  readonly client: number;
+  /** The seed for the request's random choices. */
+  readonly choices: number;
+  /** The number of commands. */
+  readonly length: number;
+}
+
+/** What `kvSchedules.ts` draws for the requests of a run. */
+interface WorkloadDraft {
+  readonly theme: Theme;
+  /** The seed for the choice of the repertoire. */
+  readonly choices: number;
+  /** The forms of commands on strings that the run may use. */
+  readonly forms: readonly string[];
+  readonly shapes: readonly Shape[];
+  readonly keyCount: number;
+  readonly fillerBytes: number;
+  readonly elementBytes: number;
+  readonly requests: readonly DraftRequest[];
+}
 
 export class LoadWriter {
   readonly #draft: WorkloadDraft;

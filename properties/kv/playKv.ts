@@ -31,7 +31,8 @@ import {
   snapshotSituations,
 } from '../shards/groupSituations.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
-import type { KvSchedule, Pipeline } from './kvSchedules.js';
+import type { KvSchedule } from './kvSchedules.js';
+import type { Pipeline } from './loadWriter.js';
 import { KvWorkload, slotView } from './kvWorkload.js';
 
 export interface KvCase {
