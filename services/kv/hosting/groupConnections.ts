@@ -5,7 +5,7 @@
  */
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import type { ShardNeighbours } from '../../shards/planning/planExchange.js';
-import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
+import { isGroupLost, type ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { GroupSessions } from './groupSessions.js';
 import type { KvPlatform } from './platform.js';
@@ -78,6 +78,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
       clock,
       timeoutMs,
       usesSession: true,
+      isGivenUp: () => isGroupLost(plan(), group),
     });
     if (this.#isClosed) remote.close();
     connections.set(group, remote);

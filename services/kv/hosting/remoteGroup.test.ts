@@ -5,7 +5,11 @@ import type { PortOutcome } from '../redis/commandPort.js';
 import { RemoteGroup } from './remoteGroup.js';
 
 /** A remote group whose requests the test completes. */
-function setUp({ hasAddresses = true, usesSession = false } = {}) {
+function setUp({
+  hasAddresses = true,
+  usesSession = false,
+  isGivenUp = (): boolean => false,
+} = {}) {
   const clock = new ManualClock();
   const requests: { text: string; respond: (response: ForwardAnswer) => void }[] = [];
   const log: string[] = [];
@@ -32,7 +36,7 @@ function setUp({ hasAddresses = true, usesSession = false } = {}) {
       },
     };
   };
-  const group = new RemoteGroup({ connect, clock, timeoutMs: 1_000, usesSession });
+  const group = new RemoteGroup({ connect, clock, timeoutMs: 1_000, usesSession, isGivenUp });
   const logOutcome = (name: string) => (outcome: PortOutcome) =>
     log.push(`${name} ${outcome.type}`);
   const command = (name: string) => Uint8Array.of(1, 0, name.codePointAt(0)!);
@@ -127,8 +131,8 @@ describe('the writes of a RemoteGroup with a session', () => {
   const expired: ForwardAnswer = { type: 'expired', reason: 'evicted' };
 
   /** Returns a group that has opened session 7 for the writes `a` and `b`. */
-  function setUpSession() {
-    const stage = setUp({ usesSession: true });
+  function setUpSession(isGivenUp = (): boolean => false) {
+    const stage = setUp({ usesSession: true, isGivenUp });
     /** Responds to the pending requests, waits for any retries, and returns the requests' texts. */
     const respond = (...responses: readonly ForwardAnswer[]) => {
       const requests = stage.takeRequests();
@@ -173,6 +177,15 @@ describe('the writes of a RemoteGroup with a session', () => {
     respond(unknown, notDone);
     for (let round = 0; round < 100; round++) respond(notDone);
     expect(log.toSorted()).toEqual(['a unknown', 'b notDone']);
+  });
+
+  it('end without a retry once their group has been given up', () => {
+    let isGivenUp = false;
+    const { respond, execute, log } = setUpSession(() => isGivenUp);
+    isGivenUp = true;
+    respond(unknown, notDone);
+    execute('c');
+    expect([respond(done), log]).toEqual([[], ['a unknown', 'b notDone', 'c notDone']]);
   });
 
   it('are not repeated once a later write has taken effect', () => {

@@ -40,6 +40,8 @@ export interface RemoteGroupOptions {
   readonly timeoutMs?: number;
   /** Whether `execute` sends the writes of clients in a session. Default false. */
   readonly usesSession?: boolean;
+  /** Whether the operator has given the group up. Writes in a session then fail without a retry. */
+  readonly isGivenUp?: () => boolean;
 }
 
 interface RemoteRequest {
@@ -87,6 +89,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
 
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
     const needsSession = this.#options.usesSession === true && isClientWrite(bytes);
+    if (this.#isFutile({ needsSession }))
+      return done({ type: 'notDone', reason: 'its group was given up' });
     this.#enqueue(requestKindOf(bytes), bytes, done, needsSession);
   }
 
@@ -217,8 +221,8 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       if (response.type === 'done')
         this.#lastAppliedSequence = Math.max(this.#lastAppliedSequence, request.sequence);
     }
-    if (isSafeToRetry(request, response) && nowMs < request.deadlineMs && !this.#isClosed)
-      this.#rejectedRequests.push(request);
+    const mayWait = nowMs < request.deadlineMs && !this.#isClosed && !this.#isFutile(request);
+    if (mayWait && isSafeToRetry(request, response)) this.#rejectedRequests.push(request);
     else finish(request, response);
     if (this.#rejectedRequests.length === 0 && ticket !== undefined) return this.#sendQueued();
     if (this.#rejectedRequests.length === 0 || this.#inFlight.size > 0 || this.#isClosed) return;
@@ -231,6 +235,10 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     this.#retrySoon();
     for (const overtaken of rejected.filter(isOvertaken))
       finish(overtaken, { type: 'unknown', reason: 'a later write has overtaken it' });
+  }
+
+  #isFutile({ needsSession }: Pick<RemoteRequest, 'needsSession'>): boolean {
+    return needsSession && this.#options.isGivenUp?.() === true;
   }
 
   #retrySoon(): void {
