@@ -15,7 +15,8 @@ import { slotOfKey } from './kvHistory.js';
 import {
   clientCount,
   keyPools,
-  LoadWriter, type Pipeline,
+  LoadWriter,
+  type Pipeline,
   shapes,
   stringForms,
   type Theme,

@@ -15,9 +15,9 @@ import { isKeyAt, isWrite, keysOf, kvCommands, parseRequest } from './kvCommands
 import { checkKvHistory, slotOfKey } from './kvHistory.js';
 import { KvOperator } from './kvOperator.js';
 import { joinOf, type KvSchedule } from './kvSchedules.js';
-import type { Pipeline } from './loadWriter.js';
 import { countKvSituations, kvSituations } from './kvSituations.js';
 import { appendOnlyKeysOf, appendsAcrossSlots, findListAnomaly } from './listAppends.js';
+import type { Pipeline } from './loadWriter.js';
 import { wholeReads } from './model/collectionCommands.js';
 import type { Words } from './model/command.js';
 import { tokenNamesIn } from './observedValues.js';

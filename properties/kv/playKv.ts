@@ -32,8 +32,8 @@ import {
 } from '../shards/groupSituations.js';
 import { perGroupLaws } from '../shards/runShardSchedule.js';
 import type { KvSchedule } from './kvSchedules.js';
-import type { Pipeline } from './loadWriter.js';
 import { KvWorkload, slotView } from './kvWorkload.js';
+import type { Pipeline } from './loadWriter.js';
 
 export interface KvCase {
   readonly schedule: KvSchedule;
