@@ -185,7 +185,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
       this.#openSession(connection);
   }
 
-  /** Gives tickets to the queued writes. Returns how many requests precede the first without one. */
+  /** Gives tickets to the queued writes. Returns the number of requests that can be sent. */
   #countSendable(): number {
     const index = this.#queuedRequests.findIndex((request) => {
       // An uncertain write must stay in its session, even if that session has been replaced.
