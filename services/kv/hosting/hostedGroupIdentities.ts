@@ -53,6 +53,8 @@ const passIntervalMs = 100;
 /** How many passes a condition must persist for before it is logged or acted on. */
 const passesBeforeRelocation = 10;
 const passesBeforeLogging = 30;
+/** How many passes are skipped while nothing is pending and the identities and plans stay. */
+const skippedPassesMax = 9;
 
 export class HostedIdentities<G extends IdentifiedGroup> {
   /** The hosted groups that may receive requests without a stamp. The array changes in place. */
@@ -63,6 +65,8 @@ export class HostedIdentities<G extends IdentifiedGroup> {
   readonly #passCounts = new Map<string, number>();
   /** The latest result of `#isDisplaced` for each group, and the status that it is valid for. */
   readonly #displacements = new Map<G, readonly [ShardStatus, boolean]>();
+  /** What the latest pass has seen, if it left nothing pending, and how many were skipped since. */
+  #settled: { readonly inputs: readonly unknown[]; skippedCount: number } | undefined;
   #cancelNextPass: Cancel | undefined;
   #isStopped = false;
 
@@ -75,7 +79,36 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     if (this.#isStopped) return;
     this.#cancelNextPass = this.#options.clock.schedule(passIntervalMs, () => this.start());
     this.refresh();
-    if (this.#options.plan().number > 0) this.#reconcile();
+    const plan = this.#options.plan();
+    if (plan.number === 0) return;
+    const inputs = this.#options.groups.flatMap((group) => {
+      const status = group.shardStatus();
+      return [status.plan, status.identity, status.recovery];
+    });
+    if (this.#trySkipPass(inputs)) return;
+    this.#reconcile();
+    this.#settled = this.#hasPendingWork(plan) ? undefined : { inputs, skippedCount: 0 };
+  }
+
+  /** A pass is costly because it reads every server's members. Only they can change unnoticed. */
+  #trySkipPass(inputs: readonly unknown[]): boolean {
+    const settled = this.#settled;
+    return (
+      settled?.inputs.length === inputs.length &&
+      settled.inputs.every((input, index) => input === inputs[index]) &&
+      ++settled.skippedCount <= skippedPassesMax
+    );
+  }
+
+  #hasPendingWork(plan: ShardConfiguration): boolean {
+    const isRecorded = (group: G) =>
+      plannedIdOf(plan, group.name) !== undefined &&
+      Object.hasOwn(group.shardStatus().identity?.sites ?? {}, group.serverId);
+    return (
+      this.#actionsInFlight.size > 0 ||
+      [...this.#passCounts.values()].some((count) => count > 0) ||
+      !this.#options.groups.every(isRecorded)
+    );
   }
 
   stop(): void {
