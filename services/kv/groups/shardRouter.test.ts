@@ -70,3 +70,20 @@ describe('a request for a migrating slot', () => {
     expect(results).toEqual(['-TRYAGAIN slot 12539 is migrating; nothing was done, try again']);
   });
 });
+
+it('keeps a command behind a large one across groups, which starts in a later tick', () => {
+  const groups = new MovingGroups(['source', 'destination']);
+  groups.move('source', 'destination', { first: 0, last: 8_000 });
+  const port = groups.process();
+  const value = new Uint8Array(200_000);
+  const pairs = [latin1Bytes('key'), value, latin1Bytes('b'), value];
+  const results: string[] = [];
+  for (const command of [encodeCommand(operation.setAll, 0, ...pairs), append])
+    port.execute(
+      command,
+      (outcome) => outcome.type === 'done' && results.push(latin1(outcome.value)),
+    );
+  groups.clock.advance(1_000);
+  expect(results).toEqual(['+OK', ':200001']);
+  expect(groups.groups.map(({ keyCount }) => keyCount)).toEqual([1, 1]);
+});

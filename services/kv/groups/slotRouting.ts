@@ -26,6 +26,9 @@ export interface SlotRoutingOptions extends RoutingEnvironment {
   readonly timeoutMs: number;
 }
 
+/** A command of at least this many bytes is split in an event-loop tick of its own. */
+const largeCommandBytesMin = 256 * 1024;
+
 export class SlotRouting {
   readonly runs: KeyspaceRuns;
   readonly #options: SlotRoutingOptions;
@@ -48,7 +51,12 @@ export class SlotRouting {
       clock,
       timeoutMs,
       flush: () => hosted.forEach(({ port }) => port.flush?.()),
-      runAcrossGroups: (request, tableVersion) => this.#runAcrossGroups(request, tableVersion),
+      runAcrossGroups: (request, tableVersion) => {
+        const run = () => this.#runAcrossGroups(request, tableVersion);
+        // Parsing a large command and splitting it each take long, so timers and I/O run between.
+        if (request.message.length < largeCommandBytesMin) run();
+        else clock.schedule(0, () => clock.defer(run));
+      },
     });
     const crossGroupOptions = {
       access,

@@ -8,7 +8,7 @@ import { latin1 } from '../protocol/latin1.js';
 import { array, integer, type Reply, replyType } from '../protocol/reply.js';
 import type { KeyPositions } from '../store/commands/command.js';
 import { operationsByOpcode } from '../store/commands/commandTable.js';
-import { keySlot } from '../store/keySlot.js';
+import { keySlot, slotCount } from '../store/keySlot.js';
 import {
   allocateCommand,
   CommandReader,
@@ -105,7 +105,12 @@ function splitByKeys(
   const { opcode, flags } = reader;
   const argumentCount = argumentsPerKey(opcode);
   if (argumentCount === undefined) return undefined;
-  const groupNames = [...new Set(slots.map(groupOf))];
+  const groupNames: string[] = [];
+  for (const slot of slots) {
+    const group = groupOf(slot);
+    if (!groupNames.includes(group)) groupNames.push(group);
+    partIndexBySlot[slot] = groupNames.indexOf(group);
+  }
   const parts = groupNames.map(() => ({ bytes: noBytes, length: commandHeaderBytes, keyCount: 0 }));
   /** For each key, the index of its part, and the end offset of its arguments. */
   const [keyParts, keyEnds]: [number[], number[]] = [[], []];
@@ -113,7 +118,7 @@ function splitByKeys(
   while (reader.hasMore) {
     const { offset } = reader;
     reader.next();
-    const partIndex = groupNames.indexOf(groupOf(keySlot(command, reader.start, reader.end)));
+    const partIndex = partIndexBySlot[keySlot(command, reader.start, reader.end)]!;
     for (let index = 1; index < argumentCount; index++) reader.next();
     parts[partIndex]!.length += reader.offset - offset;
     parts[partIndex]!.keyCount++;
@@ -145,6 +150,8 @@ function splitByKeys(
 }
 
 const noBytes: Uint8Array = new Uint8Array(0);
+/** During a call of `splitByKeys`, the index of the part that gets the keys of each slot. */
+const partIndexBySlot = new Uint16Array(slotCount);
 
 /** Merges the groups' replies. `keyParts` gives the index of the reply that covers each key. */
 function mergeKeyReplies(

@@ -16,7 +16,7 @@ import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
 import { fieldEnd, MalformedDataError, varintEnd } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { errorReply, mayBeRedirect, type Reply } from '../protocol/reply.js';
-import { keyIndexes, oneKey } from './commands/command.js';
+import { allArgumentsKeys, keyIndexes, keysAndValues, oneKey } from './commands/command.js';
 import { operationsByOpcode } from './commands/commandTable.js';
 import { argumentsOf, nestedCommandReader, slotScopeOf } from './commands/commandTraits.js';
 import { keySlot, slotCount } from './keySlot.js';
@@ -107,9 +107,23 @@ function slotsOfCommand(command: Uint8Array): readonly number[] | 'all' {
   if (opcode === operation.batch) return slotsOfCommands(new CommandReader(command));
   const known = operationsByOpcode[opcode]!;
   if ('slotsOf' in known.keys) return known.keys.slotsOf(new CommandReader(command));
+  const { keys } = known;
+  if (!known.hasRawArguments && (keys === allArgumentsKeys || keys === keysAndValues))
+    return slotsOfEveryNthField(command, keys[2]);
   const args = argumentsOf(known, command);
   const { starts, ends } = args;
   return keyIndexes(known.keys, args).map((index) => keySlot(command, starts[index], ends[index]));
+}
+
+/** Finds the slots of MSET, MGET or DEL, which may have too many fields to list them first. */
+function slotsOfEveryNthField(command: Uint8Array, step: number): readonly number[] {
+  const slots: number[] = [];
+  const reader = new CommandReader(command);
+  for (let index = 0; reader.hasMore; index++) {
+    reader.next();
+    if (index % step === 0) slots.push(keySlot(command, reader.start, reader.end));
+  }
+  return slots;
 }
 
 /** Returns the slots of a transaction's watched keys and of its commands. */
