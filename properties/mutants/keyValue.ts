@@ -25,7 +25,10 @@ const writeAfterWatch: KvSchedule = {
 const writeOnStalledDisk: KvSchedule = {
   ...benignGroups(['main'], 1, 9_000),
   windows: [{ at: 1_500, dur: 6_000, group: 'main', fault: { kind: 'stallDisk', server: 0 } }],
-  load: [{ at: 1_510, client: 0, command: ['INCR n'] }],
+  load: [
+    { at: 1_510, client: 0, command: ['INCR n'] },
+    { at: 8_500, client: 1, command: ['GET n'] },
+  ],
 };
 
 const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 'pinned'>>> = {
