@@ -182,9 +182,9 @@ export class Applier {
       case 'command':
       case 'newerCommand':
       case 'level4Command':
-        return entry.sessionId === 0 || this.#options.stateMachine.isMisdirected?.(entry.bytes)
-          ? this.#applyCommand(entry)
-          : this.#applyDeduplicated(entry);
+        if (entry.sessionId !== 0 && this.#options.stateMachine.isMisdirected?.(entry.bytes))
+          return this.#applyCommand(entry);
+        return entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);
       case 'openSession':
         this.#sessions.open(entry);
         break;

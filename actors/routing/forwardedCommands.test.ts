@@ -9,7 +9,7 @@ function startForwarding() {
   stage.follow('b', 2);
   for (const name of [1, 2, 3]) stage.ask(name);
   const tags = stage.sent.map(({ sequence }) => sequence);
-  const loseResponses = () => stage.sent.forEach(({ answer }) => answer(lost));
+  const loseResponses = () => stage.sent.forEach((request) => request.answer(lost));
   const electNextLeader = (index: number) => {
     stage.follow('c', 3);
     stage.apply({ index, sequence: 0 }, undefined);

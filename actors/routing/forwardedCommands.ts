@@ -32,8 +32,8 @@ export interface ForwardedCommandsOptions {
   readonly queries: QueryEvaluator;
   /**
    * Returns a number in [0, 1). With it, tags start at a random number of 52 bits, so they differ
-   * from those of other servers and of earlier runs of this one. Without it, a tag does not identify
-   * an entry, and a lost response cannot be recovered.
+   * from those of other servers and of earlier runs of this one. Without it, a tag does not
+   * identify an entry, and a lost response cannot be recovered.
    */
   readonly random?: (() => number) | undefined;
 }

@@ -211,7 +211,8 @@ export function encodeResult(
   try {
     return { type: 'done', index, bytes: encodeValue(value) };
   } catch (error) {
-    const reason = `applied at ${index}, but its result cannot be encoded: ${errorMessageOf(error)}`;
+    const cause = errorMessageOf(error);
+    const reason = `applied at ${index}, but its result cannot be encoded: ${cause}`;
     return { type: 'unknown', reason };
   }
 }

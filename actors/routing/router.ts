@@ -3,8 +3,8 @@
  *
  * Requests are sent in order. One that is rejected as `notDone` is retried in its original order.
  * If the leader is lost, an unanswered query is retried. An unanswered command gets its outcome
- * from this server's log (`forwardedCommands.ts`), or else ends as `unknown`. Watches and membership
- * reports need no leader, and are served locally.
+ * from this server's log (`forwardedCommands.ts`), or else ends as `unknown`. Watches and
+ * membership reports need no leader, and are served locally.
  *
  * Large results do not cross the network: the leader returns only a log index, and this server
  * produces the result from its own state.

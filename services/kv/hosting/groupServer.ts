@@ -366,7 +366,7 @@ function shardedStore(
       // A move that the destination cannot finish would leave its slots unavailable.
       const obstacleFor = (slots: Shards) =>
         health.storesCollections !== true && store.holdsCollections(slots)
-          ? `${destination} has a server of an older release, which cannot store collections; upgrade it`
+          ? `${destination} has a server that is too old to store collections; upgrade it`
           : undefined;
       done({ ...health, obstacleFor });
     });
