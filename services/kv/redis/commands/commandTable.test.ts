@@ -169,6 +169,7 @@ describe('strings', () => {
       ['EXPIREAT a -9223372036854776', invalid('expireat')],
       ['EXPIRE a -9223372036854775', ':0'],
       ['PEXPIRE a -9223372036854775808', ':0'],
+      ['EXPIRE a 1 \xff\n', '-ERR Unsupported option \xff '],
       ['SET a 1 EX x', notAnInteger],
       ['SET a 1 EX 1.5', notAnInteger],
       ['SET a 1 EX', '-ERR syntax error'],

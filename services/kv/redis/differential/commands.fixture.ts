@@ -2,7 +2,7 @@
  * Generates single commands from the syntax in the command table, so that a new command or option
  * is tested without a change here. Keys and members come from small pools, so that commands meet.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CommandInfo } from '../../store/commands/commandInfo.js';
 import { type ArgumentSpec, commandArguments } from '../commands/commandSyntax.js';
 import type { Words } from './realRedis.fixture.js';
@@ -129,7 +129,7 @@ function argumentOf(spec: ArgumentSpec, command: CommandInfo, count: number): fc
 }
 
 const oddWords: Words = [
-  ...['', ' 1', '1 ', '\xff', '1\0'],
+  ...', 1,1 ,\xff,1\0'.split(','),
   ...'abc -1 0 -0 +1 01 1.5 .5 5. 1e2 0x10 1e400 1e-400 inf -inf nan 4294967296'.split(' '),
   ...'9223372036854775807 9223372036854775808 -9223372036854775807 -9223372036854775808'.split(' '),
   ...'( (1 (- [a - + * $ > ~ = 1- 1-* 0-0 18446744073709551615-18446744073709551615'.split(' '),

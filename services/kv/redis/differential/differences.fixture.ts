@@ -8,7 +8,7 @@ import type { Resp, Words } from './realRedis.fixture.js';
 
 export interface Difference {
   readonly name: string;
-  /** Whether a command is not sent at all, because its effect may differ although its reply agrees. */
+  /** Whether a command is not sent, because its effect may differ although its reply agrees. */
   readonly excludes?: (words: Words) => boolean;
   /** Whether this difference accounts for two unequal replies. */
   readonly explains?: (words: Words, ours: Resp, redis: Resp) => boolean;
@@ -145,7 +145,15 @@ export const differences: readonly Difference[] = [
       words.filter((word) => /^[-+]$|^[[(]/u.test(word)).length > 1,
   },
   { name: 'scores', explains: (_words, ours, redis) => agreeIn(withOurScores, ours, redis) },
-  { name: 'decimal sums', explains: differsByPrecision, changesData: true },
+  {
+    name: 'decimal sums',
+    // A later increment would meet the stored value, and its arguments would not show the cause.
+    excludes: (words) =>
+      /^(append|getset|[hmp]*set(nx|ex|range)?)$/u.test(words[0]!) &&
+      words.some((word) => /^(0x10|-?inf)$/u.test(word)),
+    explains: differsByPrecision,
+    changesData: true,
+  },
   {
     name: 'zero bytes',
     explains: (words, ours) => words.includes('1\0') && isError(ours),
@@ -179,9 +187,15 @@ export const differences: readonly Difference[] = [
       /^.rand(member|field)$/u.test(words[0]!) && /^-\d{9}/u.test(words[2] ?? ''),
     explains: (_words, ours) => isError(ours, 'too long for LCS'),
   },
+  // The generator applies `mayAffectWatchDifferently`.
+  { name: 'watched keys' },
   // The generator calls blocking commands only outside scripts.
   { name: 'blocking in scripts' },
 ];
+
+/** Whether a command, or the one that it passes to a script, must not run after WATCH. */
+export const mayAffectWatchDifferently = (words: Words): boolean =>
+  words.includes('xsetid') || (hasOption('pxat', words) && words.includes('4294967296'));
 
 export const isComparable = (words: Words): boolean =>
   !differences.some(({ excludes }) => excludes?.(words));

@@ -6,7 +6,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { triesAll } from '../../../../properties/support/sampling.js';
 import { storeCommands } from '../../store/commands/commandTable.js';

@@ -1,6 +1,6 @@
 /** Generates sequences of commands, with transactions, scripts, large collections and expiry. */
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { CommandInfo } from '../../store/commands/commandInfo.js';
 import { storeCommands, storeCommandsByName } from '../../store/commands/commandTable.js';
 import {
@@ -12,7 +12,7 @@ import {
   member,
   weighted,
 } from './commands.fixture.js';
-import { isComparable } from './differences.fixture.js';
+import { isComparable, mayAffectWatchDifferently } from './differences.fixture.js';
 import type { Words } from './realRedis.fixture.js';
 
 /** Commands that stay together when a sequence is shrunk. */
@@ -126,7 +126,7 @@ const transaction: fc.Arbitrary<Step> = fc
   )
   .map(([watched, before, queued, end]) => [
     ['watch', ...watched],
-    ...before.flat(),
+    ...before.flat().filter((words) => !mayAffectWatchDifferently(words)),
     ['multi'],
     ...queued.flat(),
     [end],

@@ -3,13 +3,7 @@
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { errorReply, ok, type Reply, replyType } from '../../protocol/reply.js';
-import {
-  argument,
-  argumentText,
-  integerArgument,
-  keyword,
-  type Request,
-} from '../../protocol/request.js';
+import { argument, integerArgument, keyword, type Request } from '../../protocol/request.js';
 import {
   commandFromRequest,
   copyFlag,
@@ -56,7 +50,9 @@ function parseExpireConditions(request: Request): { flags: number } | { reply: R
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
     if (!Object.hasOwn(conditionFlags, word)) {
-      return { reply: errorReply(`ERR Unsupported option ${argumentText(request, index)}`) };
+      // The error repeats the option's bytes, which need not be UTF-8.
+      const option = latin1(argument(request, index)).replaceAll(/[\r\n]/gu, ' ');
+      return { reply: latin1Bytes(`-ERR Unsupported option ${option}`) };
     }
     flags |= conditionFlags[word]!;
   }
