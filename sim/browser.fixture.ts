@@ -29,7 +29,7 @@ export function launchChromium(): Promise<Browser> {
 
 type PageOptions = BrowserContextOptions & { readonly peers?: readonly string[] };
 
-const desktop = { width: 1_440, height: 900 };
+const desktop = { width: 1_280, height: 720 };
 
 async function newPage(browser: Browser, options: BrowserContextOptions): Promise<Page> {
   const context = await browser.newContext({ viewport: desktop, ...options });

@@ -169,7 +169,8 @@ describe.skipIf(isSampling || !hasChromium)('the playground’s page', () => {
   });
 
   it('cuts the links that the pointer is dragged across', async () => {
-    const page = await open();
+    // The coordinates below fit this size.
+    const page = await open(shortRun, { viewport: { width: 1_440, height: 900 } });
     const { x, y, width, height } = (await button(page, /^S1,/u).boundingBox())!;
     await page.mouse.move(x - 70, y + height + 16);
     await page.mouse.down();
