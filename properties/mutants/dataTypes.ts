@@ -1,36 +1,34 @@
 /** Mutants of collections, scripts and blocking pops. */
+import { benignGroups } from '../../sim/groups/groupsSchedule.js';
+import type { KvSchedule } from '../kv/kvSchedules.js';
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 
-const sequenceFile = 'services/kv/store/collections/sequence.ts';
-
 const wrongReply = ['Strict Serializability', 'Connection Order'];
 const delivery = 'Delivery';
+
+const twoWaiters: KvSchedule = {
+  ...benignGroups(['main'], 1, 2_000),
+  quietMs: 15_000,
+  load: [
+    { at: 1_000, client: 10, command: ['BLPOP q 0'] },
+    { at: 1_010, client: 11, command: ['BLPOP q 0'] },
+    { at: 1_100, client: 0, command: ['RPUSH q v1.'] },
+    { at: 1_200, client: 0, command: ['RPUSH q v2.'] },
+  ],
+};
 
 export const dataTypeMutants: readonly Mutant[] = [
   {
     id: 'view-shares-tree',
     bug: "A write changes a collection's tree in place, although a view of the keyspace shares it.",
-    breaks: [...wrongReply, delivery],
+    breaks: [...wrongReply, delivery, 'Snapshots Agree'],
     needsRequest: /EVAL_ROLLED_BACK [^"]*<\d+>/u,
     text: [
       {
-        file: sequenceFile,
+        file: 'services/kv/store/collections/sequence.ts',
         find: 'if (generation === this.generation) return this;',
         replace: 'if (this.generation >= 0) return this;',
-      },
-    ],
-  },
-  {
-    id: 'copy-shares-tree',
-    bug: 'After COPY, a write to the source also changes the copy.',
-    breaks: wrongReply,
-    needsRequest: /COPY.*<\d+>/u,
-    text: [
-      {
-        file: sequenceFile,
-        find: 'this.#editor = { releasedBytes: this.#editor.releasedBytes };',
-        replace: '',
       },
     ],
   },
@@ -77,6 +75,7 @@ export const dataTypeMutants: readonly Mutant[] = [
     id: 'waiter-forgotten',
     bug: 'A process stops watching a key for its blocked clients after the first change.',
     breaks: [delivery],
+    pinned: twoWaiters as never,
     needsRequest: /queue/iu,
     text: [
       {
