@@ -143,6 +143,10 @@ export const differences: readonly Difference[] = [
       hasOption('bylex', words) &&
       !words.includes(lexicalKey) &&
       words.filter((word) => /^[-+]$|^[[(]/u.test(word)).length > 1,
+    // A key of another type can have become a sorted set, for example by RENAME.
+    explains: ([name, key], ours, redis) =>
+      name!.includes('lex') && key !== lexicalKey && !isError(ours) && !isError(redis),
+    changesData: true,
   },
   { name: 'scores', explains: (_words, ours, redis) => agreeIn(withOurScores, ours, redis) },
   {
