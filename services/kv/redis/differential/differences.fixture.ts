@@ -3,6 +3,7 @@
  * docs/redis-differences.md, which describes it. The test checks that the names match.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { formatDouble } from '../../protocol/formatDouble.js';
 import { lexicalKey } from './commands.fixture.js';
 import type { Resp, Words } from './realRedis.fixture.js';
 
@@ -86,7 +87,9 @@ function differsByOrder(words: Words, ours: Resp, redis: Resp): boolean {
 /** Writes the two scores that Redis does not always print as we do. */
 const withOurScores = (reply: Resp): Resp =>
   mapScalars(reply, (text) =>
-    text.replace(/^([$,])-0$/u, (_, type: string) => `${type}0`).replace(/^\$10{17}$/u, '$$1e+17'),
+    text
+      .replace(/^([$,])-0$/u, (_, type: string) => `${type}0`)
+      .replace(/^\$-?\d{4,5}0{14}$/u, (whole) => `$${formatDouble(Number(whole.slice(1)))}`),
   );
 
 function withoutNodeCounts(reply: Resp): unknown {
