@@ -20,7 +20,10 @@ import { run as restart } from './size/restart.js';
 import { run as transactions } from './transactions/transactions.js';
 import { run as viewer } from './viewer.js';
 
-/** Prints its tables and returns whether every target was met. Throws if it cannot measure. */
+/**
+ * A benchmark prints its tables and returns whether it met all targets. It throws if it cannot take
+ * its measurements.
+ */
 type Benchmark = (print: (line: string) => void, size?: number) => Promise<boolean>;
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {

@@ -13,7 +13,10 @@ import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 
 const settleTimeoutMs = 60_000;
 
-/** Returns the groups once each owns its planned slots and the leaders are spread out. */
+/**
+ * Waits until each group owns its planned slots and the leaders are spread over the processes.
+ * Returns the report of each group.
+ */
 export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: groupCount } = cluster;
   return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
@@ -56,9 +59,9 @@ export async function prepareMove(
 }
 
 /**
- * Changes the shard plan, waits until the change is carried out, and returns the groups. Each poll
- * queries all groups and takes CPU from the measurement, so polling starts only after
- * `waitUntilNearlyDone`.
+ * Changes the shard plan, waits until the change is carried out, and returns the group reports.
+ * Polling the groups takes CPU time from the benchmark, so it starts only after
+ * `waitUntilNearlyDone` has resolved.
  */
 export async function applyPlanChange(
   cluster: RaftchartCluster,

@@ -1,4 +1,4 @@
-/** Benchmarks the throughput of several groups, and the cost and extent of slot moves. */
+/** Measures the throughput of several groups, the cost of a slot move, and how many slots move. */
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
@@ -20,7 +20,7 @@ import {
   settledGroups,
 } from './shardedCluster.js';
 
-/** Prints each missed target, and returns whether all were met. */
+/** Runs the benchmark, prints each missed target, and returns whether all targets were met. */
 export async function run(print: Print): Promise<boolean> {
   const [oneGroup, threeGroups] = await Promise.all([
     RaftchartCluster.create(makeBenchFolder()),
@@ -156,16 +156,19 @@ function combineResults(results: readonly LoadResult[]): LoadResult {
 }
 
 const movingKeyCount = 100_000;
-/** The slots that do not move. The writes that run during a move go to these slots. */
+/** The slots that stay in their group. During a move, the benchmark writes only to these slots. */
 const stationarySlots = { first: 12_288, last: slotCount - 1 };
 const movingSlots = { first: 0, last: stationarySlots.first - 1 };
 const outstanding = 16;
 const baselineMs = 1_000;
 
-/** Thresholds for a move's speed and downtime, relative to the time to write the keys. */
+/**
+ * Targets for a move, relative to the time it took to write its keys: how many times faster the
+ * move must be, and the longest allowed downtime, in percent.
+ */
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
-/** The number of timed moves after the warm-up. The same number then measure unavailability. */
+/** The number of timed moves after the warm-up. As many further moves measure the downtime. */
 const moveCount = 4;
 
 /** Performs a move, and resolves with its duration in ms. */
@@ -177,7 +180,7 @@ interface MoveResult {
   readonly p99Ratio: number;
 }
 
-/** Moves the keys back and forth, prints a table, and returns the missed targets. */
+/** Moves keys back and forth between two groups, prints a table, and returns the missed targets. */
 async function measureMove(cluster: RaftchartCluster, print: Print): Promise<string[]> {
   const [from, to] = (await settledGroups(cluster)).map(({ name }) => name) as [string, string];
   await applyPlanChange(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
@@ -235,7 +238,7 @@ async function measureUnavailability(
       const baselineWaitMs = probe.takeLongestMs();
       const moved = move();
       await Promise.all([moved, load.run({ ended: moved })]);
-      // Wait until the probes of the slots that moved last have received their responses.
+      // Give the probes time to receive their responses from the slots that moved last.
       await sleep(200);
       longestMs = Math.max(longestMs, probe.takeLongestMs() - baselineWaitMs);
     }
@@ -302,7 +305,10 @@ class AvailabilityProbe {
     this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
-  /** Returns the longest gap between responses since the previous call, with the probe's pauses. */
+  /**
+   * Returns the longest time between two responses since the previous call, and resets it. The time
+   * includes the probe's own pause between requests.
+   */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

@@ -1,7 +1,7 @@
 /**
- * Looks for a serial order of a history under assumptions that usually hold and that shrink the
- * search. The assumptions only exclude candidate orders. Any order that is found is therefore valid
- * and proves the history correct, but finding none proves nothing.
+ * A heuristic search for a valid serial order of a history. It saves work by guessing when each
+ * step took effect. A guess only excludes candidate orders, so any order that is found proves the
+ * history correct. Finding no order proves nothing.
  */
 import { checkLinearizable } from '../../sim/linearizability/checkLinearizable.js';
 import type { Model } from '../../sim/linearizability/model.js';
@@ -11,11 +11,14 @@ import type { KvOperation } from './kvClients.js';
 export interface GuidedStep {
   readonly keys: readonly string[];
   readonly slots: readonly number[];
-  /** When the values that the step writes first appeared in a log, in ms, if they ever did. */
+  /** The time at which the step's written values first appeared in a log, in ms, if they did. */
   readonly loggedMs: number | undefined;
-  /** When the reply may first have been ready, in ms. It then waits behind earlier replies. */
+  /**
+   * The earliest time at which the reply may have been ready, in ms. The client can receive it
+   * later, because a connection delivers its replies in order.
+   */
   readonly readyMs: number;
-  /** When the previous reply of the connection was ready, in ms. */
+  /** The time at which the previous reply on the same connection was ready, in ms. */
   readonly turnMs: number;
   /** Whether the step has an unknown outcome, and no log shows that it ran. */
   readonly isDoubtful: boolean;
@@ -30,7 +33,7 @@ type ReplyTimes = Pick<GuidedStep, 'readyMs' | 'turnMs'>;
 /** Estimates the earliest time at which a completed step took effect, in ms. */
 type Estimate = (step: GuidedStep) => number;
 
-/** Ordered from most to least restrictive. The numbers are typical simulated reply delays (ms). */
+/** The estimates to try, strictest first. The constants are typical reply delays, in ms. */
 const estimates: readonly Estimate[] = [
   ({ loggedMs, readyMs, turnMs }) => loggedMs ?? Math.max(turnMs - 4, readyMs - 40),
   ({ loggedMs, readyMs }) => loggedMs ?? readyMs - 8,
@@ -44,8 +47,8 @@ const lateEffectMs = 250;
 type Steps<I, O> = readonly Operation<I, O>[];
 
 /**
- * Returns the indexes of the steps in a valid order, or undefined if it finds none. Tries all
- * assumptions under each of the `stateLimits` (limits on search states) in turn.
+ * Returns the indexes of the steps in a valid order, or undefined if no order is found. Each value
+ * of `stateLimits` caps the states of a search. The limits are tried in turn, with every estimate.
  */
 export function findGuidedOrder<S, I extends GuidedStep, O>(
   steps: Steps<I, O>,
@@ -131,7 +134,8 @@ function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, 
   const unknown = steps.filter(({ outcome }) => outcome !== 'done');
   const observable = new Set<Operation<I, O>>();
   const completed = steps.filter(({ outcome }) => outcome === 'done');
-  // Go from latest to earliest, so that each unknown step is explored with its latest deadline.
+  // Visit the latest steps first, so that a step of unknown outcome is first reached from the
+  // completed step that allows it the most time to take effect.
   for (const step of completed.toSorted((a, b) => b.returned! - a.returned!)) {
     const chain = [step];
     observable.add(step);
@@ -147,7 +151,7 @@ function observableSteps<I extends GuidedStep, O>(steps: Steps<I, O>): Steps<I, 
   return steps.filter((step) => observable.has(step));
 }
 
-/** Divides the steps into sets that share no slot. */
+/** Partitions the steps into independent sets, such that no two sets share a slot. */
 function componentsOf<I extends GuidedStep, O>(steps: Steps<I, O>): readonly Steps<I, O>[] {
   let slotSets: (readonly number[])[] = [];
   for (const { slots } of steps.map(({ input }) => input)) {
@@ -158,7 +162,7 @@ function componentsOf<I extends GuidedStep, O>(steps: Steps<I, O>): readonly Ste
   return slotSets.map((set) => steps.filter(({ input }) => set.includes(input.slots[0]!)));
 }
 
-/** Returns the `readyMs` and `turnMs` of each operation. */
+/** Estimates when each operation's reply, and the reply before it, were ready at the server. */
 export function replyTimesOf(
   history: readonly KvOperation[],
 ): ReadonlyMap<KvOperation, ReplyTimes> {
@@ -166,7 +170,7 @@ export function replyTimesOf(
   const latest = new Map<number, KvOperation>();
   for (const operation of history) {
     const { connection, called, returned = called } = operation;
-    // The later pages of a SCAN are requested after the operations that follow it.
+    // Skip SCAN, because its later pages are requested after subsequent operations were sent.
     if (operation.commands[0]![0] === 'SCAN') continue;
     const previous = latest.get(connection);
     const turnMs = previous?.returned ?? 0;

@@ -1,4 +1,4 @@
-/** Takes backups during a simulated run, and checks that each shows all groups at one instant. */
+/** Takes backups during a simulated run, and checks that each is consistent across all groups. */
 import { restoreSnapshot } from '../../actors/snapshots/restoreSnapshot.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
@@ -25,7 +25,7 @@ export const backupRequest = 'BACKUP';
 export class KvBackups {
   readonly law: GroupsLaw;
   readonly #context: WorkloadContext;
-  /** By group and log index: the entry's rank in the order in which all entries were applied. */
+  /** Numbers the entries of all groups in the order they were applied. Keyed by group and index. */
   readonly #moments = new Map<string, Map<number, number>>();
   #lastMoment = 0;
   #lossCount = 0;
@@ -74,7 +74,7 @@ export class KvBackups {
       }
       isEnded = true;
       socket?.destroy();
-      // Skip the check if a group lost its majority meanwhile, since it then reuses log indexes.
+      // Skip the check if a group was lost during the backup, as its log indexes are then reused.
       if (chunk !== undefined && lossCount === this.#lossCount)
         this.#violation ??= this.#check(bytes.finish(), startMoment);
     };
@@ -107,7 +107,10 @@ export class KvBackups {
     }
   }
 
-  /** Checks that the backup lacks no entry that was applied before one that it contains. */
+  /**
+   * Checks that the backup is a consistent cut: if it contains an entry, it must also contain every
+   * entry that any group applied earlier.
+   */
   #checkInstant(groups: readonly BackupGroup[], startMoment: number): string | undefined {
     const momentOf = (name: string, index: number) => this.#moments.get(name)?.get(index);
     for (const { name, index } of groups) {
@@ -169,7 +172,9 @@ function restoreAll(backup: VerifiedBackup, bytes: Uint8Array): readonly ShardSt
   });
 }
 
-/** Checks that each slot is in the new cluster once, and that nothing names the old cluster. */
+/**
+ * Checks that the restored cluster has each slot exactly once, and no name from the old cluster.
+ */
 function checkRestored(
   { starts }: VerifiedBackup,
   statuses: readonly ShardStatus[],

@@ -1,6 +1,6 @@
 /**
- * The Redis clients of a simulated run. Each has one connection, pipelines its requests, and turns
- * to the next process when the connection closes. No client repeats a request.
+ * The Redis clients of a simulated run. Each client pipelines its requests on one connection, and
+ * fails over to the next process when that connection closes. No client retries a request.
  */
 import { latin1Bytes } from '../../services/kv/protocol/latin1.js';
 import { sha1Hex } from '../../services/kv/protocol/sha1.js';
@@ -15,7 +15,7 @@ import { encodeRequests, isError, ReplyParser, type RespValue } from './respClie
 export interface KvOperation extends Operation<string, RespValue> {
   /** The commands that were sent, including MULTI and EXEC. */
   readonly commands: readonly Words[];
-  /** The number of the connection within the run. */
+  /** Identifies the connection on which the operation was sent. Unique within the run. */
   readonly connection: number;
   /** For a transaction, the WATCH operations that guard it. */
   readonly watches: readonly KvOperation[];
@@ -34,10 +34,10 @@ export interface PipelineOptions {
   readonly done?: (operations: readonly KvOperation[]) => void;
 }
 
-/** The errors that report a rejected command. */
+/** Matches the error replies that mean that the command had no effect. */
 const rejection = /^(?:CLUSTERDOWN|TRYAGAIN|CROSSSLOT|MOVED|OOM|EXECABORT) /u;
 
-/** The number of keys that a step of SCAN examines. */
+/** The COUNT argument of SCAN: how many keys one call examines. */
 const scanCount = '3';
 
 interface Connection {
@@ -122,7 +122,7 @@ export class KvClients {
     this.#failovers.set(client, (this.#failovers.get(client) ?? 0) + 1);
   }
 
-  /** Connects to the first process that listens. Returns undefined if none does. */
+  /** Connects a client to the first process that is listening. Returns undefined if none is. */
   #connect(client: number): Connection | undefined {
     const processes = this.#context.processes();
     const parser = new ReplyParser();
@@ -200,7 +200,7 @@ export class KvClients {
       tracer.settled(index, operation);
       onSettled();
     };
-    // The reply to EXEC tells the outcome of the commands before it.
+    // Ignore the replies to MULTI and the queued commands. The reply to EXEC has their outcome.
     for (let queued = 1; queued < commands.length; queued++) connection.pending.push(() => {});
     connection.pending.push(name === 'SCAN' ? continueScan(connection, [], settle) : settle);
     return operation;

@@ -30,9 +30,9 @@ export function runCommand(store: ModelStore, [name, ...args]: Words): RespValue
 }
 
 /**
- * The other requests of a schedule. `KEYS *` and `FLUSHALL` are atomic for each key only. `SCAN`
- * stands for a whole iteration. `READONLY` makes a connection cluster-aware, and `RAFTCHART` is the
- * operator's command.
+ * The requests that a schedule may contain besides `kvCommands`. `KEYS *` and `FLUSHALL` are atomic
+ * for each key only. `SCAN` stands for a whole iteration. `READONLY` makes a connection
+ * cluster-aware, and `RAFTCHART` is the admin command.
  */
 const otherRequests = ['WATCH', 'KEYS', 'SCAN', 'FLUSHALL', 'READONLY', 'RAFTCHART'];
 
@@ -41,7 +41,7 @@ export function parseRequest(request: string): readonly Words[] {
   return request.split(';').map((command) => command.trim().split(/ +/u));
 }
 
-/** Returns why the search cannot check a request, or undefined if it can. */
+/** Returns an error message if the history checker does not support a request, else undefined. */
 export function validateRequest(request: string): string | undefined {
   const names = parseRequest(request).map(([name]) => name!);
   const isTransaction = names[0] === 'MULTI' && names.at(-1) === 'EXEC';

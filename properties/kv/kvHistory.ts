@@ -32,33 +32,42 @@ export interface KvCheckOptions {
   readonly isOrdered: boolean;
   /** Whether no wall clock jumped during the run. Only then is the time of an expiry checked. */
   readonly hasSteadyClocks: boolean;
-  /** Reads that begin at or after this time must not see a key whose expiry is long overdue. */
+  /**
+   * The time from which the cluster counts as settled, in ms. Reads that begin from then on must
+   * not see a key that expired long ago.
+   */
   readonly settledMs: number;
-  /** For each key whose data may have been lost with a group, the time of that loss. */
+  /** Maps each key that a lost group may have held to the time at which the group was lost. */
   readonly lostKeys: ReadonlyMap<string, number>;
   /**
    * The tokens (unique values) in applied entries, each with the time it first appeared, if known.
    * A write that has neither a reply nor a token in this map never took effect.
    */
   readonly loggedTokens: ReadonlyMap<string, number | undefined>;
-  /** The work after which the verdict is `undecided`. The default takes a few seconds. */
+  /**
+   * The checker gives up as `undecided` after copying this many entries of model states. The
+   * default takes a few seconds to reach.
+   */
   readonly workMax?: number;
 }
 
-/** The model's state: values by key, plus marks (named with a space) for TTLs, WATCH and order. */
+/**
+ * The state of the model: the value of each key, plus bookkeeping entries ("marks") for TTLs, WATCH
+ * and request order. The name of a mark contains a space, unlike a key.
+ */
 type State = ReadonlyMap<string, string>;
 
 interface Step extends GuidedStep {
   /** The index of the step's operation in the history. */
   readonly index: number;
   readonly isReadOnly: boolean;
-  /** The marks without which the step cannot happen. */
+  /** The marks (flags in the model's state) that must be set before the step can run. */
   readonly needs: string[];
-  /** The marks that the step sets. */
+  /** The marks (flags in the model's state) that the step sets when it runs. */
   readonly grants: string[];
   /** Applies the step and returns its reply, or undefined if the step is impossible. */
   readonly run: (store: Store) => RespValue | undefined;
-  /** Describes the step in explanations. */
+  /** Returns the text that stands for the step in the report of a violation. */
   readonly toJSON: () => string;
 }
 
@@ -70,11 +79,11 @@ const driftShare = 0.1;
 const estimateErrorMs = 20;
 /** Once the cluster has settled, reads must not see a key that expired this many ms earlier. */
 const overdueMs = 1_000;
-/** The limit on search states. A history of this workload normally needs a few hundred. */
+/** The most states that one search may visit. A typical history needs a few hundred. */
 const statesMax = 3_000;
 /**
- * The limit on the work of all searches of one check, in copied entries of states. `statesMax` does
- * not bound it: there may be dozens of searches, and each state may try dozens of steps.
+ * Limits the total work of checking one history, counted in entries copied from model states.
+ * `statesMax` is not enough: there may be dozens of searches, and a state may try dozens of steps.
  */
 const defaultWorkMax = 10_000_000;
 
@@ -82,7 +91,7 @@ class WorkExceeded extends Error {}
 
 class Store implements ModelStore {
   readonly state: Map<string, string>;
-  /** Identifies the running command, to which an expiry belongs. */
+  /** The id of the running command. An expiry is stored with the id of the command that set it. */
   commandId = '';
 
   constructor(state: State) {
@@ -151,7 +160,7 @@ const model: Model<State, Step, RespValue> = {
   },
 };
 
-/** Returns the verdict on a history, with the moment at which each operation took effect. */
+/** Checks a history for linearizability. The result includes when each operation took effect. */
 export function checkKvHistory(
   history: readonly KvOperation[],
   options: KvCheckOptions,
@@ -176,7 +185,7 @@ export function checkKvHistory(
   return { verdict: 'violated', moments, stuckAt: stuckAt.slice(0, 1).map(indexOf), explanation };
 }
 
-/** Returns the verdict, or undefined if it takes more work than `workMax`. */
+/** Checks the steps for linearizability. Returns undefined if the work exceeds `workMax`. */
 function verdictWithin(
   steps: readonly StepOperation[],
   observed: ObservedValues,
@@ -202,7 +211,7 @@ function verdictOf(steps: readonly StepOperation[], prunedModel: typeof model): 
     const order = findGuidedOrder(steps, prunedModel, stateLimits);
     return order && { verdict: 'linearizable', order };
   };
-  // Only the search without assumptions can prove a violation.
+  // The heuristic search can only find a valid order. Proving a violation takes the full search.
   const verdict =
     guidedVerdict([statesMax / 4]) ?? checkLinearizable(steps, prunedModel, { states: statesMax });
   if (verdict.verdict === 'undecided') return guidedVerdict([statesMax, 5 * statesMax]) ?? verdict;
@@ -241,9 +250,9 @@ class StepBuilder {
   readonly #replyTimes: ReturnType<typeof replyTimesOf>;
   /** The latest completed step of each connection on each slot. */
   readonly #latestSteps = new Map<string, StepOperation>();
-  /** By command id, the latest time at which the expiry that the command set is due, in ms. */
+  /** Maps the id of a command that set an expiry to the latest time that it can be due, in ms. */
   readonly #dueMs = new Map<string, number>();
-  /** The WATCH operations on which a transaction that may have committed depends. */
+  /** The WATCH operations that guard a transaction which may have committed. */
   readonly #relevantWatches: ReadonlySet<KvOperation>;
 
   constructor(history: readonly KvOperation[], keys: readonly string[], options: KvCheckOptions) {
@@ -389,7 +398,7 @@ class StepBuilder {
         earlier.input.grants.push(mark);
         input.needs.push(mark);
       }
-      // The later steps of a SCAN are sent after the requests that follow its first step.
+      // Later requests need not follow a SCAN, since they are sent before its remaining pages.
       if (outcome === 'done' && nameOf(operation) !== 'SCAN') this.#latestSteps.set(name, step);
     }
   }

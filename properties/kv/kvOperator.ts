@@ -1,6 +1,6 @@
 /**
- * The operator who adds the groups of other sites and gives up a lost group. The operator runs the
- * procedure of `raftchart shards`, and repeats it until the change has taken effect.
+ * A simulated operator, who adds groups that run in other processes and declares groups lost. The
+ * operator runs the code of `raftchart shards`, and retries until the change has taken effect.
  */
 import {
   AdminClient,
@@ -17,11 +17,11 @@ import { exactClock } from '../../sim/time/exactClock.js';
 import { encodeRequests, isError, ReplyParser } from './respClient.js';
 import { redisPortOf } from './simulatedProcess.js';
 
-/** The time to wait for a reply, in ms. A process itself waits 4 s for a silent group. */
+/** The reply timeout, in ms. It exceeds the 4 s that a process waits for an unresponsive group. */
 const connectionTimeoutMs = 5_000;
 const retryDelayMs = 100;
 
-/** Matches the errors that mean that other changes have made this change obsolete. */
+/** Matches the errors that mean that a requested plan change was made obsolete by another one. */
 const overtaken = /is no group here|joined already|a later change has replaced/u;
 
 export class KvOperator {
@@ -34,12 +34,12 @@ export class KvOperator {
     this.#context = context;
   }
 
-  /** The number of procedures that have reported success. */
+  /** The number of plan changes that have completed successfully. */
   get doneCount(): number {
     return this.#doneCount;
   }
 
-  /** Describes a change that has not ended, if there is one. */
+  /** A description of one plan change that is still in progress, or undefined if there is none. */
   get unfinished(): string | undefined {
     for (const [request, state] of this.#pending) return `${JSON.stringify(request)} ${state}`;
     return undefined;

@@ -29,7 +29,10 @@ export interface KvScheduleOptions {
   readonly groups?: number | undefined;
   /** The group sizes to choose from (default: mostly 3). */
   readonly servers?: readonly number[] | undefined;
-  /** The allowed fault kinds. If set, no group is lost or cut off, and clocks have no skew. */
+  /**
+   * The allowed fault kinds. Setting this also disables the loss and isolation of whole groups, and
+   * clock skew.
+   */
   readonly faults?: readonly FaultKind[] | undefined;
 }
 
@@ -58,11 +61,11 @@ function arbitraryWorkload() {
     forms: fc.subarray([...stringForms], { minLength: 2, maxLength: 12 }),
     shapes: fc.subarray(shapes, { minLength: 1, maxLength: shapes.length - 2 }),
     keyCount: fc.constantFrom(2, 3, 4, 6),
-    /** The sizes of the large values, if there are any. */
+    /** The size of the run's large values, in bytes. 0 means that the run has no large values. */
     fillerBytes: fc.constantFrom(0, 0, 0, 0, 0, 5_000, 5_000, 70_000, 300_000),
     buffers: fc.constantFrom({}, { bufferBytes: 16 }, { bufferBytes: 1_024 }),
     slices: fc.constantFrom({}, { sliceKeys: 2 }),
-    /** How many groups run in the first group's processes. The others have their own processes. */
+    /** How many groups share the first group's processes, itself included. The rest run apart. */
     together: fc.constantFrom(99, 99, 1, 2),
     requests: fc.array(arbitraryRequest(), { minLength: 20, maxLength: 70, size: 'max' }),
     theme: fc.noBias(fc.constantFrom(...themes)),
@@ -105,7 +108,7 @@ function planRequest(schedule: Omit<KvSchedule, 'load'>, event: ShardsEvent): st
   return `RAFTCHART PLAN ${JSON.stringify(fullEvent)}`;
 }
 
-/** Returns the event by which groups join with their addresses. */
+/** Builds the `join` event for these groups, with the addresses of their servers. */
 export function joinOf(
   schedule: Omit<KvSchedule, 'load'>,
   groups: readonly string[],

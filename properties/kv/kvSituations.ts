@@ -1,4 +1,4 @@
-/** Finds the situations in a history of Redis clients that a search must reach. */
+/** Coverage counters: detects the situations that simulated Redis clients must sometimes reach. */
 import type { KvOperation } from './kvClients.js';
 import { blockingOf, bodyOf, keysOf, kvCommands, repliesOf } from './kvCommands.js';
 import { slotOfKey } from './kvHistory.js';
@@ -12,7 +12,7 @@ const isDone = ({ outcome }: KvOperation) => outcome === 'done';
 const isNamed = ({ commands }: KvOperation, name: string) => commands[0]![0] === name;
 const spansSlots = ({ commands }: KvOperation) => new Set(keysOf(commands).map(slotOfKey)).size > 1;
 
-/** Whether the operation is a read that found a key gone, just after the key had been set. */
+/** Whether the operation is a read that found a key missing, right after the key had been set. */
 const observesExpiry: SituationDetector = (read, history) => {
   const [name, key] = read.commands[0]!;
   if (name !== 'GET' || read.output !== null) return false;

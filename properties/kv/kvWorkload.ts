@@ -25,16 +25,18 @@ import { launchKvProcess } from './simulatedProcess.js';
 
 export const slotView = statusView(slotCount);
 
-/** The client that reads all keys at the end, until it succeeds. */
+/** The number of the client that reads all keys at the end of a run, retrying until it succeeds. */
 const finalReader = 7;
-/** A repeated request moves on to the next process after this time, in ms. */
+/**
+ * The timeout for one attempt at the final reads, in ms. The client then tries the next process.
+ */
 const attemptMs = 1_500;
 const retryDelayMs = 100;
 /** The final reads are repeated at this interval while an element is undelivered, in ms. */
 const deliveryPollMs = 1_000;
 /** The operator adds the groups of other sites at this time, in ms. */
 const joinMs = 600;
-/** The final reads begin this long after the faults, in ms, so that expiries are overdue. */
+/** The delay from the end of the faults to the final reads, in ms. It lets pending TTLs run out. */
 const finalReadDelayMs = 1_500;
 
 const decoder = new TextDecoder();
@@ -48,15 +50,15 @@ export class KvWorkload implements Workload<Pipeline> {
   readonly #operator: KvOperator;
   readonly #states = new NewestShardStatuses(slotView);
   /**
-   * The keys whose data may have been lost with a group, and when. From then on, clients use
-   * another key of the same slot in place of each. The checks tolerate no loss for that new key.
+   * Maps each key that a lost group may have held to the time of the loss. Clients then switch to a
+   * replacement key in the same slot, for which the checks tolerate no data loss.
    */
   readonly #lostKeys = new Map<string, number>();
   readonly #loggedTokens = new Map<string, number | undefined>();
   /** The highest index that each group has applied. */
   readonly #appliedIndexes = new Map<string, number>();
   #settledMs = Number.POSITIVE_INFINITY;
-  /** The violation, if any, found by the check that also enforces each connection's order. */
+  /** The violation, if any, found when the history was checked with pipeline order enforced. */
   #orderViolation: string | undefined;
   /** Why the final reads have not succeeded yet. */
   #finalReadProblem: string | undefined;
@@ -77,7 +79,7 @@ export class KvWorkload implements Workload<Pipeline> {
       this.#availabilityLaw(),
       this.#backups.law,
     ];
-    // The groups of the first site join by themselves.
+    // The groups in the first group's processes join automatically. The operator adds the others.
     const outsiders = sitesOf(schedule).slice(1).flat();
     if (outsiders.length === 0) return;
     context.clock.schedule(joinMs, () => this.#operator.change(joinOf(schedule, outsiders)));
@@ -99,7 +101,7 @@ export class KvWorkload implements Workload<Pipeline> {
     if (requests.length > 0) this.#clients.send(client, requests, { abortAfterMs, stallMs });
   }
 
-  /** Checks the history so far. */
+  /** Checks the history so far for linearizability. `isOrdered` also enforces pipeline order. */
   linearize(isOrdered = true): Linearization {
     const isJump = (kind: string) => kind === 'clockJump' || kind === 'strobe';
     return checkKvHistory(this.history, {
@@ -129,7 +131,7 @@ export class KvWorkload implements Workload<Pipeline> {
   }
 
   #onLoss(loss: GroupLoss): void {
-    // Count all writes as logged: a survivor may apply entries that the checks never observed.
+    // Assume that every write was logged: a surviving server may apply entries we never saw.
     for (const { input = '' } of this.history) {
       for (const token of tokenNamesIn(input))
         if (!this.#loggedTokens.has(token)) this.#loggedTokens.set(token, undefined);
@@ -147,7 +149,7 @@ export class KvWorkload implements Workload<Pipeline> {
     if (loss.survivor === undefined) this.#operator.change({ type: 'lose', groups: [loss.group] });
   }
 
-  /** Reads every key, and then asks the cluster to check itself. */
+  /** Reads every key, and then runs the cluster's consistency check, `RAFTCHART CHECK`. */
   #readAllKeys(): void {
     const reads = () => {
       const keys = this.history.flatMap(({ commands }) => keysOf(commands));

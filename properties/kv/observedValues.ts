@@ -48,8 +48,8 @@ export class ObservedValues {
   }
 
   /**
-   * Whether the remaining reads may still succeed after a step. Also records the step's own reads
-   * as counters in the state `after`, under keys that contain a space.
+   * Returns false if a step makes one of the remaining reads impossible. Also counts the values
+   * that the step itself has read, in entries named `read <value>` in the new state.
    */
   allows(before: State, after: Map<string, string>, output: RespValue | undefined): boolean {
     for (const value of this.#valuesIn(output)) {
@@ -73,7 +73,9 @@ export class ObservedValues {
     return true;
   }
 
-  /** Whether a value has vanished, although a later read shows it with more tokens. */
+  /**
+   * Whether `value` is gone from the state, although a later read shows that it was appended to.
+   */
   #isCutShort(value: string, values: readonly string[], output: RespValue | undefined): boolean {
     const survivors = [...values, ...this.#valuesIn(output)];
     return this.#extendedValues.has(value) && !survivors.some((other) => other.startsWith(value));

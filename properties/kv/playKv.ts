@@ -61,7 +61,7 @@ export function playKv(testCase: KvCase): Run {
   return simulateGroups(kvSimulation(testCase));
 }
 
-/** Runs one case, and records it for the page of the run. */
+/** Runs one case, and records it for display on the run's web page. */
 export function filmKv(
   testCase: KvCase,
   options: { readonly until?: number | undefined; readonly guards?: boolean | undefined } = {},

@@ -12,7 +12,7 @@ type SlicedWork = 'an entry' | 'a read';
 
 const idleStepCount = 200;
 
-/** The front end logs this after an exception that closed a connection. */
+/** Matches the line that the Redis front end logs when an exception has closed a connection. */
 const exceptionNotice = /unexpected error/iu;
 
 /** The Redis port of the process with this number. */
@@ -64,11 +64,11 @@ export function launchKvProcess(
   });
   server.onGroupRemoval((group) => memberOf(group).markRetired());
   server.onRemoval(() => server.stop(() => {}));
-  // Ignore the result: the simulated host of each server checks why a start fails.
+  // Ignore the result, because the simulator checks each server's startup failures separately.
   server.start(() => {});
 }
 
-/** Calls `onSliced` whenever the state machine asks to do some work in slices. */
+/** Calls `onSliced` whenever the state machine splits an entry or a read over several ticks. */
 function observeSlicing<C, R>(slicing: Slicing<C, R>, onSliced: (work: SlicedWork) => void): void {
   const [prepare, read] = [slicing.prepare.bind(slicing), slicing.read.bind(slicing)];
   slicing.prepare = (command, index, at) => {

@@ -1,4 +1,4 @@
-/** Mutants of backups: bugs in the consistent cut and in the restore. */
+/** Mutants that inject bugs into taking a consistent backup, and into restoring it. */
 import type { Mutant } from './mutant.js';
 import { keyValueSpace } from './searchSpace.js';
 

@@ -34,7 +34,7 @@ export function sessionCommands(
   }));
 }
 
-/** Builds one read per ms from five sessionless clients. Some keep using a deposed leader. */
+/** Builds one read per ms from five clients without sessions. Some stay with a deposed leader. */
 export function readsEveryMs(startMs: number, endMs: number): LoadItem<number>[] {
   const count = endMs - startMs;
   return Array.from({ length: count }, (_, n) => ({ at: startMs + n, client: n % 5 }));

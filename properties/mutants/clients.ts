@@ -1,4 +1,4 @@
-/** Mutants of the client, of exactly-once execution and of truthful outcomes. */
+/** Mutants that inject bugs into the client, exactly-once execution and the reported outcomes. */
 
 import { SessionTable } from '../../actors/applying/sessions.js';
 import { notDone } from '../../actors/outcome.js';

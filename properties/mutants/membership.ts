@@ -44,7 +44,9 @@ const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(1_012, 800, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /** The leader of two removes itself, and is cut off before its last entry arrives. */
+  /**
+   * In a cluster of two, the leader removes itself. It is cut off before its last entry arrives.
+   */
   'members-last-entry': {
     ...withSpareServers,
     servers: 2,

@@ -13,7 +13,7 @@ import {
 
 /** The schedules for mutants of snapshots, sessions and the log store. */
 export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
-  /** A follower that was cut off gets a snapshot of an earlier term. */
+  /** A follower that was cut off receives a snapshot that was taken in an earlier term. */
   B54: {
     ...faultFree,
     settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
@@ -34,7 +34,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ),
     load: commandsEvery(500, 980, 5),
   },
-  /** An isolated leader appends many entries. Its successor snapshots a shorter log. */
+  /** An isolated leader appends many entries. The next leader takes a snapshot of a shorter log. */
   B51: {
     ...faultFree,
     settings: { snapshotAfterEntries: 5, trailingEntriesMax: 0 },
@@ -136,7 +136,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(0, 2_600, { kind: 'isolate', server: 'elected' }),
     ],
   },
-  /** A leader crashes before saving its vote. Its voter crashes too. A third server campaigns. */
+  /**
+   * A leader crashes before saving its own vote, and so does the server that voted for it. A third
+   * server then starts an election.
+   */
   B2: {
     ...faultFree,
     slowDisksMs: [30],
@@ -181,7 +184,9 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       }),
     ],
   },
-  /** An isolated leader appends many entries. Its successor commits fewer, and is isolated. */
+  /**
+   * An isolated leader appends many entries. The next leader commits fewer, and is isolated too.
+   */
   B8: {
     ...faultFree,
     forMs: 3_000,
@@ -227,7 +232,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commandsEvery(1_005, 1_015, 2),
   },
-  /** A leader with a slow disk crashes on a commit. The only server with the entry is cut off. */
+  /**
+   * A leader with a slow disk crashes right after it commits an entry. The only other server that
+   * has the entry is then cut off.
+   */
   B24: {
     ...faultFree,
     windows: [
@@ -330,7 +338,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 1, { kind: 'transfer', server: 'leader' })],
     load: commandsEvery(980, 1_010, 1),
   },
-  /** A transfer's target leads, is cut off, steps down, and gets the old TimeoutNow again. */
+  /**
+   * The target of a transfer becomes leader, is cut off and steps down. It then receives a
+   * duplicate of the old TimeoutNow.
+   */
   B64b: {
     ...faultFree,
     windows: [

@@ -1,6 +1,6 @@
 /**
- * Searches for a violation caused by a mutant. For each seed, runs a random campaign until it finds
- * a violation or uses up its budget. Falls back to the mutant's pinned (hand-written) schedule.
+ * Searches for an invariant violation that a mutant causes. Each seed runs random schedules until
+ * one fails or the budget is used up. If none fails, the mutant's hand-written schedule is played.
  */
 import type { Violation } from '../../sim/law.js';
 import type { Case, Found } from '../search/assertLaws.js';
@@ -20,7 +20,7 @@ export interface MutantSearchOptions {
   readonly nowMs: () => number;
 }
 
-/** A violation found with one seed, with the number of runs and the time needed to find it. */
+/** A violation found with one seed, plus the number of runs and the time it took to find. */
 export interface Detection extends Found {
   readonly runs: number;
   readonly ms: number;

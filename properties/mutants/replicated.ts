@@ -15,7 +15,7 @@ const actorSpace: SearchSpace = {
 const { events, messages, timers, activities, progress } = actorLawNames;
 const transferFile = 'sharding/shardTransfer.ts';
 
-/** `file` is relative to `services/replicated`. */
+/** Builds a mutant from one text replacement. `file` is relative to `services/replicated`. */
 function mutant(
   id: string,
   bug: string,

@@ -1,4 +1,4 @@
-/** The mutants' search spaces: a generator of schedules, and a function that plays a case. */
+/** The kinds of simulation in which mutants are tested. Each generates and plays schedules. */
 import type { server as serverMachine } from '../../machines/server.js';
 import type { Run } from '../../sim/run.js';
 import { kvSchedules } from '../kv/kvSchedules.js';
@@ -13,9 +13,9 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
-  /** The minimum budget per seed, in ms of processor time. Set for spaces whose runs are slow. */
+  /** The minimum search time per seed, in ms of CPU time. Set where simulated runs are slow. */
   readonly msMin?: number;
-  /** The maximum number of runs for shrinking. Set for spaces whose runs are slow. */
+  /** The most runs to spend on shrinking a failure. Set where simulated runs are slow. */
   readonly shrinkRunsMax?: number;
   /** Plays a case to its end or first violation. Each server runs the chart `machine`. */
   play(testCase: Case, machine?: typeof serverMachine): Run;

@@ -1,4 +1,4 @@
-/** Mutants of snapshots (§7): taking one, sending it in chunks, and starting from one. */
+/** Mutants that inject bugs into taking, sending and restoring snapshots (§7). */
 import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
 import { rule } from '../../machines/rule.js';

@@ -1,6 +1,6 @@
 /**
- * Records a schedule file for the playground. A known bug is a mutant that replaces a guard or rule
- * in a copy of the server's machine, so the servers themselves contain no trace of it.
+ * Plays a schedule file and records the run for the playground. A known bug can be switched on. It
+ * is injected into a copy of the server's machine, so the production code is unaffected.
  */
 import type { server } from '../../machines/server.js';
 import { parseSchedule } from '../../sim/format/scheduleFormat.js';
@@ -15,7 +15,7 @@ import { voteMutants } from '../mutants/votes.js';
 import { runningSum } from '../search/play.js';
 
 /**
- * Returns the server's machine with a known bug, or undefined for the real one.
+ * Returns the server's machine with the named bug injected, or undefined if no bug is named.
  * @throws RangeError if the playground has no such bug
  */
 export function machineWith(bug: string | undefined): typeof server | undefined {
@@ -30,7 +30,7 @@ export function machineWith(bug: string | undefined): typeof server | undefined 
 const listLimits = { windows: 500, load: 2_000, deviations: 2_000 } as const;
 
 /**
- * Validates and records a schedule file, which may come from a link.
+ * Validates a schedule file, which may come from a shared link, and records a run of it.
  * @throws BadInput or RangeError, with a message for the user
  */
 export function recordFile(text: string, bug: string | undefined): Recording {

@@ -1,6 +1,6 @@
 /**
- * The challenge's search: random schedules until one loses an acknowledged write, then shrinking.
- * The schedules are the same with and without a bug, and all their faults are in Raft's model.
+ * The playground's challenge: tries random schedules until one loses an acknowledged write, and
+ * then shrinks it. The schedules do not depend on the bug, and use only faults that Raft tolerates.
  */
 import type { Fault, FaultWindow } from '../../sim/faults/fault.js';
 import type { Case } from '../../sim/format/scheduleFormat.js';
@@ -29,7 +29,7 @@ function writes(fromMs: number, count: number, everyMs: number): LoadItem<number
 
 /** Situations in which consensus protocols have lost data, each with random timing. */
 const patterns: readonly Pattern[] = [
-  // Two leaders in a row are cut off, each with entries of its own.
+  // Two successive leaders are cut off, each with entries that the other lacks.
   (between) => ({
     windows: [
       fault(600, between(700, 900), { kind: 'isolate', server: 'leader' }),
@@ -79,7 +79,7 @@ const patterns: readonly Pattern[] = [
   }),
 ];
 
-/** Returns the case with this number. */
+/** Generates a random case (a schedule and a seed). The same number always gives the same case. */
 export function challengeCase(number: number): Case {
   let drawCount = 0;
   const between: Between = (min, max) => min + (draw(number, 0, ++drawCount, 0) % (max - min + 1));
@@ -87,7 +87,7 @@ export function challengeCase(number: number): Case {
   return { seed: number, schedule: { ...base, ...patterns[number % patterns.length]!(between) } };
 }
 
-/** Plays a case, and returns the loss of an acknowledged write, if there is one. */
+/** Plays a case. If it loses an acknowledged write, returns that violation. */
 export function lostWriteIn(testCase: Case, bug: string | undefined): Violation | undefined {
   const run = play(testCase, { laws: [nothingAcknowledgedIsLost], machine: machineWith(bug) });
   return run.violations.find(({ law }) => law === nothingAcknowledgedIsLost.name);

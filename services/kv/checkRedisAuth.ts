@@ -18,7 +18,10 @@ interface RedisAuthOptions {
   readonly noPasswordBeyondLoopback?: boolean | undefined;
 }
 
-/** Returns an error message if the users cannot be loaded, or leave the port open. */
+/**
+ * Returns an error message if the users cannot be loaded, or if clients on other machines could
+ * connect without a password.
+ */
 export function checkRedisAuth(options: RedisAuthOptions): string | undefined {
   try {
     loadRedisUsers(options);
@@ -28,7 +31,7 @@ export function checkRedisAuth(options: RedisAuthOptions): string | undefined {
   }
 }
 
-/** Throws the error that `checkRedisAuth` describes. */
+/** Loads the Redis users. Throws if that fails, or if remote clients would need no password. */
 export function loadRedisUsers(options: RedisAuthOptions): AclUsers {
   const { redisHost: host = '127.0.0.1', password, acl, noPasswordBeyondLoopback } = options;
   const users =
@@ -45,7 +48,7 @@ export function loadRedisUsers(options: RedisAuthOptions): AclUsers {
   );
 }
 
-/** Unlike in Redis, if the ACL file has no user `default`, every client must log in. */
+/** Parses an ACL file. Unlike in Redis, clients must log in if the file has no `default` user. */
 function loadAcl(acl: string | (() => string), password: string | undefined): AclUsers {
   const commandNames = new Set(withSubcommands(redisCommands).map(({ name }) => name));
   let users: AclUsers;

@@ -89,8 +89,8 @@ export interface KvServer {
    */
   onFailure(listener: (error: Error) => void): void;
   /**
-   * Registers a listener that is called when no group is left: this server was removed from each
-   * group, or the group from the cluster. The listener should call `stop`.
+   * Registers a listener that is called when this server hosts no more groups, because it was
+   * removed from them, or they from the cluster. The listener should call `stop`.
    */
   onRemoval(listener: () => void): void;
   /**
@@ -441,7 +441,7 @@ export class KvProcess implements KvServer, HasMonitoredSource {
     return (this.#options.groups?.length ?? 0) > 0;
   }
 
-  /** `group` is undefined for a message about the whole process. */
+  /** Emits a notice for the operator. Omit `group` if it concerns the whole process. */
   #log(about: string, message: string, level: LogLevel = 'warn', group?: string): void {
     const { id: server, cluster } = this.#options;
     const record = {

@@ -1,4 +1,4 @@
-/** The playground's worker: runs the simulator off the page's thread. */
+/** The playground's Web Worker. It runs the simulator, so that the page stays responsive. */
 import type { WorkerRequest, WorkerResponse } from '../../../sim/playground/workerProtocol.js';
 import { recordFile } from '../recordFile.js';
 import { challengeCase, lostWriteIn, shrunk } from '../searchLostWrite.js';

@@ -1,14 +1,14 @@
-/** Limits on a command with keys in several groups, since splitting it blocks the event loop. */
+/** Limits the size of commands that span groups, because splitting them blocks the event loop. */
 import { errorReply, type Reply } from '../protocol/reply.js';
 import { countArguments } from '../store/commands/encodedFields.js';
 import { CommandReader, operation } from '../store/kvCommand.js';
 import { argumentsPerKey } from './splitCommand.js';
 
 const keysMax = 200_000;
-/** Limit on an EXEC's commands plus watched keys. Each costs as much to split as several keys. */
+/** The most commands plus watched keys in one EXEC. Splitting one costs as much as several keys. */
 const transactionCommandsMax = 50_000;
 
-/** Returns the error for a command beyond the limits, and undefined for any other. */
+/** Returns an error reply if a command exceeds the limits, and undefined otherwise. */
 export function crossGroupLimitError(command: Uint8Array): Reply | undefined {
   if (command.length <= transactionCommandsMax) return undefined;
   if (command[0] !== operation.transaction)

@@ -28,11 +28,14 @@ export interface CrossGroupReadsOptions {
   /** Called when a group redirects a request. */
   readonly onRedirect: (redirect: ShardObjection) => void;
   readonly clock: Clock;
-  /** Runs the read through the logs as a transaction, if the optimistic read fails. */
+  /** The fallback if the optimistic read fails: runs the read as a two-phase commit transaction. */
   readonly transact: (command: Uint8Array, done: OnOutcome) => void;
 }
 
-/** Size limit for a query on a local replica. A longer one goes to its group, to run in slices. */
+/**
+ * The largest query to run on a local replica. Larger ones are sent to the group, which splits the
+ * work over several ticks.
+ */
 const peekBytesMax = 64 * 1024;
 
 const { readings: codec } = slotCodec;
@@ -82,7 +85,7 @@ export class CrossGroupReads {
 class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   /** Size of the results so far, in bytes. */
   bytes = 0;
-  /** What the groups have confirmed in the latest attempt. */
+  /** The versions of the data that was read, as the groups confirmed them in the latest attempt. */
   states: ReadState[] = [];
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;

@@ -41,7 +41,7 @@ export interface CrossGroupWritesOptions {
   readonly groupOf: SlotOwnerLookup;
   /** Called when a group redirects a request. */
   readonly onRedirect: (redirect: ShardObjection) => void;
-  /** Confirms or corrects the routing table's entry for a slot, as far as the groups respond. */
+  /** Asks the groups which of them owns a slot, and updates the routing table if they respond. */
   readonly refreshOwner: (slot: number, done: () => void) => void;
   readonly clock: Clock;
   /** Timeout for a transaction, including retries, in ms. */
@@ -57,7 +57,7 @@ const commandTooLong = errorReply(
   `ERR a command over several groups takes at most ${commandBytesMax} bytes; it was not run`,
 );
 
-/** How often a command is split anew after the routing table turned out to be stale. */
+/** The most times that a command is split again because the routing table was stale. */
 const attemptsMax = 100;
 
 const { transactions } = slotCodec;
@@ -65,7 +65,7 @@ const { transactions } = slotCodec;
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
   readonly #livenessProbe: LivenessProbe<Uint8Array, Reply>;
-  /** The groups whose logs are known to be unreadable for servers below feature level 4. */
+  /** The groups whose logs are known to require feature level 4, so older servers reject them. */
   readonly #level4Groups = new Set<string>();
   readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
 
@@ -114,7 +114,7 @@ export class CrossGroupWrites {
       if (split === undefined) return this.#confirmCrossSlot(command, attempt, done);
       if (this.#uncheckedGroupOf(command, split) !== undefined)
         return this.run(command, done, attempt);
-      // A transaction has no log index by which a concurrent read could be ordered against it.
+      // Report it as redirected: a transaction has no log index to order concurrent reads against.
       const result = outcomeOf(outcome, split);
       done(result.type === 'done' ? { ...result, wasRedirected: true } : result);
     };
@@ -128,8 +128,9 @@ export class CrossGroupWrites {
   }
 
   /**
-   * Makes older servers reject a group's log and snapshots, before any group takes locks. The
-   * transaction's own entries cannot do that, since they are the same at every feature level.
+   * Writes an entry that requires feature level 4 to a group's log, before any group takes locks.
+   * Older servers then reject that log and its snapshots. The transaction's own entries would not
+   * have this effect, since they are the same at every feature level.
    */
   #requireLevel4(group: string, proceed: () => void, done: OnOutcome): void {
     this.#options.access(group).execute(encodeCommand(operation.trackCreations, 0), (outcome) => {
@@ -141,8 +142,9 @@ export class CrossGroupWrites {
   }
 
   /**
-   * Rejects a command that cannot be split, unless the routing table was stale. A redirect names
-   * only one of the slots that moved together, so the table may separate slots of one group.
+   * Refreshes the routing table for a command that cannot be split, and then retries the command or
+   * rejects it with CROSSSLOT. The table may wrongly place two slots in different groups, because a
+   * redirect names only one of the slots that moved together.
    */
   #confirmCrossSlot(command: Uint8Array, attempt: number, done: OnOutcome): void {
     const { groupOf, refreshOwner } = this.#options;
@@ -181,7 +183,7 @@ function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): Por
   if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;
   if (type !== 'done') return { type, reason: outcome.reason };
-  // A command that was merged into a batch gets no reply of its own, so use the constant one.
+  // A command that was merged into a batch gets no reply of its own, so reply with OK.
   if (split.hasConstantReply) return outcomeWithReply(ok);
   const replies = Object.entries(outcome.answers).map(([group, results]) => {
     const groupReplies = results.map((result) =>

@@ -5,7 +5,7 @@ import type { GroupAccess } from './hostedGroup.js';
 
 /** How long a caller waits for a group's answer, in ms. */
 const timeoutMs = 1_000;
-/** How long an answer is used without a new query, in ms. */
+/** How long a cached answer stays fresh, in ms. The group is not queried again in that time. */
 const freshMs = 1_000;
 
 export interface GroupQueryCacheOptions {

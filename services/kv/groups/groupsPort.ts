@@ -58,11 +58,11 @@ export interface GroupsPortOptions {
    * hosted here, it comes first. The list may change while the port is in use.
    */
   readonly hosted: readonly HostedGroup[];
-  /** Returns the one connection to a group that is not hosted here. */
+  /** Returns the shared connection to a group that this process does not host. */
   readonly remote: (name: string) => GroupAccess;
-  /** Sends a watch to a group. Without it, there are no subscriptions. */
+  /** Sends a request to watch a group's log. If it is omitted, subscriptions are unavailable. */
   readonly watch?: GroupLogs['watch'];
-  /** Runs a command in a session with a group. Default: without a session. */
+  /** Runs a command exactly once, using a session with the group. By default no session is used. */
   readonly executeOnce?: GroupLogs['execute'];
   /** The members of `CommandPort` that describe this process and need no routing. */
   readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'runs' | 'slots'>;
@@ -83,7 +83,9 @@ export class GroupsPort implements CommandPort {
   };
   readonly #routingTable: RoutingTable;
   readonly #sentScripts = new SentScripts();
-  /** The router for GET. A GET never waits in a shared queue, so it needs no supervisor. */
+  /**
+   * The router for GET. It needs no `RoutingSupervisor`, as a GET never waits in a shared queue.
+   */
   readonly #getRouter: SlotRouter;
   /** Routes the commands of `executeOnce`, which may be overtaken if they are redirected. */
   readonly #sessionRouter: SlotRouter;
@@ -211,7 +213,10 @@ export class GroupsPort implements CommandPort {
     this.#routing.run((routing, onOutcome) => routing.query(query, onOutcome, whenRoom), done);
   }
 
-  /** Executes a run as one supervised request, which ends when all commands end or one throws. */
+  /**
+   * Executes a batch of pipelined commands as a single request to the routing supervisor. The
+   * request ends when all commands have completed, or when one of them throws.
+   */
   #executeRun(
     commands: readonly Uint8Array[],
     done: (position: number, outcome: PortOutcome) => void,
@@ -263,7 +268,10 @@ class SingleGroupPath {
   readonly #coalescer: WriteCoalescer;
   #hasOtherGroups = false;
   #inFlightCount = 0;
-  /** The commands that `fallback` is running for a recovered group that has no plan. */
+  /**
+   * The number of commands that `fallback` is retrying while the group has no shard plan. This
+   * happens after the group was recovered from the loss of its majority.
+   */
   #retriedCount = 0;
   #redirected: PendingCommand[] = [];
   #queued: PendingCommand[] = [];
@@ -291,7 +299,7 @@ class SingleGroupPath {
     if (this.#hosted.length > 1) this.#hasOtherGroups = true;
     else {
       const { plan, recovery } = this.#hosted[0]!.shardStatus();
-      // A recovered group redirects commands while it waits to be contacted by other groups.
+      // A group recovered from a lost majority redirects commands while it awaits other groups.
       const isIdle = this.#inFlightCount === 0 && this.#retriedCount === 0;
       if (plan.number > 0) this.#hasOtherGroups = true;
       else if (recovery?.isSettled === true && isIdle) this.#hasOtherGroups = false;

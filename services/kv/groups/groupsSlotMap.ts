@@ -84,7 +84,7 @@ export class GroupsSlotMap implements SlotMap {
       const { fronts = {}, leader: announcedLeader } = this.#statusOf(name) ?? {};
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
       if (hostedGroup !== undefined && leader === hostedGroup.serverId) return true;
-      // If a remote group's leader is unknown, assume that it listens on the same kind of address.
+      // The remote leader is unknown. Assume that clients can reach it if they can reach us.
       if (hostedGroup === undefined && leader === undefined)
         return !this.#isUsable(this.#ownAddress, client);
       const address = leader === undefined ? undefined : fronts[leader];
@@ -139,12 +139,12 @@ export class GroupsSlotMap implements SlotMap {
     return undefined;
   }
 
-  /** Whether the client reaches a process other than this one at the address. */
+  /** Whether the client can use this address, and it belongs to another process. */
   #isOtherProcess(address: string, client: ClientLocation): boolean {
     return address !== this.#ownAddress && this.#isUsable(address, client);
   }
 
-  /** A loopback address is usable only on the machine that it refers to. */
+  /** Whether the client can connect to an address. A loopback address works only on its machine. */
   #isUsable(address: string | undefined, client: ClientLocation): boolean {
     if (address === undefined) return true;
     const endpoint = endpointOf(address);
@@ -179,7 +179,7 @@ export class GroupsSlotMap implements SlotMap {
       const { fronts = {}, leader: announcedLeader } = statuses.get(name) ?? {};
       const leader = hostedGroup === undefined ? announcedLeader : hostedGroup.leaderId();
       const isServed = this.#isServed(name);
-      // Without a live leader, list this process: it is up, and holds commands until one exists.
+      // If there is no live leader, list this process. It queues commands until one is elected.
       const leading = processAt(leader === undefined ? undefined : fronts[leader]);
       const first = leading === undefined || leading.isFailed === true ? thisProcess : leading;
       const all = [first, ...Object.values(fronts).flatMap((address) => processAt(address) ?? [])];
@@ -200,7 +200,7 @@ export class GroupsSlotMap implements SlotMap {
     const addresses = new Set<string>();
     for (const [name, { fronts }] of statuses) {
       const health = this.#health.recent(name);
-      // A group that never reports its health (release 0.2.0) counts as healthy if it has a leader.
+      // Groups on release 0.2.0 never report their health. Treat them as healthy if they are led.
       const isUnreported = this.#health.latest(name) === undefined && this.#isServed(name);
       if (health === undefined && !isUnreported) continue;
       for (const [server, address] of Object.entries(fronts)) {

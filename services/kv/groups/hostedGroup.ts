@@ -18,7 +18,9 @@ export interface HostedGroup extends LocalGroup {
   readonly port: GroupAccess;
 }
 
-/** Returns the names of all groups, starting with the planner, on which all processes agree. */
+/**
+ * Returns the names of all groups. The planner comes first, so all processes agree on the first.
+ */
 export function groupNamesOf(plan: ShardConfiguration, hosted: readonly HostedGroup[]): string[] {
   const { planner = hosted[0]!.name, groups, leaving } = plan;
   return [...new Set([planner, ...Object.keys({ ...groups, ...leaving })])];

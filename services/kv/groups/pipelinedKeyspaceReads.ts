@@ -18,13 +18,13 @@ import { scatterPlanOf } from './scatterGather.js';
 import { outcomeWithReply, type SlotRouter, storeBatching } from './slotRouter.js';
 import { mergeScanPages, scanPartsOf } from './slotScan.js';
 
-/** Maximum size of a command in a run, in bytes. */
+/** The largest command that may be batched with reads of the whole keyspace, in bytes. */
 const commandBytesMax = 4 * 1024;
 
 export interface KeyspaceRunsOptions {
   readonly router: SlotRouter;
   readonly routingTable: RoutingTable;
-  /** Runs one command or read by itself, wherever its slots are. */
+  /** Runs a single command outside any batch, routed to whichever groups own its slots. */
   readonly runAlone: (command: Uint8Array, done: OnOutcome) => void;
 }
 
@@ -38,7 +38,10 @@ interface Step {
 
 type RangesByGroup = ReadonlyMap<string, readonly Shards[]>;
 
-/** Returns the role that a command can have in a run, or `none` if it cannot be part of one. */
+/**
+ * Classifies a command for a pipelined batch: `keyed` if it uses a single slot, `keyspaceRead` if
+ * it reads the whole keyspace, and `none` if it cannot be batched.
+ */
 export function runRoleOf(command: Uint8Array): RunRole {
   const isRead = command[0]! >= firstQueryOpcode;
   if (command.length > commandBytesMax || (isRead && !mayBeLogged(command, true))) return 'none';
@@ -74,7 +77,7 @@ export class KeyspaceRuns {
     }
   }
 
-  /** `slot` only selects the group, which checks all slots of the batch itself. */
+  /** Sends a batch to the group that owns `slot`. That group checks the batch's other slots. */
   #sendBatch(slot: number, steps: readonly Step[]): void {
     this.#options.router.route({
       kind: 'execute',
@@ -105,7 +108,7 @@ export class KeyspaceRuns {
 const isKeyspaceRead = (command: Uint8Array): boolean =>
   command[0]! >= firstQueryOpcode && slotScopeOf(command[0])?.coversKeyspace === true;
 
-/** Adds the parts of a read to their groups' batches, and calls `done` once all have replied. */
+/** Adds each group's part of a keyspace read to its batch. Calls `done` once all have replied. */
 function splitRead(
   read: Uint8Array,
   rangesByGroup: RangesByGroup,

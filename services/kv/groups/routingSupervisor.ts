@@ -1,10 +1,10 @@
 /**
- * Keeps an unexpected exception in the routing from ending the process.
+ * Keeps an unexpected exception in request routing from crashing the process.
  *
  * The routing's queues are shared by all connections, so an exception may leave them inconsistent,
  * for example with a slot that stays busy. The supervisor therefore replaces the routing. New
- * requests wait while the pending ones finish. Those that have not finished after `graceMs` are the
- * ones that the exception interrupted: they end with the error, which closes their connections.
+ * requests wait while the pending ones finish. A request that is still pending after `graceMs` was
+ * interrupted by the exception. It fails with that error, which closes its connection.
  */
 import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
@@ -30,18 +30,18 @@ interface Recovery<T> {
 }
 
 export class RoutingSupervisor<T> {
-  /** Receives an exception that has interrupted no request. */
+  /** Called with an exception that did not make any request fail, and would otherwise go unseen. */
   onError: (error: unknown) => void = () => {};
   readonly #environment: RoutingEnvironment;
   readonly #create: (environment: RoutingEnvironment) => T;
   #routing: T;
-  /** How often the routing was replaced. The callbacks of a replaced routing are not called. */
+  /** Incremented each time the routing is replaced, so that stale callbacks can be ignored. */
   #generation = 0;
   readonly #pending = new SequenceMap<OnOutcome>();
   #lastId = 0;
   #recovery: Recovery<T> | undefined;
 
-  /** `create` builds the routing, which must reach groups and timers only through its argument. */
+  /** `create` builds a routing. That must use only the groups and clock in its `environment`. */
   constructor(environment: RoutingEnvironment, create: (environment: RoutingEnvironment) => T) {
     this.#environment = environment;
     this.#create = create;

@@ -1,9 +1,9 @@
 /**
  * Runs commands on the whole keyspace by sending a request to each group and merging the replies.
- * Each slot is covered exactly once, even during migrations. A group rejects a request unless the
- * group owns every slot in that request. Its redirect names one slot, and the request is split
- * there. The part that begins with that slot follows the slot, and backs off while the slot moves.
- * So the number of requests grows with the number of ranges, and not with the number of slots.
+ * Each slot is covered exactly once, even during migrations. A group rejects a request unless it
+ * owns every slot in it. The redirect names one slot, and the request is split at that slot. The
+ * second half goes to the slot's new owner, or backs off while the slot is migrating. The number of
+ * requests thus grows with the number of ranges, not with the number of slots.
  */
 import type { ShardObjection } from '../../shardable/shardable.js';
 import type { Shards } from '../../shardable/shardRanges.js';
@@ -24,7 +24,7 @@ import { rangeArguments, readRanges } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
 import { mergedResultOf, type SlotRouter } from './slotRouter.js';
 
-/** How a command on the whole keyspace is divided among groups, and its replies are merged. */
+/** Describes how to divide a keyspace-wide command among groups, and how to merge the replies. */
 export interface ScatterPlan {
   /** The slots that the command is restricted to. Undefined means all. */
   readonly ranges: readonly Shards[] | undefined;
@@ -48,8 +48,9 @@ const scatteredOpcodes = new Set<number>([
 const tooManyKeysError = errorReply(`ERR the keys exceed ${replyBytesMax} bytes; use SCAN`);
 
 /**
- * How many slots initially wait together for a move. Later slots are tried at once, in spans that
- * double in size. Otherwise a request would wait for each move of a rebalance in turn.
+ * When a request meets a migrating slot, only this many slots wait for the move. The later slots
+ * are retried immediately, and the span doubles each time. Otherwise the request would wait for
+ * each move of a rebalance in turn.
  */
 const waitingSpanMin = 16;
 
@@ -95,7 +96,7 @@ export class ScatterGather {
       mayHaveTakenEffect ||= isDone || outcome.type === 'unknown';
       finishPart();
     };
-    // The first slot selects the group, which checks the other slots itself.
+    // Route by the first slot only. The group that owns it checks the other slots.
     const sendPart = (slots: readonly number[], waitingSpan = waitingSpanMin): void => {
       const shouldSplit = ({ why, shard }: ShardObjection) =>
         slots.indexOf(shard) > 0 || (why === 'busy' && slots.length > waitingSpan);
@@ -177,7 +178,7 @@ function concatenateKeys(replies: readonly Reply[]): Reply {
   return joined;
 }
 
-/** Picks one of the groups' random keys by `position / 2^32`, a fraction between 0 and 1. */
+/** Picks one of the random keys that the groups returned. `position` is a random 32-bit number. */
 function pickKey(replies: readonly Reply[], position: Uint8Array): Reply {
   const keys = replies.filter((reply) => reply[0] !== replyType.nil);
   return keys[Math.floor((Number(latin1(position)) / 2 ** 32) * keys.length)] ?? nil;

@@ -50,7 +50,7 @@ const evalOpcodes: Readonly<Record<number, number>> = {
   [scriptOpcode.evalSha]: scriptOpcode.eval,
   [scriptOpcode.evalShaReadOnly]: scriptOpcode.evalReadOnly,
 };
-/** Fails a command whose script is unreachable. A transaction would otherwise apply in part. */
+/** The outcome if a script's source cannot be fetched. Running anyway could apply half an EXEC. */
 const unreachable: PortOutcome = { type: 'notDone', reason: 'a script could not be loaded' };
 const none: readonly never[] = [];
 
@@ -64,7 +64,7 @@ export class SentScripts {
   readonly #bySha = new Map<string, { readonly source: Uint8Array; inFlightCount: number }>();
   #byteCount = 0;
 
-  /** Notes the sources in a client's command. Returns the callback for its outcome. */
+  /** Remembers the script sources in a command. Returns a wrapper to call in place of `done`. */
   track(command: Uint8Array, done: OnOutcome): OnOutcome {
     if (command[0] === scriptOpcode.flush) this.#shrinkTo(0);
     const carriers = commandsIn(command, carriesSource);
@@ -85,7 +85,10 @@ export class SentScripts {
     };
   }
 
-  /** Returns a source. It may be stale (flushed elsewhere) once no command in flight carries it. */
+  /**
+   * Returns a remembered source. Unless `mayBeStale` is set, a command in flight must carry it,
+   * since the script could otherwise have been flushed through another process.
+   */
   get(sha: string, mayBeStale: boolean): Uint8Array | undefined {
     const item = this.#bySha.get(sha);
     return item && (mayBeStale || item.inFlightCount > 0) ? item.source : undefined;
@@ -100,14 +103,17 @@ export class SentScripts {
   }
 }
 
-/** A search's result: the source, `absent` if every group lacks it, or else `unreachable`. */
+/**
+ * The result of looking up a script: its source, `absent` if no group has it, or `unreachable` if
+ * some group did not respond.
+ */
 type Found = Uint8Array | 'absent' | 'unreachable';
 /** A load's result. `failed` means that the group that needs the source is unavailable. */
 type Loaded = Found | 'failed';
 
 export class ScriptRouting {
   readonly #options: ScriptRoutingOptions;
-  /** For each group, the scripts that it is known to have. */
+  /** For each group, the SHA-1s of the scripts that the group is known to have. */
   readonly #known = new Map<string, Set<string>>();
   /** The callbacks that wait for a script to be loaded into a group, by group and SHA-1. */
   readonly #loading = new Map<string, ((loaded: Loaded) => void)[]>();
@@ -137,7 +143,7 @@ export class ScriptRouting {
         next();
       });
     const onOutcome: OnOutcome = (outcome) => {
-      // NOSCRIPT means that the group has flushed or evicted scripts, so forget what it had.
+      // After NOSCRIPT, clear our record of the group's scripts: it has flushed or evicted some.
       if (outcome.type === 'done' && hasNoScript(outcome.value)) known.clear();
       done(outcome);
     };
@@ -168,7 +174,7 @@ export class ScriptRouting {
     });
   }
 
-  /** Runs a keyless command after the earlier ones: SCRIPT in all groups, others in `group`. */
+  /** Runs commands without keys in order. SCRIPT goes to all groups, any other only to `group`. */
   executeWithoutKeys(group: string, command: Uint8Array, done: OnOutcome): void {
     this.#keyless.push((onSent) => {
       if (this.runInAllGroups('execute', command, done)) onSent();
@@ -363,7 +369,7 @@ function inlineSources(transaction: Uint8Array, sources: ReadonlyMap<string, Fou
     const sha = namesSha(command[0]!) ? shaOf(command) : '';
     const found = sources.get(sha);
     const source = found instanceof Uint8Array ? found : undefined;
-    // Send the source once per slot. That use stores the script in the slot's group.
+    // Inline the source only once per slot. That EVAL stores the script in the slot's group.
     const use = source && `${sha} ${slotsOf(command)[0]}`;
     if (source === undefined || uses.has(use) || source.length > bytesLeft) {
       commands.push(command);

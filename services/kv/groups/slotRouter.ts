@@ -1,4 +1,4 @@
-/** Sets up the shard router for the store's commands: their redirects, errors and batches. */
+/** Adapts the generic shard router to the redirects, errors and batches of the key-value store. */
 import { olderReleaseMessage } from '../../../actors/transport/requestFeatureLevels.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
 import { ShardRouter, type ShardRouterOptions } from '../../shards/routing/shardRouter.js';
@@ -21,7 +21,9 @@ export interface SlotRouterOptions
     'routingTable' | 'clock' | 'timeoutMs' | 'runAcrossGroups' | 'flush'
   > {
   readonly access: (group: string) => GroupAccess;
-  /** Sends a command to a group. Default: through `access`. */
+  /**
+   * Sends a command to a group. By default it is sent over the connection that `access` returns.
+   */
   readonly execute?: (group: string, command: Uint8Array, done: OnOutcome) => void;
 }
 
@@ -85,9 +87,9 @@ const isOlderReleaseError = (reply: Reply): boolean =>
 
 export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   sizeOf: (command) => command.length,
-  // Reads are safe to include, because a batch stops before its replies get too long.
-  // So are the writes of feature level 4, such as scripts, which check the size of their replies.
-  // WATCH is not: a write after it in the same entry would leave the key's version unchanged.
+  // Reads can be batched, because a batch stops before its replies get too long. So can the writes
+  // of feature level 4, such as scripts, which limit their own replies. WATCH cannot be batched: a
+  // later write in the same entry would leave the key's version unchanged.
   mayBatch: (command) =>
     (command[0]! >= firstQueryOpcode && command[0] !== operation.versions) ||
     (command[0]! < firstQueryOpcode && !mayHaveLongReply(command)) ||
@@ -96,7 +98,7 @@ export const storeBatching: Batching<Uint8Array, PortOutcome> = {
   mayMixShards: (command) => command[0]! < firstQueryOpcode && !mayHaveLongReply(command),
   join: (commands) => commandFromFields(operation.batch, 0, commands),
   split(outcome, length) {
-    // One command that is too new for a server must not fail the others.
+    // Unbatch the commands, so that one that is too new for a server does not fail the rest.
     if (outcome.type === 'done' && isOlderReleaseError(outcome.value)) return [];
     // If the batch failed, every command gets that failure.
     if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {

@@ -109,8 +109,8 @@ export class SlotRouting {
   }
 
   /**
-   * Runs a command that has no keys. Any group can run a malformed one. PUBLISH and scripts go to
-   * the same group from every process, so that all subscribers see one order of messages.
+   * Runs a command that has no keys. Any group can run a malformed command. Every process sends
+   * PUBLISH and scripts to the same group, so that all subscribers see messages in the same order.
    */
   #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
     const { access, hosted, routingTable } = this.#options;

@@ -19,7 +19,7 @@ interface ScanQuery {
   readonly pattern: Uint8Array;
   /** SCAN's COUNT: how many keys to examine. */
   readonly count: number;
-  /** The flags that select a type. */
+  /** SCAN's TYPE filter, encoded as flags. */
   readonly typeFlags: number;
   /** The slots to scan. */
   readonly ranges: readonly Shards[];
@@ -35,7 +35,7 @@ interface Scan extends ScanQuery {
 export class SlotScan {
   readonly #router: SlotRouter;
   readonly #routingTable: RoutingTable;
-  /** The slots per query, adjusted so that a query examines about COUNT keys. */
+  /** How many slots one query covers. It adapts, so that a query examines about COUNT keys. */
   #slotSpan = 64;
 
   constructor(router: SlotRouter, routingTable: RoutingTable) {
@@ -49,7 +49,7 @@ export class SlotScan {
     this.#scanFrom(scan, scan.cursor, this.#slotSpan);
   }
 
-  /** Continues a scan at hash `from`, over at most `span` slots of one group. */
+  /** Continues a scan from the key hash `from`, over at most `span` slots of one group. */
   #scanFrom(scan: Scan, from: number, span: number): void {
     const range = scan.ranges.find(({ last }) => last >= slotOfHash(from));
     if (range === undefined) return finishScan(scan, 0);
@@ -67,7 +67,9 @@ export class SlotScan {
     });
   }
 
-  /** Queries the owner of the first slot. If it rejects a later slot, the page ends before that. */
+  /**
+   * Asks the first slot's owner for a page. If a later slot has moved, the page stops before it.
+   */
   #followFirstSlot(scan: Scan, cursor: number, { first, last }: Shards): void {
     this.#router.route({
       ...this.#pageRequest(scan, cursor, { first, last }),
@@ -152,14 +154,16 @@ function readPage(page: Reply, matches: Reply[]): number {
 /** Maximum number of slot ranges that one SCAN queries at the same time. */
 const scanPartsMax = 8;
 
-/** A SCAN whose pages are all requested at once. */
+/** A SCAN that is split into one query per slot range, so that the queries can run in parallel. */
 export interface SplitScan {
   readonly count: number;
   /** Whether the parts reach the end of the slots to scan. */
   readonly isComplete: boolean;
   readonly parts: readonly (ShardRange & {
     readonly command: Uint8Array;
-    /** The same query for {@link SlotScan}, which follows the slots if they move. */
+    /**
+     * The fallback query if the slots have moved. {@link SlotScan} runs it and follows redirects.
+     */
     readonly standalone: Uint8Array;
   })[];
 }
@@ -185,7 +189,7 @@ export function scanPartsOf(command: Uint8Array, owners: readonly ShardRange[]):
   return { count, parts, isComplete: remaining.length <= scanPartsMax };
 }
 
-/** Joins the pages in order, up to the first one that is incomplete or that fills COUNT. */
+/** Concatenates the pages into one reply. Stops after an incomplete page, or once COUNT is met. */
 export function mergeScanPages(
   { count, parts, isComplete }: SplitScan,
   pages: readonly Reply[],

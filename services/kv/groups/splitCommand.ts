@@ -58,7 +58,7 @@ export function splitCommand(
   };
 }
 
-/** Returns two slots that the command needs in one group, but that are in different groups. */
+/** Returns two slots that prevent a split: they must be in the same group, but are not. */
 export function separatedSlots(
   command: Uint8Array,
   groupOf: SlotOwnerLookup,
@@ -75,7 +75,7 @@ export function separatedSlots(
   return undefined;
 }
 
-/** Returns the number of arguments for each key, or undefined if the opcode cannot be split. */
+/** Returns how many arguments a command takes per key, or undefined if it cannot be split. */
 export function argumentsPerKey(opcode: number): number | undefined {
   const known = operationsByOpcode[opcode];
   return known?.acrossGroups === undefined ? undefined : (known.keys as KeyPositions)[2];
@@ -114,7 +114,7 @@ function splitByKeys(
   const parts = groupNames.map(() => ({ bytes: noBytes, length: commandHeaderBytes, keyCount: 0 }));
   /** For each key, the index of its part, and the end offset of its arguments. */
   const [keyParts, keyEnds]: [number[], number[]] = [[], []];
-  // A command may have 200,000 keys, so neither pass over them allocates an object per key.
+  // A command may have 200,000 keys, so avoid allocating an object per key.
   while (reader.hasMore) {
     const { offset } = reader;
     reader.next();
@@ -188,8 +188,8 @@ class TransactionPart {
   readonly commands = new TransactionEncoder();
 
   /**
-   * Encodes this group's part of the EXEC. Watched keys get a command of their own, so that they
-   * are checked before any queued command runs.
+   * Encodes this group's part of the EXEC. The watched keys go into a separate command, so that
+   * they are checked before any queued command runs.
    */
   encode(): readonly Uint8Array[] {
     const watchCheck = new TransactionEncoder().encode(this.watched).command;

@@ -1,7 +1,7 @@
 /**
- * Batches the writes of a cluster of one group: consecutive short writes of an event-loop tick
- * share one log entry, because an entry costs every server more than such a write does.
- * Commands are submitted in the order of the calls, and all in the tick in which they arrive.
+ * Batches writes in a cluster that has a single group. Consecutive short writes in one event-loop
+ * tick share a log entry, because the overhead of an entry exceeds the cost of such a write.
+ * Commands keep their order, and are submitted within the tick in which they arrive.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { creationTrackingLevel } from '../../../actors/transport/handshake.js';
@@ -11,7 +11,7 @@ import { firstQueryOpcode } from '../store/kvCommand.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { storeBatching } from './slotRouter.js';
 
-/** This many commands of a tick are submitted at once, so that a light load is not delayed. */
+/** The first this many commands of a tick are not batched, so that a light load is not delayed. */
 const immediateCountMax = 4;
 const batchLengthMax = 256;
 const batchedCommandBytesMax = 1024;
@@ -30,7 +30,7 @@ export class WriteCoalescer {
   }
 
   execute(command: Uint8Array, done: OnOutcome): void {
-    // Defer before the group's server does, so that all commands join one replication round.
+    // Schedule our flush before the server's own, so that all commands are replicated together.
     if (this.#arrivedCount++ === 0) this.#clock.defer(this.#flush);
     if (this.#arrivedCount <= immediateCountMax) return this.#group().execute(command, done);
     this.#commands.push(command);
@@ -43,9 +43,9 @@ export class WriteCoalescer {
   };
 
   #submitCollected(group: GroupAccess): void {
-    // An older server would make a batch fail for all its commands.
+    // Batch only if all servers support it. An older server would fail the whole batch.
     const mayBatch = (group.lowestFeatureLevel?.() ?? 0) >= creationTrackingLevel;
-    // The lists stay in place, so that a command that a callback adds is submitted after them.
+    // Iterate over the live arrays, so that commands added by callbacks are submitted in order.
     const [commands, callbacks] = [this.#commands, this.#callbacks];
     for (let from = 0; from < commands.length; ) {
       let to = from;
@@ -72,7 +72,10 @@ function submitBatch(
   });
 }
 
-/** Reads stay apart: a write after a WATCH in the same entry would not change the key's version. */
+/**
+ * Whether a command may be batched. Reads may not, because a write in the same entry as a WATCH
+ * would not change the key's version.
+ */
 function isShortWrite(command: Uint8Array): boolean {
   return (
     command.length <= batchedCommandBytesMax &&

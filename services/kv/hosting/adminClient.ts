@@ -7,7 +7,7 @@ import type { ShardsReport } from './shardsReport.js';
 
 /** The outcome of one Redis command. */
 export type AdminReply =
-  /** A bulk string. */
+  /** A successful reply: a bulk string that contains JSON. */
   | { readonly type: 'json'; readonly text: string }
   /** An error reply, with its prefix such as `ERR`. */
   | { readonly type: 'error'; readonly text: string }
@@ -22,7 +22,7 @@ export type SendAdminCommand = (
   done: (reply: AdminReply) => void,
 ) => void;
 
-/** Timeouts in ms. A process waits 4 s for a silent group, and a change has up to three steps. */
+/** Timeouts in ms. A process may wait 4 s for a group, and a plan change has up to three steps. */
 const reportTimeoutMs = 10_000;
 const requestTimeoutMs = 20_000;
 
@@ -39,7 +39,10 @@ export class AdminClient {
     this.#send = send;
   }
 
-  /** Calls `done` with the first report of a working cluster, or else any report, or an error. */
+  /**
+   * Asks each process in turn for a report, until one can see the cluster. If none can, `done`
+   * receives whichever report arrived, or else an error message.
+   */
   fetchReport(done: (report: ShardsReport | string) => void): void {
     const [first, ...others] = this.#addresses;
     const replies = new Map<string, ShardsReport | string>();
@@ -99,7 +102,10 @@ export function isUsableFrom(via: string, reported: string): boolean {
   return isLoopback(viaAddress) || !isLoopback(address);
 }
 
-/** False for the report of a process that reaches no group, or whose group has not joined yet. */
+/**
+ * Whether a report describes the cluster. It does not if its process reaches no group, or if that
+ * process's group has not joined yet.
+ */
 function isInformative({ plan, groups }: ShardsReport): boolean {
   return groups.some(({ slots }) => slots !== null && (plan > 0 || slots > 0));
 }

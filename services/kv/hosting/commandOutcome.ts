@@ -4,9 +4,9 @@ import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 
 /**
- * Converts a server's response to a port outcome. A `threw` response becomes an error reply, and an
- * error reply promises that the command had no effect. The promise is kept because the store never
- * throws. Only the router throws, and only for a command that it did not submit.
+ * Converts a server's response to a port outcome. A `threw` response becomes an error reply, which
+ * tells the client that the command had no effect. That is correct because the store never throws:
+ * only the router does, and only before it has submitted the command.
  */
 export function toPortOutcome(response: ForwardAnswer): PortOutcome {
   switch (response.type) {

@@ -1,7 +1,7 @@
 /**
- * Fetches the state of every group of a cluster. The process that asks may know an outdated plan,
- * for example if its own group has lost its majority. So the survey continues with the newest plan
- * that any group reports.
+ * Fetches the state of every group of a cluster. This process may have an outdated shard plan, for
+ * example if its own group has lost its majority. It therefore also queries the groups of the
+ * newest plan that any group reports.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
@@ -26,7 +26,7 @@ export interface GroupClient extends Pick<CommandPort, 'execute' | 'query'> {
 export interface ClusterAccess {
   /** The newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
-  /** The name of this process's first group. While there is no plan, no other group is known. */
+  /** The name of this process's first group. It is the only known group until a plan exists. */
   readonly ownGroup: string;
   readonly connectionTo: (group: string) => GroupClient;
   /** Connects to a group at the given addresses. The caller must close the client. */
@@ -52,7 +52,7 @@ export const responseTimeoutMs = 4_000;
 export const unreachableError = (group: string): string =>
   `${group} does not answer: a majority of its servers must be up`;
 
-/** Queries all groups concurrently. A group that is silent for `timeoutMs` gets an error. */
+/** Queries all groups concurrently. A group with no reply in `timeoutMs` is reported as failed. */
 export function surveyCluster(
   access: ClusterAccess,
   done: (survey: ClusterSurvey) => void,
@@ -85,7 +85,10 @@ export function surveyCluster(
   queryRemainingGroups();
 }
 
-/** Returns a client, which the caller must close, for a group of a possibly newer `plan`. */
+/**
+ * Returns a client for a group, which the caller must close. `plan` may be newer than this
+ * process's own plan, and then supplies the addresses of groups that the process does not know.
+ */
 export function openGroup(
   access: ClusterAccess,
   plan: ShardConfiguration,

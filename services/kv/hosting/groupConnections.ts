@@ -29,7 +29,7 @@ export interface GroupConnectionsOptions {
 
 /** The limit on concurrent requests to a remote group, for all Redis clients together. */
 const requestsMax = 100_000;
-/** The timeout of a watch, in ms. The watch is then resent, possibly to another server. */
+/** The timeout of a long-polling request, in ms. It is then resent, possibly to another server. */
 const watchTimeoutMs = 3_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
@@ -85,7 +85,10 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     return remote;
   }
 
-  /** Connects to whichever group of this name runs at the addresses. The caller must close it. */
+  /**
+   * Returns a client for the group at these addresses, without checking the group's identity. The
+   * caller must close the client.
+   */
   openAt(group: string, servers: () => readonly string[]): RemoteGroup {
     const { clock } = this.#options.platform;
     return new RemoteGroup({ connect: () => this.connect(group, servers()), clock });
@@ -109,7 +112,7 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     for (const remote of remotes) remote.close(() => --openCount === 0 && done());
   }
 
-  /** Like `openAt`, for requests of any kind. They are sent once, without an identity stamp. */
+  /** Opens a raw connection to a group. Requests are neither retried nor checked for identity. */
   connect(group: string, servers: readonly string[]): GroupConnection | undefined {
     const { platform, log } = this.#options;
     if (servers.length === 0) return undefined;

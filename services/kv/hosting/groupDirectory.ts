@@ -28,7 +28,7 @@ export interface DirectoryGroup {
 }
 
 export interface DirectoryServer {
-  /** Null if no server of the group has responded. */
+  /** The server's id, or null if no server of the group has responded. */
   readonly id: ServerId | null;
   /** The server's Raft address. */
   readonly address: string;
@@ -69,7 +69,7 @@ function listServers(
   const addresses = members?.map(({ address }) => address) ?? addressesOf(plan, name);
   const isRecorded = (address: string) =>
     members?.some((member) => member.address === address && member.id in recordedFronts) === true;
-  // A server reports its own Redis address even if its group has no leader to record it.
+  // Ask each server directly. It knows its Redis address even if the group has no leader.
   const askServer = (address: string, onReport: (report: MembersReport | undefined) => void) => {
     const client = access.openAt(name, [address]);
     const finish = withTimeout<MembersReport | undefined>(

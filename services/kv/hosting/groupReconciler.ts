@@ -16,7 +16,7 @@ import { type BalancedGroup, LeaderBalancer } from './leaderBalancer.js';
 /** What the reconciler needs from a hosted group. */
 export interface ReconciledGroup extends BalancedGroup {
   shardStatus(): ShardStatus;
-  /** Reports the members at the addresses with which this server was started. */
+  /** Reports the group's members, using the addresses from this server's startup options. */
   members?(done: (report: MembersReport | undefined) => void): void;
   /** Submits a shard control command. `done` receives an error if it failed. */
   submitControl(command: ShardOrder, done: (error: string | undefined) => void): void;
@@ -33,7 +33,7 @@ export interface GroupReconcilerOptions {
   readonly plan: () => ShardConfiguration;
   /** Requests a change of the plan. */
   readonly changePlan: (event: ShardsEvent, done: (error: string | undefined) => void) => void;
-  /** Whether a hosted group may be a copy, whose addresses must not enter the plan. */
+  /** Whether a hosted group runs at new addresses. It may be a copy, so they are not recorded. */
   readonly isDisplaced?: () => boolean;
   readonly log: (line: string) => void;
 }
@@ -56,7 +56,7 @@ const failuresBeforeLogging = 3;
 export class GroupReconciler {
   readonly #options: GroupReconcilerOptions;
   readonly #balancer: LeaderBalancer;
-  /** Each action's earliest next attempt on the monotonic clock; Infinity while it runs. */
+  /** When each action may next be attempted, in monotonic ms. Infinity while it is running. */
   readonly #nextAttemptMs = new Map<string, number>();
   /** Consecutive failures of each action. A few are normal, for example during an election. */
   readonly #failureCounts = new Map<string, number>();
@@ -92,7 +92,7 @@ export class GroupReconciler {
     for (const group of groups) {
       this.#announce(group);
       if (!group.isLeader) continue;
-      // A relocation records the addresses in use, which may differ from those in the log.
+      // After a relocation, the log's addresses may be outdated, so record those actually in use.
       if (plan.epoch === undefined) this.#updateAddresses(group, plan, voterAddresses(group));
       else {
         group.members?.((report) => {
@@ -104,7 +104,7 @@ export class GroupReconciler {
     }
   }
 
-  /** Adds every group that was never in a plan. Runs only on the first hosted group's leader. */
+  /** Adds the hosted groups that were never in a plan. Acts only if we lead our first group. */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;
@@ -119,7 +119,7 @@ export class GroupReconciler {
     this.#newGroupsSinceMs ??= clock.monotonicMs();
     const groupsWithLeader = newGroups.filter((group) => group.leaderId() !== undefined);
     const hasWaitExpired = clock.monotonicMs() >= this.#newGroupsSinceMs + joinWaitMs;
-    // The first group only enters the plan together with a second one.
+    // A single group needs no plan, so the first group waits until a second one can join.
     if (groupsWithLeader.every((group) => group === first)) return;
     if (groupsWithLeader.length < newGroups.length && !hasWaitExpired) return;
     const joiningGroups = groupsWithLeader.map((group) => [group.name, voterAddresses(group)]);
@@ -128,7 +128,7 @@ export class GroupReconciler {
     );
   }
 
-  /** Records in the group's log this process's Redis address, and whether it leads. */
+  /** Writes this process's Redis address to the group's log, and whether it is the leader. */
   #announce(group: ReconciledGroup): void {
     const { id: server, redisAddress } = this.#options;
     const { isLeader } = group;
@@ -174,7 +174,7 @@ export class GroupReconciler {
     );
   }
 
-  /** Runs an action unless it is running or awaits a retry. Logs use `failureText`. */
+  /** Starts an action, unless it is running or backing off. `failureText` names it in the log. */
   attemptAction(
     failureText: string,
     run: (done: (error: string | undefined) => void) => void,

@@ -28,7 +28,10 @@ export interface GroupRemovalOptions<G> extends ClusterAccess {
 const checkIntervalMs = 500;
 const surveyTimeoutMs = 1_000;
 
-/** How long a removed group keeps running, so `shards remove` can end or `shards add` undo it. */
+/**
+ * How long a removed group keeps running, in ms. This gives `shards remove` time to finish, and
+ * `shards add` time to undo the removal.
+ */
 export const removalGraceMs = 2_000;
 
 export class GroupRemoval<G extends RemovableGroup> {
@@ -73,7 +76,7 @@ export class GroupRemoval<G extends RemovableGroup> {
   }
 
   #evaluate({ plan, responses }: ClusterSurvey): void {
-    // Only the planner knows for certain that the group has not joined again.
+    // Wait for the planner to respond. Only it knows for sure that a group has not rejoined.
     if (!('status' in (responses.get(plan.planner ?? '') ?? {}))) return;
     const nowMs = this.#options.clock.monotonicMs();
     const removed = this.#stoppable((group) => isRemoved(plan, group));
@@ -85,8 +88,8 @@ export class GroupRemoval<G extends RemovableGroup> {
   }
 
   /**
-   * Returns the matching groups. The process's first group stops only together with all others,
-   * because new servers join the process's other groups through its address.
+   * Returns the matching groups that may be stopped. The process's first group may stop only if all
+   * others do, because new servers use its address to join the other groups.
    */
   #stoppable(matches: (group: G) => boolean): readonly G[] {
     const groups = this.#options.groups();
@@ -103,9 +106,9 @@ function isRemoved(plan: ShardConfiguration, group: RemovableGroup): boolean {
 }
 
 /**
- * Whether a group has never had a plan. A new group may reuse the name of a drained one. A server
- * that crashed may not know its plan either, as it cannot apply its log without a leader. Unlike a
- * new server, it has more than the bootstrap entry in its log.
+ * Whether a group has never been in a plan. It may then just reuse the name of a removed group. A
+ * restarted server may not know its plan either, as it cannot apply its log without a leader. It is
+ * told apart by its log, which has more than the bootstrap entry.
  */
 function isNew(group: RemovableGroup): boolean {
   if (group.shardStatus().plan.number > 0) return false;

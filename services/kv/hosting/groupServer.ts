@@ -69,7 +69,7 @@ export interface GroupHost {
   readonly redisAddress: string;
   readonly neighbours: ShardNeighbours<Uint8Array> & { connectionTo(group: string): GroupClient };
   readonly randomId: () => string;
-  /** Whether this is the process's first group, which alone logs process-wide events. */
+  /** Whether this is the process's first group. Only that group logs process-wide events. */
   readonly isFirst: boolean;
   /** Logs a one-line notice for the operator; `about` names its subject. */
   readonly log: (about: string, line: string, level?: LogLevel) => void;
@@ -81,7 +81,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
   readonly name: string;
   readonly serverId: ServerId;
   readonly startup: IdentifiedGroup['startup'];
-  /** Routing sends this group's commands and queries here: the server is its own port. */
+  /** The port to which routing sends this group's commands and queries. It is this object. */
   readonly port = this;
   readonly #shardedStore: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
@@ -157,7 +157,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
     return this.actor.events$;
   }
 
-  /** Routes requests of any kind. */
+  /** The port that accepts every kind of Raft client request, not just commands and queries. */
   get requests(): RequestPort {
     return this.#router;
   }
@@ -285,7 +285,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, IdentifiedGr
       const control = status().identity === undefined ? slotCodec.readOrder(command) : undefined;
       if (control?.order !== 'plan' || !needsLevel4(control.event))
         return store.apply(command, entry);
-      // Older servers reject this event. If the group has none, the client's retry succeeds.
+      // Older servers would reject this plan change. Try to give the group an id, which works only
+      // if all its servers are upgraded. The client's retry then succeeds.
       platform.clock.defer(() => this.identify(randomId()));
       store.tick?.(entry.at, entry.index);
       return slotCodec.answer({ verdict: 'notPlanned', reason: upgradeAdvice(group) });

@@ -1,4 +1,6 @@
-/** A client session with each group, for commands whose result must survive a change of leader. */
+/**
+ * Keeps a client session with each group, so that commands can be retried across leader changes.
+ */
 import { type RequestPort, SessionClient } from '../../../actors/client/sessionClient.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { plannedIdOf } from '../../shards/identity/groupIdentity.js';
@@ -15,7 +17,10 @@ export interface GroupSessionsOptions {
 
 /** A command is retried for this long, in ms. */
 const timeoutMs = 30_000;
-/** An attempt ends by itself within 6 seconds. A connection has at most one command here. */
+/**
+ * `patienceMs` is the timeout of one attempt, and exceeds the transport's own 6 s. The limit on
+ * pending commands allows one for each Redis connection.
+ */
 const settings = { patienceMs: 7_000, unansweredMax: 100_000 } as const;
 
 export class GroupSessions {
@@ -33,7 +38,7 @@ export class GroupSessions {
     );
   }
 
-  /** Fails the pending commands. The groups let the sessions expire. */
+  /** Fails the pending commands. The sessions are not closed: they expire in their groups. */
   stop(): void {
     for (const client of this.#clients.values()) client.stop(() => {});
   }
@@ -47,7 +52,7 @@ export class GroupSessions {
     const clients = this.#clients;
     const port: RequestPort = {
       request(request, done) {
-        // The servers that would receive the request have stopped.
+        // Sessions close only at shutdown, when the servers that would handle this have stopped.
         if (request.kind === 'closeSession') return done({ type: 'notDone', reason: 'stopped' });
         if (isGroupLost(plan(), group)) {
           // A group that was given up never answers, so its commands end before their timeout.

@@ -19,7 +19,7 @@ export class GroupsMemory implements DataMemory {
   readonly #groups: readonly { readonly memory: MemoryLimit }[];
   readonly #remoteFullServers: () => readonly ServerId[];
 
-  /** Hosted groups share one limit. `remoteFullServers` covers groups hosted elsewhere. */
+  /** Hosted groups share one limit. `remoteFullServers` lists the other groups' full servers. */
   constructor(
     groups: readonly { readonly memory: MemoryLimit }[],
     remoteFullServers: () => readonly ServerId[],
@@ -36,7 +36,7 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
-  /** Whether any server of any group is over its limit; a client may write to any group. */
+  /** Whether any server is over its limit. All groups count, as a client may write to any. */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;
   }
@@ -70,7 +70,7 @@ export class RemoteMemory {
     this.#options = options;
   }
 
-  /** The remote servers over their limit. Ids carry the group's name, to make them unique. */
+  /** The remote servers that are over their limit. Each id includes the group's name. */
   get fullServers(): readonly ServerId[] {
     return this.#fullServers;
   }
@@ -84,8 +84,8 @@ export class RemoteMemory {
       if (!names.includes(cachedGroup)) this.#fullByGroup.delete(cachedGroup);
     this.#updateFullServers();
     for (const group of names) {
-      // This query also tells the group whether its sender is full. Send an empty id, so that no
-      // real server's state is changed.
+      // The query normally also reports whether its sender is full. Use an empty sender id, so that
+      // the group does not record this for a real server.
       connectionTo(group).query(encodeFullServersQuery('', false), (outcome) => {
         // If the query fails, assume that no server is full: a group without a leader accepts no
         // writes anyway.

@@ -1,6 +1,6 @@
 /**
- * Decides which hosted groups match their identity in the plan, and whether they may be copies. It
- * also records their ids and sites (`../../shards/identity/groupIdentity.ts`).
+ * Checks that each hosted group is the one that the plan lists under its name, and not a copy at
+ * other addresses. Also records group ids and addresses (`../../shards/identity/groupIdentity.ts`).
  */
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
@@ -36,34 +36,37 @@ export interface IdentifiedGroup {
 }
 
 export interface HostedIdentitiesOptions<G> {
-  /** The groups of which this process has a server. The list may shrink. */
+  /** The groups that have a server in this process. The list may shrink. */
   readonly groups: readonly G[];
   readonly clock: Clock;
   /** Returns the newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
   readonly peers: GroupPeers;
   readonly randomId: () => string;
-  /** Relocates a cluster whose groups are all hosted here. */
+  /** Records the new addresses of a cluster that has moved, if all its groups are hosted here. */
   readonly relocate: (done: () => void) => void;
   readonly log: (line: string) => void;
 }
 
 const passIntervalMs = 100;
 
-/** How many passes a condition must persist for before it is logged or acted on. */
+/** How many consecutive checks must see a condition before it is acted on, or logged. */
 const passesBeforeRelocation = 10;
 const passesBeforeLogging = 30;
 /** How many passes are skipped while nothing is pending and the identities and plans stay. */
 const skippedPassesMax = 9;
 
 export class HostedIdentities<G extends IdentifiedGroup> {
-  /** The hosted groups that may receive requests without a stamp. The array changes in place. */
+  /**
+   * The hosted groups that match the plan, so requests to them need no identity check. The array is
+   * updated in place.
+   */
   readonly genuineGroups: G[];
   readonly #options: HostedIdentitiesOptions<G>;
   readonly #actionsInFlight = new Set<string>();
-  /** For each condition that persists, the number of consecutive passes that have seen it. */
+  /** For each condition, the number of consecutive checks that have seen it. */
   readonly #passCounts = new Map<string, number>();
-  /** The latest result of `#isDisplaced` for each group, and the status that it is valid for. */
+  /** Caches `#isDisplaced` for each group, along with the status from which it was computed. */
   readonly #displacements = new Map<G, readonly [ShardStatus, boolean]>();
   /** What the latest pass has seen, if it left nothing pending, and how many were skipped since. */
   #settled: { readonly inputs: readonly unknown[]; skippedCount: number } | undefined;
@@ -137,7 +140,10 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     return planned.length === 0 || group.status().members.some((m) => planned.includes(m.address));
   }
 
-  /** Returns a hosted group that may be a copy. The process then contacts no remote group. */
+  /**
+   * Returns a hosted group that runs at new addresses, and so may be a copy. While there is such a
+   * group, the process contacts no remote group.
+   */
   displacedGroup(): G | undefined {
     return this.genuineGroups.find((group) => this.#isDisplaced(group));
   }
@@ -204,7 +210,7 @@ export class HostedIdentities<G extends IdentifiedGroup> {
     const { peers } = this.#options;
     const ids = unregistered.map((group) => [group.name, group.shardStatus().identity!.id]);
     const amendment = { type: 'identify', ids: Object.fromEntries(ids) } as const;
-    // Ask first, because an older planner would log each attempt and ignore it.
+    // Check the planner's status first: an older release would log each attempt but ignore it.
     this.#attempt('register', (done) =>
       peers.status(plan.planner!, (status) => {
         if (status?.identity === undefined || status.recovery !== undefined) return done();
@@ -230,7 +236,7 @@ export function displacementCause(group: string): string {
   return `${group} runs at new addresses and may be a copy, so it contacts no other group`;
 }
 
-/** Why a process with a displaced group contacts no remote group, and the remedy. */
+/** Returns the message for a group that runs at new addresses: the problem and its remedy. */
 export function displacementText(group: string): string {
   const remedy = 'give the addresses of all groups with "raftchart shards locate"';
   return `${displacementCause(group)}; ${remedy}`;
@@ -241,7 +247,7 @@ export function voterAddressesIn({ members }: Pick<MembersReport, 'members'>): r
   return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
 }
 
-/** Returns where the group's server runs. Undefined if the server is no member. */
+/** Reports the address at which the group's server runs. Undefined if it is not a member. */
 function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
   const { name, serverId: server, startup } = group;
   const { members } = group.status();
@@ -250,7 +256,7 @@ function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
   const advertised = startup.servers[server] ?? loggedAddress;
   const { plan } = group.shardStatus();
   const planned = addressesOf(plan, name);
-  // If no site is recorded (as in release 0.2.0), rely on the addresses in the plan and the log.
+  // Release 0.2.0 did not record where servers run, so compare with the plan and the log instead.
   const isExpected =
     plan.epoch !== undefined ||
     advertised === loggedAddress ||
@@ -259,8 +265,9 @@ function siteReportOf(group: IdentifiedGroup): SiteReport | undefined {
 }
 
 /**
- * Returns a server's site: the address on which it listens. Uses the advertised host instead if the
- * listen host is a wildcard, or if the advertised host is a name, whose IP address may change.
+ * Returns a server's site, which is normally the address on which it listens. The advertised host
+ * is used instead if the listen host is a wildcard, or if the advertised host is a DNS name, since
+ * its IP address may change.
  */
 export function siteOf(advertised: string, listen: string | undefined): string {
   const [named, bound] = [parseAddress(advertised), parseAddress(listen ?? advertised)];

@@ -14,11 +14,11 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { Reply } from '../protocol/reply.js';
 import type { GroupStateMachine } from '../server/creationTracking.js';
 
-/** The store reserves this opcode. */
+/** The first byte of a stamped request. The store uses this opcode for nothing else. */
 const stampOpcode = 123;
 const stampBytes = 9;
 
-/** The whole result of a request with a wrong stamp. No reply starts with this byte. */
+/** The one-byte response to a request with a wrong stamp. No normal reply starts with this byte. */
 const mismatchType = 2;
 
 const encoder = new TextEncoder();
@@ -49,7 +49,7 @@ export function isStampMismatch(result: Uint8Array): boolean {
   return result.length === 1 && result[0] === mismatchType;
 }
 
-/** Whether a recovered group has lost the entries that would confirm its id. */
+/** Whether a group has lost the log entries that confirm its id, in a disaster recovery. */
 function hasForgottenId(group: string, { recovery, plan }: ShardStatus): boolean {
   return recovery !== undefined && plannedIdOf(plan, group) === undefined;
 }

@@ -39,7 +39,10 @@ export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   /** When balancing was last triggered, in monotonic ms. Undefined if no balancing is pending. */
   #triggeredMs: number | undefined;
-  /** The followers fit to lead at the latest `balance`. Undefined if this process led no group. */
+  /**
+   * The followers that could take over as leader, as of the last call of `balance`. Undefined if
+   * this process led no group then.
+   */
   #availableFollowers: ReadonlySet<ServerId> | undefined;
 
   constructor(options: LeaderBalancerOptions) {
@@ -88,7 +91,9 @@ export class LeaderBalancer {
   }
 }
 
-/** Returns the servers that are up and caught up in all `ledGroups` in which they vote. */
+/**
+ * Returns the servers that are responsive and caught up in each of `ledGroups` that they vote in.
+ */
 function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
   const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];
   for (const group of ledGroups) {

@@ -34,7 +34,10 @@ export interface PreviewedMove {
   readonly to: string;
   readonly slots: number;
   readonly ranges: readonly Shards[];
-  /** Null, like `bytes`, if the source is silent or runs a release that cannot measure slots. */
+  /**
+   * The number of keys to move. This and `bytes` are null if the source group does not respond, or
+   * runs a release that cannot measure slots.
+   */
   readonly keys: number | null;
   readonly bytes: number | null;
   /** Whether the source group is declared lost, so the slots start empty at the destination. */
@@ -68,7 +71,7 @@ function planAfter(
   const ranges = [{ first: 0, last: slotCount - 1, group: ownGroup }];
   const implicitPlan = { ...plan, groups: { [ownGroup]: [] }, ranges, planner: ownGroup };
   const latest = plan.number === 0 ? implicitPlan : plan;
-  // A repeated join may spell the addresses differently from the plan.
+  // Treat a repeated join as no change, even if it spells the addresses differently.
   const hasJoined =
     event?.type === 'join' &&
     Object.keys(event.groups).every((name) => Object.hasOwn(plan.groups, name));

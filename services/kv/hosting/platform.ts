@@ -1,6 +1,6 @@
 /**
- * What a key-value process needs from its platform: sockets, disks, clocks and the limits of the
- * machine. Node and the simulator both provide it, so an implementation must hold no logic.
+ * What a key-value process needs from its platform: sockets, disks, clocks and resource limits.
+ * Implementations must contain no logic, because the simulator replaces Node's with its own.
  */
 import type { ServerActor } from '../../../actors/serverActor.js';
 import type { ServerActorOptions } from '../../../actors/serverActorOptions.js';
@@ -32,7 +32,7 @@ export interface KvPlatform extends RedisPlatform {
   readonly longWorkMin?: number | undefined;
   /** Returns the default memory limit for the data, in bytes. */
   dataBytesMax(): number;
-  /** Returns how many of the `wanted` Redis clients the limit on open files allows. */
+  /** Caps the `wanted` number of Redis clients to what the limit on open files allows. */
   capClients(wanted: number): { readonly clientsMax: number; readonly filesMax?: number };
 }
 

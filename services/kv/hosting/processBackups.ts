@@ -41,7 +41,10 @@ interface RunningBackup {
 
 /** How often the process looks for backups whose clients are gone, in ms. */
 const sweepIntervalMs = 500;
-/** How long a connection stays open to send the requests that release the views, in ms. */
+/**
+ * How long a connection to a group stays open after a backup ends, in ms. This leaves time to tell
+ * the group to release its frozen view of the data.
+ */
 const lingerMs = 100;
 
 export class ProcessBackups {
@@ -53,7 +56,7 @@ export class ProcessBackups {
     this.#options = options;
   }
 
-  /** Implements `ProcessAdmin.backup`. */
+  /** Returns the chunk of a client's backup at `offset`. Offset 0 starts a new backup. */
   read(
     client: BackupClient,
     offset: number,

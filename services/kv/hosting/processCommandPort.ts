@@ -51,8 +51,8 @@ export function processPort(options: ProcessPortOptions): CommandPort {
 }
 
 /**
- * Backpressure can delay a query long after it was routed. If its group has been given up
- * meanwhile, the query is routed again instead of waiting for a timeout.
+ * Wraps a group so that queries are redirected once the group is declared lost. Backpressure can
+ * delay a query long after it was routed, and it would otherwise wait for a timeout.
  */
 function redirectingIfLost(group: GroupAccess, isLost: () => boolean): GroupAccess {
   return {
@@ -90,7 +90,7 @@ function createProcessAdmin(
   access: ShardsCheckOptions,
   backups: ProcessBackups,
 ): ProcessAdmin {
-  // A group leaves `groups` when its server stops for good.
+  // Look it up each time, because a group is removed from `groups` when its server stops for good.
   const first = () => groups[0]!;
   return {
     transfer: (to) => first().admin.transfer(to),

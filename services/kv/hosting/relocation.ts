@@ -24,7 +24,7 @@ import { voterAddressesIn } from './hostedGroupIdentities.js';
 import { hasPlannedId } from './identityStamp.js';
 import { kvGroupPeers } from './kvGroupPeers.js';
 
-/** How a process reaches groups without the plan's routes. */
+/** Lets a process reach groups at given addresses, instead of those in the plan. */
 export interface DirectAccess extends ClusterAccess {
   /** Returns the hosted group of this name, if its identity matches the plan. */
   readonly hosted: (group: string) => GroupClient | undefined;
@@ -43,7 +43,7 @@ interface FoundGroup {
 
 const responseTimeoutMs = 3_000;
 
-/** How long to wait for a group to answer at its supposedly former addresses, in ms. */
+/** How long to wait when checking whether a group still runs at its old addresses, in ms. */
 export const probeTimeoutMs = 1_500;
 
 /** Fetches the status of whichever group of this name runs at the addresses. */
@@ -67,8 +67,8 @@ export function probeGroup(
 }
 
 /**
- * Relocates the cluster. `given` has an address of each group that has moved. A group with no
- * address is left out: no group contacts it until a later relocation names it.
+ * Relocates the cluster. `given` maps each group that has moved to its new addresses. A group with
+ * no known address is left out: no group contacts it until a later relocation names it.
  */
 export function relocate(access: DirectAccess, given: ShardGroups, done: PlanCallback): void {
   const plan = access.plan();
@@ -94,7 +94,7 @@ export function relocate(access: DirectAccess, given: ShardGroups, done: PlanCal
   }).begin(names.filter((name) => !leftOut.includes(name)));
 }
 
-/** Stands in for a hosted group that this process has left during a relocation. */
+/** A client that fails every request. It replaces a hosted group removed during a relocation. */
 const unreachable: GroupClient = {
   execute: (_, done) => done({ type: 'notDone', reason: 'the server was removed' }),
   query: (_, done) => done({ type: 'notDone', reason: 'the server was removed' }),
@@ -189,7 +189,7 @@ class Relocation {
     return undefined;
   }
 
-  /** Whether a group has moved, but would send other groups to the addresses that it has left. */
+  /** Whether a group has moved, but still reports its old addresses for its members. */
   #listsOldAddresses(name: string, { status, servers }: FoundGroup): boolean {
     const { given, addresses } = this.#targets;
     if (addresses.size === 0 || !isDisplaced(status)) return false;
@@ -215,8 +215,8 @@ class Relocation {
   }
 
   /**
-   * Detects a request that mixes a copy with its original. The sign is that a supposedly moved
-   * group still runs at the addresses that an unmoved group has for it.
+   * Detects a relocation that would mix a copy of one group with the original of another. In that
+   * case, a group that has supposedly moved still runs at its old addresses.
    */
   #findOriginal(done: (error: string | undefined) => void): void {
     const suspicions = new Map<string, { stayed: string; plan: ShardConfiguration }>();
@@ -279,7 +279,10 @@ class Relocation {
   }
 }
 
-/** Whether `status` belongs to the plan's group `name`. A group with no id must have joined. */
+/**
+ * Whether `status` comes from the group that the plan calls `name`. If the plan has no id for that
+ * group, any group that has joined a cluster or is recovering is accepted.
+ */
 export function isSameGroup(plan: ShardConfiguration, name: string, status: ShardStatus): boolean {
   if (plannedIdOf(plan, name) !== undefined) return hasPlannedId(plan, name, status);
   return status.plan.number > 0 || status.recovery !== undefined;

@@ -102,7 +102,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'>, Requ
     whenRoom(() => this.#enqueue('query', bytes, done));
   }
 
-  /** Use a separate `RemoteGroup` for watches, because a pending watch delays all retries. */
+  /** Sends a long-polling query. Use a separate `RemoteGroup` for these: they delay all retries. */
   watch(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
     this.#enqueue('watch', bytes, done);
   }

@@ -1,9 +1,10 @@
 /**
- * The requests of RAFTCHART PLAN that are procedures over all groups, not events of the planner:
+ * Handles the RAFTCHART PLAN requests that involve all groups, instead of just the planner:
  * - `{"type":"locate","groups":{"main/2":["host:port"]}}`
  * - `{"type":"repair","groups":["main/2"]}`
  *
- * A `join` of a member that does not answer at its planned addresses is a `locate`, too.
+ * A `join` is treated as a `locate` if the group is already in the plan, but does not respond at
+ * the addresses listed there.
  */
 import { validateAddress } from '../../../actors/transport/address.js';
 import { validatePlanEvent } from '../../shards/planning/validatePlanEvent.js';

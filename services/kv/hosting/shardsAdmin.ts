@@ -104,7 +104,9 @@ export class ShardsAdmin {
     return shardsReport(plan, responses, this.#options.clock.wallMs());
   }
 
-  /** Also records the first group's addresses, which a new group needs from the start. */
+  /**
+   * Submits a join, with the first group's addresses if the plan lacks them. New groups need them.
+   */
   #submitJoin(
     event: Extract<ShardsEvent, { type: 'join' }>,
     { plan, responses }: ClusterSurvey,
@@ -139,7 +141,7 @@ export class ShardsAdmin {
         if (result === undefined) return done(errorTextOf(outcome.value));
         if (result.verdict === 'planned') return done(undefined, result.configuration);
         if (result.verdict !== 'notPlanned') return done(`${planner} returned no plan`);
-        // During a handover of the plan, two groups may each name the other one.
+        // Avoid a redirect loop: while the planner changes, two groups may each name the other.
         if (result.planner === undefined || triedGroups.has(result.planner))
           return done(result.reason);
         sendTo(result.planner);
@@ -148,7 +150,7 @@ export class ShardsAdmin {
     sendTo(planChangeRecipient(event, plan) ?? this.#options.firstGroup);
   }
 
-  /** Calls `done` with the event for the planner, or with the reason why it cannot succeed. */
+  /** Validates a request. `done` receives the event for the planner, or an error message. */
   #validate(
     request: PlanRequest,
     survey: ClusterSurvey,
@@ -189,7 +191,7 @@ export class ShardsAdmin {
     const isActive = Object.hasOwn(plan.groups, name);
     const plannedServers = addressesOf(plan, name);
     const isListed = (address: string) => servers.some((other) => isSameAddress(other, address));
-    // Let these groups pass, because the planner rejects them with a better error message.
+    // Skip validation for a lost or already joined group. The planner gives a better error.
     if (isGroupLost(plan, name) || (isActive && plannedServers.some(isListed)))
       return done(undefined);
     const { openAt, clock } = this.#options;
@@ -216,7 +218,10 @@ export class ShardsAdmin {
     });
   }
 
-  /** Reports a leader that would ignore a rate limit. Such a leader cannot measure slots either. */
+  /**
+   * Fails if a group's leader is too old to obey a rate limit. The test is a query for slot sizes,
+   * which such a leader does not support either.
+   */
   #checkRelease(
     name: string,
     { plan }: ClusterSurvey,

@@ -49,7 +49,7 @@ export interface ShardsCheckOptions extends DirectAccess {
 
 const statusTimeoutMs = 3_000;
 
-/** The pause between the two surveys of a check, in ms. */
+/** A check queries all groups twice. This is the pause in between, in ms. */
 const surveyIntervalMs = 1_000;
 
 export function checkShards(
@@ -108,7 +108,7 @@ function survey(
   );
 }
 
-/** Finds out whether a group is silent because a different one runs at its addresses. */
+/** Checks whether a group is unresponsive because a different group runs at its addresses. */
 function diagnoseSilence(
   options: ShardsCheckOptions,
   plan: ShardConfiguration,
@@ -151,8 +151,8 @@ function describe(
     const repair = silence?.repair ?? `raftchart shards repair ${name}`;
     return { type: 'recovering', groups: [name], slots: [], text, repair };
   });
-  // A repaired group gives up every disputed slot. While slots are disputed, all suggested repairs
-  // therefore name the same groups. Otherwise one of them could favour the outdated owner.
+  // A repaired group gives up every slot that another group also claims. So while such slots exist,
+  // always suggest repairing the outdated owners. Repairing others could keep stale data.
   const outdated = problems.filter(({ type }) => type === 'twoOwners').map((p) => p.suspect);
   const repairOf = ({ suspect, waitsFor = '', type }: OwnershipProblem) => {
     const suspects = [...new Set(outdated.length > 0 ? outdated : [suspect])].join(' ');
@@ -186,8 +186,8 @@ function problemText({ type, shards, groups: [a, b], waitsFor }: OwnershipProble
 }
 
 /**
- * Makes running groups reconcile their slots, as if they had been recovered. Calls `done` once they
- * have stopped serving. Changes nothing if the reconciliation could not finish.
+ * Makes running groups reconcile their slot ownership, as after a disaster recovery. Calls `done`
+ * once they have stopped serving. Changes nothing if the reconciliation would be unable to finish.
  */
 export function repairGroups(
   options: ShardsCheckOptions,

@@ -39,13 +39,13 @@ export const procedureTimeoutsMs = {
   silent: 10_000,
   /** A destination has no memory for more slots. */
   paused: 3_000,
-  /** No cause is known. */
+  /** The change makes no progress, for no known reason. */
   unexplained: 60_000,
 } as const;
 
 /** Errors of RAFTCHART PLAN that an election or a handover of the plan can cause. */
 const transientErrorPattern = /^cannot reach |has the plan: ask there|knows no plan/u;
-/** How long a new group may take to notice that all its servers run this release, in ms. */
+/** How long a new group may need to detect that all its servers are upgraded, in ms. */
 const upgradeWaitMs = 3_000;
 
 const repeatAdvice = 'see "raftchart shards status", or repeat the command';
@@ -57,7 +57,7 @@ export class ShardsProcedure {
   readonly #done: (outcome: ProcedureOutcome) => void;
   #submissionCount = 0;
   #firstSubmissionMs = 0;
-  /** Whether a submission is in flight or has an unknown outcome. */
+  /** Whether the planner may have accepted the change: it is in flight, or its outcome unknown. */
   #mayBeAccepted = false;
   /** The error to fail with, unless the next report shows that the plan contains the change. */
   #finalError: string | undefined;
@@ -81,7 +81,7 @@ export class ShardsProcedure {
     this.#poll();
   }
 
-  /** Ends the wait. A change that was submitted continues in the cluster. */
+  /** Stops waiting. If the change was already submitted, the cluster still carries it out. */
   interrupt(): void {
     if (this.#planNumber === undefined) {
       const effect = this.#mayBeAccepted ? 'may have been' : 'was not';
@@ -156,7 +156,7 @@ export class ShardsProcedure {
     this.#poll();
   }
 
-  /** Ends the procedure before the change is known to be accepted. */
+  /** Ends the procedure when it is not known whether the planner has accepted the change. */
   #giveUp(reason: string): void {
     if (!this.#mayBeAccepted) return this.#finish({ type: 'failed', message: reason });
     const message = `it is unknown whether the change was accepted: ${reason}; ${repeatAdvice}`;

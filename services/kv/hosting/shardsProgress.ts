@@ -1,4 +1,4 @@
-/** Judges from a report of the cluster how far an accepted change of the plan has come. */
+/** Determines the progress of an accepted plan change from a report of the cluster. */
 import { overlap, type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { slotCount } from '../store/keySlot.js';
 import type { PlanRequest } from './planRequests.js';
@@ -19,7 +19,7 @@ export function isStillPlanned(report: ShardsReport, request: PlanRequest): bool
   return request.type === 'leave' || request.type === 'move' ? isPlanned(report, request) : true;
 }
 
-/** Whether the request has had its effect. A silent group matters only if the effect needs it. */
+/** Whether a request has taken effect. Unresponsive groups are ignored unless they are involved. */
 export function hasTakenEffect(report: ShardsReport, request: PlanRequest): boolean {
   const { groups, left, isRecovering = false } = report;
   switch (request.type) {
@@ -57,7 +57,7 @@ export function areSlotsMoving({ groups, isRecovering = false }: ShardsReport): 
   return !isRecovering && outgoing.some(({ to, paused }) => responds(to) && paused === undefined);
 }
 
-/** What keeps a change from completing, until an operator acts. */
+/** A problem that blocks a plan change until an operator intervenes. */
 export interface Obstacle {
   readonly type: 'paused' | 'silent';
   /** The cause and its remedies. */

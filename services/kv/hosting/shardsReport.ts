@@ -27,9 +27,9 @@ export interface ShardGroupReport {
   readonly name: string;
   /** The Raft addresses of the group's servers. */
   readonly servers: readonly string[];
-  /** The Redis addresses of the group's servers. Absent, like `founding`, if they are unknown. */
+  /** The Redis addresses of the group's servers. Absent if they are unknown. */
   readonly fronts?: readonly string[];
-  /** The fingerprint of the group's initial members. */
+  /** The fingerprint of the group's initial members. Absent if it is unknown. */
   readonly founding?: string;
   readonly leaderId: ServerId | null;
   /** Why the group's state is unknown, or null. */
@@ -56,7 +56,7 @@ export interface ShardGroupReport {
   }[];
   /** Transactions that have locked slots for at least a second, blocking other commands. */
   readonly waiting: readonly {
-    /** The number of slots that the transaction has locked. `forMs` is for how long. */
+    /** The number of slots that the transaction has locked. `forMs` is the age of the locks. */
     readonly slots: number;
     readonly forMs: number;
     /** The groups that take part in the transaction, as far as this group knows. */

@@ -17,7 +17,7 @@ export interface VerifiedRouteOptions {
   readonly log: (line: string) => void;
 }
 
-/** After a request reaches the wrong group, further ones fail unsent for this many ms. */
+/** After a request has reached the wrong group, new requests fail immediately for this many ms. */
 const mismatchBackoffMs = 500;
 /** The kinds of request that do not reach the state machine. */
 const unstampedKinds: ReadonlySet<string> = new Set(['members', 'changeMembers', 'openSession']);
@@ -36,7 +36,7 @@ export class VerifiedRoute {
     this.#options = options;
   }
 
-  /** Whether the latest connection leads to addresses that the group has left. */
+  /** Whether the latest connection was opened to addresses that the group no longer uses. */
   get isOutdated(): boolean {
     this.#refresh();
     return this.#isOutdated;

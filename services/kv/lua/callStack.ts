@@ -6,11 +6,11 @@ import type { Results, Table, Value } from './values.js';
 export interface Site {
   /** The name of the chunk in messages, such as `user_script`. */
   readonly chunk: string;
-  /** -1 outside Lua code. */
+  /** The line number in the script, or -1 outside Lua code. */
   readonly line: number;
   /** The number of JavaScript stack frames between the start of the function and this site. */
   readonly nesting: number;
-  /** The name by which the site calls a function, for messages about arguments. */
+  /** The name of the function that is called here, for error messages about its arguments. */
   readonly callee?: string | undefined;
   readonly isMethodCall?: boolean;
 }
@@ -22,7 +22,7 @@ export interface Cell {
 
 export const nativeSite: Site = { chunk: '[C]', line: -1, nesting: 0 };
 
-/** The activation of a Lua function, or of a library function that calls other functions. */
+/** A stack frame of a Lua function, or of a library function that calls other functions. */
 export class Frame {
   site = nativeSite;
   /** The results of `return`, or the arguments of a tail call. */
@@ -39,12 +39,12 @@ export class Frame {
   ) {}
 }
 
-/** The state that all functions of a run share. The engine resets it for each run. */
+/** The interpreter's global state for the running script. It is reset before each run. */
 export const thread: {
   frame: Frame;
   globals: Table | undefined;
   stringMetatable: Table | undefined;
-  /** The numbers that `tostring` has shown in place of addresses. */
+  /** The number that `tostring` shows for each object, in place of a memory address. */
   objectNumbers?: Map<Value, number>;
 } = { frame: new Frame(undefined), globals: undefined, stringMetatable: undefined };
 
@@ -73,7 +73,7 @@ export function fail(message: string): never {
   throw new LuaError(positionPrefix() + message);
 }
 
-/** Raises the error of an operator that a library function applied. It has no position. */
+/** Raises a Lua error without a position, for an operator that failed in a library function. */
 export function failInLibrary(message: string): never {
   throw new LuaError(message);
 }

@@ -40,7 +40,7 @@ interface Destination {
 const { normal } = completion;
 const nothing = (): undefined => undefined;
 
-/** The steps that compiling costs for each byte of source. */
+/** The cost of compiling, in metered steps per byte of source. */
 export const compileStepsPerByte = 16;
 
 /** Compiles a chunk. `chunk` is its name in messages. Throws `LuaSyntaxError`. */
@@ -131,7 +131,7 @@ class FunctionCompiler extends ExpressionCompiler {
     }
   }
 
-  /** Returns the function that creates a new instance of the variable. */
+  /** Compiles a declaration. The returned function creates a fresh instance of the variable. */
   #declare(variable: Variable): Store {
     const { slot } = variable;
     this.steps++;
@@ -213,7 +213,7 @@ class FunctionCompiler extends ExpressionCompiler {
     };
   }
 
-  /** Compiles `x = x .. y`; see `debtSlotOf`. */
+  /** Compiles `x = x .. y`, deferring the memory charge for `x` (see `debtSlotOf`). */
   #append(variable: Variable, node: Binary): Execute {
     const { slot } = variable;
     const debtSlot = this.debtSlotOf(variable)!;
@@ -281,7 +281,7 @@ class FunctionCompiler extends ExpressionCompiler {
       const start = toNumber(startValue) ?? fail("'for' initial value must be a number");
       const limit = toNumber(limitValue) ?? fail("'for' limit must be a number");
       const step = toNumber(stepValue) ?? fail("'for' step must be a number");
-      // Lua 5.1 subtracts the step first, which can round.
+      // Subtract the step and add it back, as Lua 5.1 does, to get the same rounding.
       for (let i = start - step + step; step > 0 ? i <= limit : i >= limit; i += step) {
         initialize(frame, i);
         const ending = body(frame);
@@ -323,7 +323,7 @@ class FunctionCompiler extends ExpressionCompiler {
   }
 }
 
-/** Makes a tail call. A library function runs at once, so its errors name the `return` line. */
+/** Makes a tail call. A library function is called directly, so its errors cite the `return`. */
 function tailCall(callee: Value, args: Value[], frames: number, name?: string) {
   const { frame } = thread;
   if (!(callee instanceof Closure)) {

@@ -60,7 +60,7 @@ export interface ScriptInput {
 export interface ScriptOutcome {
   readonly reply: Reply;
   readonly steps: number;
-  /** Whether a limit ended the script. The reply is then an error. */
+  /** Whether the script was aborted for exceeding a limit. The reply is then an error. */
   readonly isAborted: boolean;
 }
 
@@ -72,7 +72,7 @@ interface Run extends ScriptClient {
 const chunkName = 'user_script';
 let current: Run | undefined;
 
-/** Compiles a source with one character for each byte. Returns the code, or an error reply. */
+/** Compiles a script, given as one character per byte. Returns the code, or an error reply. */
 export function compileScript(source: string): Prototype | Reply {
   try {
     return compile(source, chunkName);

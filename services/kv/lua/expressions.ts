@@ -25,7 +25,7 @@ const nestingMax = 500;
 export const callFrames = 4;
 
 export abstract class ExpressionCompiler {
-  /** The steps of the nodes that were compiled since the current block began. */
+  /** The cost, in metered steps, of the nodes that were compiled since the current block began. */
   protected steps = 0;
   /** The captured variables of enclosing functions, with their indexes in `Frame.upvalues`. */
   readonly upvalues = new Map<Variable, number>();
@@ -49,7 +49,7 @@ export abstract class ExpressionCompiler {
     outerNesting: number,
   ): [Prototype, Iterable<Variable>];
 
-  /** Counts a node, and descends into it. The caller decrements `nesting` afterwards. */
+  /** Adds a node's cost and increments `nesting`. The caller must decrement it afterwards. */
   protected enter(line: number): void {
     this.steps++;
     if (this.outerNesting + ++this.nesting <= nestingMax) return;
@@ -70,10 +70,10 @@ export abstract class ExpressionCompiler {
   }
 
   /**
-   * Memory is charged when it is allocated, so building a string with `x = x .. y` would cost the
-   * square of its length. The host joins such strings lazily. The statement therefore pays only for
-   * `y`, and notes the whole length as a debt, which the next other use of `x` pays. Returns the
-   * slot of that debt, if the variable has one.
+   * Returns the frame slot that holds a variable's deferred memory charge (its debt), if it has
+   * one. Charging for every allocation would make a loop of `x = x .. y` cost quadratic memory,
+   * although JavaScript joins strings lazily. So that statement is charged only for `y`, and
+   * records the full length as a debt. The next use of `x` other than an append pays it.
    */
   protected debtSlotOf({ slot, isAppendedTo, isCaptured }: Variable): number | undefined {
     if (!isAppendedTo || isCaptured) return undefined;
@@ -89,7 +89,7 @@ export abstract class ExpressionCompiler {
     return (frame) => frame.upvalues[position]!;
   }
 
-  /** Compiles an expression that is adjusted to one value. */
+  /** Compiles an expression in a context that takes exactly one value. */
   protected value(node: Expression): Evaluate {
     this.enter(node.line);
     const evaluate = this.#value(node);
@@ -97,7 +97,9 @@ export abstract class ExpressionCompiler {
     return evaluate;
   }
 
-  /** Compiles an expression that yields all its values. */
+  /**
+   * Compiles an expression in a context that takes all its values, as a call may return several.
+   */
   protected results(node: Expression): Evaluate<Results> {
     if (node.kind === 'varargs') return (frame) => appendAll([], frame.varargs);
     if (node.kind !== 'call') return this.value(node);
@@ -262,7 +264,7 @@ export abstract class ExpressionCompiler {
     let operand = this.value(node);
     if (operator === 'not') return (frame) => !isTrue(operand(frame));
     if (operator === '#' && node.kind === 'variable' && !node.variable.isCaptured) {
-      // Taking the length does not flatten a string, so its debt (`debtSlotOf`) is not charged.
+      // `#x` does not make JavaScript join a lazy string, so skip its deferred memory charge.
       const { slot } = node.variable;
       operand = (frame) => frame.slots[slot] as Value;
     }

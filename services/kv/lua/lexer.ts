@@ -1,13 +1,13 @@
 /** Splits the source of a Lua 5.1 chunk into tokens. */
 import { isSpace, readNumber } from './numbers.js';
 
-/** The source is not a valid chunk. The message starts with the position. */
+/** A syntax error in Lua source. The message starts with the position. */
 export class LuaSyntaxError extends Error {}
 
 export interface Token {
   /** `<name>`, `<string>`, `<number>`, `<eof>`, or the keyword or symbol itself. */
   readonly kind: string;
-  /** The token as messages quote it. */
+  /** The token's text, as it is quoted in error messages. */
   readonly text: string;
   readonly value: string | number;
   /** The line on which the token ends. */

@@ -7,7 +7,7 @@ import { LuaFunction, type Results, Table, typeOf, type Value } from '../values.
 
 export type Implementation = (args: Value[]) => Results;
 
-/** The most values that a library function takes and returns together, as in Lua 5.1. */
+/** Lua 5.1's limit on the arguments plus results of one call of a library function. */
 export const stackSlotsMax = 8000;
 
 export class Builtin extends LuaFunction {

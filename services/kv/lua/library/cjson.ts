@@ -80,7 +80,7 @@ class JsonEncoder {
     return Number.isNaN(value) ? 'nan' : numberToString(value);
   }
 
-  /** Returns the length of the array that the table is written as, or 0 for an object. */
+  /** Returns the array length if the table is encoded as a JSON array, or 0 if as an object. */
   #arrayLength(table: Table): number {
     let length = 0;
     let count = 0;

@@ -125,7 +125,10 @@ class Unpacker {
   }
 }
 
-/** Returns the next offset and up to `limit` values, or just all values if both numbers are 0. */
+/**
+ * Decodes up to `limit` values from `offset`, and returns the next offset followed by the values.
+ * If `limit` and `offset` are both 0, returns all values and no offset.
+ */
 function unpack(data: string, limit: number, offset: number): Results {
   const { length } = data;
   if (offset < 0 || limit < 0) {

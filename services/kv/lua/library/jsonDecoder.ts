@@ -34,7 +34,7 @@ const utf8 = new TextEncoder();
 export class JsonDecoder {
   #offset = 0;
   #nesting = 0;
-  /** The current token: its type or the description of an error, its start and its value. */
+  /** The current token's type, or an error description if the token is invalid. */
   #type = '';
   #start = 0;
   #value: Value;

@@ -65,7 +65,7 @@ const unary = (compute: (x: number) => number) => (args: Value[]) => compute(num
 const binary = (compute: (x: number, y: number) => number) => (args: Value[]) =>
   compute(numberAt(args, 0), numberAt(args, 1));
 
-/** `generator` returns the random numbers of the current run. */
+/** Builds the `math` table. `generator` returns the running script's random number generator. */
 export function mathLibrary(generator: () => RandomNumbers): Table {
   const remainder = new Builtin(
     binary((x, y) => {

@@ -1,4 +1,4 @@
-/** Matches Lua's string patterns by backtracking, and charges for every character that it tries. */
+/** Matches Lua's string patterns by backtracking. Each character tried counts as script work. */
 import { fail } from '../callStack.js';
 import { allocateString, charge, descend, meter } from '../meter.js';
 import { isSpace } from '../numbers.js';
@@ -62,7 +62,7 @@ export class Matcher {
     return length === positionOnly ? from + 1 : this.#slice(from, from + length);
   }
 
-  /** Returns the captures of the last match, and at least `countMin` values. */
+  /** Returns the captures of the last match. Without any, `countMin` = 1 yields the whole match. */
   captures(start: number, end: number, countMin = 1): Value[] {
     const values: Value[] = [];
     const count = Math.max(this.#captureCount, countMin);

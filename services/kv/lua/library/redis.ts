@@ -10,7 +10,9 @@ import { type Results, Table, type Value } from '../values.js';
 import { library } from './builtin.js';
 import { errorTable, type RespVersion, toValue } from './replies.js';
 
-/** The store, as a script sees it. A command is its name and arguments, one character a byte. */
+/**
+ * A script's interface to the store. A command is a list of strings with one byte per character.
+ */
 export interface ScriptHost {
   /** Runs a command, and passes its cost in steps to `charge`, which throws at the limit. */
   call(command: readonly string[], charge: (steps: number) => void): Reply;
@@ -32,7 +34,7 @@ function raise(message: string): never {
   throw new LuaError(errorTable(`ERR ${message}`));
 }
 
-/** Returns the words of a command, or an error table. Numbers keep all their digits. */
+/** Converts Lua arguments to a command, or returns an error table. Numbers keep full precision. */
 function commandOf(args: readonly Value[]): string[] | Table {
   if (args.length === 0) {
     return errorTable('ERR Please specify at least one argument for this redis lib call');
@@ -75,7 +77,7 @@ function sha1hex(args: Value[]): string {
   return sha1Hex(latin1Bytes(text));
 }
 
-/** `redis.log` only checks its arguments. Every server would log the line, on each replay too. */
+/** `redis.log` only checks its arguments. Otherwise every server would log on every replay. */
 function log(args: Value[]): Results {
   if (args.length < 2) raise('redis.log() requires two arguments or more.');
   const level = toNumber(args[0]) ?? raise('First argument must be a number (log level).');
@@ -89,14 +91,14 @@ function setRepl(args: Value[]): Results {
   return raise('Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
 }
 
-/** `client` returns the connection of the current run. */
+/** Builds the `redis` table. `client` returns the running script's connection to the store. */
 export const redisLibrary = (client: () => ScriptClient): Table =>
   library({
     LOG_DEBUG: 0,
     LOG_VERBOSE: 1,
     LOG_NOTICE: 2,
     LOG_WARNING: 3,
-    // A script's result may depend on these, so they change only with a feature level.
+    // Scripts can read these version numbers, so changing them requires a new feature level.
     REDIS_VERSION: '7.4.0',
     REDIS_VERSION_NUM: 0x07_04_00,
     REPL_NONE: 0,

@@ -32,7 +32,7 @@ export function errorTable(message: string): Table {
   return Table.of({ err: `${space < 0 ? 'ERR' : text.slice(0, space)} ${text.slice(start, end)}` });
 }
 
-/** Converts the reply in `bytes[start, end)`, as a client of the given version would receive it. */
+/** Converts the reply in `bytes[start, end)` to a Lua value, by the rules of a RESP version. */
 export function toValue(version: RespVersion, bytes: Reply, start = 0, end = bytes.length): Value {
   const type = bytes[start]!;
   charge(6);
@@ -95,14 +95,14 @@ function textReply(type: number, text: string): Reply {
   return reply;
 }
 
-/** Returns a status, an error or a big number. Line breaks become spaces. */
+/** Builds a one-line reply: a status, an error or a big number. Line breaks become spaces. */
 export function lineReply(type: number, text: string): Reply {
   const reply = textReply(type, text);
   for (let i = 1; i < reply.length; i++) if (reply[i] === 10 || reply[i] === 13) reply[i] = 32;
   return reply;
 }
 
-/** Converts a script's result. `version` is the one that the script has chosen. */
+/** Converts a script's result to a reply. `version` is the RESP version that the script chose. */
 export function toReply(version: RespVersion, value: Value, nesting = 0): Reply {
   charge(8);
   if (typeof value === 'string') return textReply(replyType.bulk, value);

@@ -121,7 +121,7 @@ function gmatch(args: Value[]): Results {
   });
 }
 
-/** Returns a replacement string in which `%0` to `%9` stand for the match and its captures. */
+/** Expands a replacement template: `%0` becomes the match, and `%1` to `%9` its captures. */
 function expand(template: string, capture: (digit: number) => Value): string {
   const output = new StringBuilder();
   for (let offset = 0; ; ) {
@@ -178,7 +178,7 @@ export function stringLibrary(): Table {
   return library({
     byte,
     char,
-    // There is no bytecode. Redis refuses to load a dump too, so only its first bytes matter.
+    // Return only a bytecode header. That suffices, as Redis cannot load a dump either.
     dump: (args) => functionAt(args, 0) && '\x1bLuaQ',
     find: (args) => search(args, true),
     format,

@@ -16,14 +16,14 @@ import {
 
 interface Field {
   readonly letter: string;
-  /** 0 for a string of variable length. */
+  /** The field's size in bytes, or 0 for a string of variable length. */
   readonly size: number;
   readonly alignment: number;
   readonly isLittleEndian: boolean;
 }
 
 const integerBytesMax = 32;
-/** The size for each letter. A number after `c`, `i` or `I` replaces it. */
+/** The size in bytes for each format letter. A number after `c`, `i` or `I` overrides it. */
 const sizes = new Map(
   Object.entries({ b: 1, B: 1, h: 2, H: 2, i: 4, I: 4, l: 8, L: 8, T: 8, f: 4, d: 8, x: 1, c: 1 }),
 ).set('s', 0);
