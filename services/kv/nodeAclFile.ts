@@ -1,8 +1,11 @@
-/** Reads an ACL file, however an editor has saved it. */
+/** Reads an ACL file, in UTF-8 or UTF-16. */
 import { readFileSync } from 'node:fs';
 import { likelyEncoding } from '../../actors/textEncoding.js';
 
-/** Returns a source for the option `acl`, which reads the file at the start and for `ACL LOAD`. */
+/**
+ * Returns a value for the `acl` option: a function that reads the file each time it is called,
+ * which is at startup and on `ACL LOAD`.
+ */
 export function aclFile(path: string): () => string {
   return () => {
     let bytes: Uint8Array;

@@ -20,7 +20,10 @@ export type FolderContent =
       readonly membersChanged?: boolean;
     };
 
-/** Reads a folder, safely while its server runs. An interrupted bootstrap counts as empty. */
+/**
+ * Reports what a data folder holds. An interrupted bootstrap counts as empty. It is safe to call
+ * this while the folder's server is running.
+ */
 export function inspectFolder(
   folder: string,
   done: (error: Error | undefined, content: FolderContent) => void,

@@ -1,7 +1,7 @@
 /** Reads the process's limit on open files, and derives the limit on Redis clients from it. */
 import { readFileSync } from 'node:fs';
 
-/** Descriptors reserved for the log, peers and native clients: at most half of the limit. */
+/** File descriptors reserved for the log, peers and native clients. Capped at half the limit. */
 const reservedFilesMax = 1_200;
 
 /** Returns the process's limit on open files, or undefined if it is unknown or there is none. */

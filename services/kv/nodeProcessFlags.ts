@@ -1,7 +1,7 @@
 /** The Node flags for a server process, used by the CLI's `start` command and by the benchmarks. */
 import { availableParallelism } from 'node:os';
 
-/** Leaves one CPU to the server. By default V8 uses four threads, whatever the CPU count. */
+/** The size of V8's thread pool. V8's default of four could leave no CPU for the server itself. */
 const helperThreadCount = Math.max(1, Math.min(4, availableParallelism() - 1));
 
 /**

@@ -85,7 +85,7 @@ export class CrossGroupReads {
 class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   /** Size of the results so far, in bytes. */
   bytes = 0;
-  /** The versions of the data that was read, as the groups confirmed them in the latest attempt. */
+  /** For each group, the log indexes between which the data that was read did not change. */
   states: ReadState[] = [];
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;

@@ -200,7 +200,7 @@ export class GroupsSlotMap implements SlotMap {
     const addresses = new Set<string>();
     for (const [name, { fronts }] of statuses) {
       const health = this.#health.recent(name);
-      // Groups on release 0.2.0 never report their health. Treat them as healthy if they are led.
+      // Release 0.2.0 never reports health. Such a group counts as healthy if it has a leader.
       const isUnreported = this.#health.latest(name) === undefined && this.#isServed(name);
       if (health === undefined && !isUnreported) continue;
       for (const [server, address] of Object.entries(fronts)) {

@@ -40,8 +40,8 @@ export class AdminClient {
   }
 
   /**
-   * Asks each process in turn for a report, until one can see the cluster. If none can, `done`
-   * receives whichever report arrived, or else an error message.
+   * Asks the processes for a report, and passes `done` the first one that describes the cluster. If
+   * none does, `done` receives any report that arrived, or else an error message.
    */
   fetchReport(done: (report: ShardsReport | string) => void): void {
     const [first, ...others] = this.#addresses;

@@ -9,19 +9,19 @@
 /** Bytes that a run may allocate in total. Garbage is not subtracted. */
 export const allocatedBytesMax = 128 * 1024 * 1024;
 /**
- * The limit of the call depth, in frames of the host's stack. Together with the deepest expression
- * they fill about half of V8's default stack, even in unoptimized code.
+ * The maximum call depth, in JavaScript stack frames. At this depth, plus the most deeply nested
+ * expression, a script uses about half of V8's default stack, even in unoptimized code.
  */
 export const depthMax = 3200;
 
-/** Ends the run. `pcall` does not catch it. */
+/** Aborts a script that has exceeded a limit. `pcall` does not catch it. */
 export class LimitExceeded extends Error {
   constructor(readonly limit: 'steps' | 'memory' | 'depth') {
     super(`the script exceeded its limit of ${limit}`);
   }
 }
 
-/** Runs are synchronous and never nest, so one meter serves all of them. */
+/** The running script's budget. One object suffices, as scripts are synchronous and never nest. */
 export const meter = { stepsLeft: 0, bytesLeft: 0, depth: 0 };
 
 export function resetMeter(steps: number): void {
@@ -30,28 +30,30 @@ export function resetMeter(steps: number): void {
   meter.depth = 0;
 }
 
-/** Charges steps. One step is about the work of evaluating one node of the syntax tree. */
+/**
+ * Deducts steps from the script's budget. A step is about the work of evaluating one syntax node.
+ */
 export function charge(steps: number): void {
   if ((meter.stepsLeft -= steps) < 0) throw new LimitExceeded('steps');
 }
 
-/** Charges for memory. Call it before the allocation. */
+/** Deducts bytes from the script's memory budget. Call it before allocating them. */
 export function allocate(bytes: number): void {
   if ((meter.bytesLeft -= bytes) < 0) throw new LimitExceeded('memory');
   charge(bytes >> 4);
 }
 
-/** Charges for a new string. */
+/** Deducts the size of a new string from the script's memory budget. */
 export function allocateString(length: number): void {
   allocate(length + 32);
 }
 
-/** Adds to the call depth. The caller undoes that on return, and `pcall` does after an error. */
+/** Increases the call depth. The caller must restore it on return; `pcall` does so on errors. */
 export function descend(frames: number): void {
   if ((meter.depth += frames) > depthMax) throw new LimitExceeded('depth');
 }
 
-/** Builds a string from parts, and charges for each of them. */
+/** Builds a string from parts, and deducts each part from the script's memory budget. */
 export class StringBuilder {
   length = 0;
   readonly #parts: string[] = [];

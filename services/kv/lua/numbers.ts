@@ -14,7 +14,7 @@ export function decompose(value: number): [bigint, number] {
 /** Returns `value * 2^exponent`. */
 export function scaleByPowerOfTwo(value: number, exponent: number): number {
   let result = value;
-  // Apply the exponent's remainder before its thousands, so that only the final product rounds.
+  // Scale in steps of at most 1,000, the smallest first, so that only the last step can round.
   for (let left = Math.max(-2200, Math.min(2200, exponent)); left !== 0; ) {
     const part = left % 1000 || Math.sign(left) * 1000;
     scratch.setUint32(0, (part + 1023) << 20);
@@ -120,7 +120,7 @@ export function readNumber(text: string, offset: number): [number, number] | und
 
 export const isSpace = (code: number): boolean => code === 32 || (code >= 9 && code <= 13);
 
-/** Converts a string that is one number between optional spaces. As in C, a zero byte ends it. */
+/** Parses a number with optional surrounding spaces. As in C, a zero byte ends the string. */
 export function stringToNumber(text: string): number | undefined {
   charge(30 + text.length);
   let offset = 0;

@@ -28,7 +28,7 @@ function failOnOperand(action: string, value: Value, name: string | undefined): 
   return fail(`attempt to ${action} ${name === undefined ? type : `${name} (${type})`}`);
 }
 
-/** Calls a value. `frames` is the number of host frames that the caller has on the stack. */
+/** Calls a Lua value. `frames` is the number of JavaScript stack frames that the call adds. */
 export function call(callee: Value, args: Value[], frames: number, calleeName?: string): Results {
   let target = callee;
   if (!(target instanceof LuaFunction)) {
@@ -42,7 +42,7 @@ export function call(callee: Value, args: Value[], frames: number, calleeName?: 
   return results;
 }
 
-/** Calls a value on behalf of a library function, which takes a level of the call stack. */
+/** Calls a Lua value from a library function, which counts as one level of Lua's call stack. */
 export function callFromLibrary(callee: Value, args: Value[]): Results {
   const caller = thread.frame;
   charge(10);

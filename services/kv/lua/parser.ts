@@ -31,7 +31,7 @@ const blockEnds = new Set(['else', 'elseif', 'end', 'until', '<eof>']);
 /** The function that is being parsed. */
 interface Scope {
   readonly line: number;
-  /** The offset of this function's first variable among the visible ones. */
+  /** The index of this function's first variable in the parser's list of variables in scope. */
   readonly firstVariable: number;
   slotCount: number;
   loopDepth: number;

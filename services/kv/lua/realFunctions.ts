@@ -43,7 +43,7 @@ function once<T>(compute: () => T): () => T {
 }
 
 const ln2 = once(() => 2n * oddSeries(one / 3n, 1n));
-/** Machin's formula. */
+/** π to `wideBits` bits, computed with Machin's formula. */
 const widePi = once(() => {
   const unit = 1n << wideBits;
   return 16n * oddSeries(unit / 5n, -1n, unit) - 4n * oddSeries(unit / 239n, -1n, unit);
@@ -105,7 +105,7 @@ export function pow(x: number, y: number): number {
   return sign * roundedExp(multiply(fixedLog(base), toFixed(y)));
 }
 
-/** Returns a function of x that is computed from sin x and cos x. */
+/** Builds a trigonometric function, which `combine` computes from sin x and cos x. */
 function circular(
   combine: (sine: bigint, cosine: bigint) => bigint,
   nearZero: (x: number) => number,
@@ -115,7 +115,7 @@ function circular(
     if (Math.abs(x) < negligible) return nearZero(x);
     charge(2 * seriesSteps);
     const angle = (toFixed(x, wideBits) % (2n * widePi())) >> (wideBits - bits);
-    // The terms of e^(ix), summed by the power of i.
+    // Sum the Taylor series of e^(ix) in four parts, one for each of 1, i, -1 and -i.
     const sums = [0n, 0n, 0n, 0n];
     for (let term = one, n = 0; term !== 0n; term = multiply(term, angle) / BigInt(++n)) {
       sums[n % 4]! += term;
@@ -139,7 +139,7 @@ function fixedSqrt(x: bigint): bigint {
   return root;
 }
 
-/** The angle of the point (x, y), for y >= 0 and coordinates of magnitude about 1 at most. */
+/** Returns the angle of the point (x, y). Requires y >= 0, and |x| and y of about 1 or less. */
 function fixedAngle(y: bigint, x: bigint): bigint {
   charge(2 * seriesSteps);
   if (x < 0n) return pi() - fixedAngle(y, -x);

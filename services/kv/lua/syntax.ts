@@ -2,7 +2,7 @@
 
 export interface Variable {
   readonly name: string;
-  /** The index in the frame of the function that declares the variable. */
+  /** The variable's index in the stack frame of the function that declares it. */
   readonly slot: number;
   /** Whether an inner function refers to the variable. */
   isCaptured: boolean;
@@ -13,7 +13,7 @@ export interface Variable {
 export interface FunctionBody {
   readonly parameters: readonly Variable[];
   readonly isVararg: boolean;
-  /** Lua 5.0's table `arg`, which is nil in a function that uses `...`. */
+  /** The implicit local `arg` of a vararg function (from Lua 5.0). It is nil if `...` is used. */
   readonly arg: { readonly variable: Variable; readonly isTable: boolean } | undefined;
   readonly slotCount: number;
   readonly block: Block;

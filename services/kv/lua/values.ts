@@ -6,7 +6,7 @@ export type Value = undefined | boolean | number | string | Table | LuaFunction 
 export type Results = Value | Value[];
 
 export abstract class LuaFunction {
-  /** The callee may keep and modify `args`. */
+  /** Calls the function. It may keep and modify the `args` array. */
   abstract call(args: Value[]): Results;
 }
 
@@ -30,8 +30,8 @@ export function typeOf(value: Value): string {
 const hashedLengthMax = 16_383;
 
 /**
- * A table. The keys 1 to n are in an array, and all others in a list in order of insertion. That
- * is also the order of traversal, which is therefore the same on every server.
+ * A Lua table. The keys 1 to n are kept in an array, and all others in a list in insertion order.
+ * Traversal follows that order, so it is the same on every server.
  */
 export class Table {
   metatable: Table | undefined = undefined;
@@ -103,7 +103,7 @@ export class Table {
     return low;
   }
 
-  /** Returns the position of the first field at or after `position` (from 0), or -1. */
+  /** Returns the first traversal position at or after `position` that holds a value, or -1. */
   seek(position: number): number {
     const end = this.array.length + (this.#entries?.length ?? 0) / 2;
     let found = position;
@@ -112,7 +112,7 @@ export class Table {
     return found < end ? found : -1;
   }
 
-  /** Returns the position of a key, or -1 if the table does not know the key. */
+  /** Returns a key's position in traversal order, or -1 if the key is not in the table. */
   positionOf(key: Value): number {
     const { length } = this.array;
     if (typeof key === 'number' && key >= 1 && key <= length && (key | 0) === key) return key - 1;

@@ -1,10 +1,10 @@
-/** Builds an aggregate reply of any length, in time that is spread evenly over its elements. */
+/** Builds an array, set or map reply incrementally, so that a long reply needs no long pause. */
 import { aggregate, array, type Reply, replyType } from './reply.js';
 
 const elementsPerSegment = 256;
 
 export class ArrayBuilder {
-  /** The encoded elements before `#elements`, without the array's type byte. */
+  /** The earlier elements, already encoded. They precede `#elements`, and omit the type byte. */
   readonly #segments: Uint8Array[] = [];
   #elements: Reply[] = [];
   readonly #type: number;

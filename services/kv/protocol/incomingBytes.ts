@@ -11,7 +11,7 @@ const emptyBuffer = new Uint8Array(0);
 const trailingBytes = 64 * 1024;
 
 export class IncomingBytes {
-  /** Valid up to `end`. This is either the caller's chunk or this object's own buffer. */
+  /** The received bytes, up to `end`. This is either the caller's chunk or an internal buffer. */
   bytes: Uint8Array = emptyBuffer;
   end = 0;
   #ownsBuffer = false;
@@ -26,10 +26,10 @@ export class IncomingBytes {
   }
 
   /**
-   * Adds a chunk. The caller must not modify the chunk afterwards. Bytes before `keepFrom` may be
-   * discarded, and the result is the number of bytes by which offsets have shifted left.
-   * `neededEnd` is the offset up to which the caller needs bytes. `end` might not advance until all
-   * of those bytes have arrived.
+   * Adds a chunk, which the caller must not modify afterwards. Bytes before `keepFrom` may be
+   * discarded. Returns the number of discarded bytes, which the caller must subtract from its
+   * offsets. If `neededEnd` is given, `end` may stay unchanged until bytes up to that offset have
+   * arrived.
    */
   push(chunk: Uint8Array, keepFrom: number, neededEnd = 0): number {
     if (this.receivedEnd + chunk.length < neededEnd) {

@@ -98,7 +98,7 @@ export function bigNumber(digits: string): Reply {
   return withTypeByte(replyType.bigNumber, latin1Bytes(digits));
 }
 
-/** Returns a message that answers no request, such as one of pub/sub. */
+/** Builds a push message: one that the server sends unasked, such as a pub/sub message. */
 export function pushReply(elements: readonly Reply[]): Reply {
   return aggregate(replyType.push, elements);
 }
@@ -120,8 +120,8 @@ export function mapReply(entries: readonly (readonly [string, Reply])[]): Reply 
 }
 
 /**
- * Marks a command's error if it could be a redirect (MOVED or TRYAGAIN). A redirect means that
- * nothing was done, but a script may return such an error after it has written.
+ * Marks a command's error so that routers do not mistake it for a redirect (MOVED or TRYAGAIN). A
+ * redirect means that nothing was done, but a script may return such an error after writing.
  */
 export function markFinal(reply: Reply): Reply {
   return mayBeRedirect(reply) ? withTypeByte(replyType.finalError, reply) : reply;

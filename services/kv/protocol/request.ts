@@ -34,7 +34,7 @@ export function integerArgument(request: Request, index: number): number | bigin
   return parseInteger(request.bytes, request.starts[index], request.ends[index]);
 }
 
-/** Returns the command that a request quotes after its first `skippedCount` arguments. */
+/** Returns a request without its first `skippedCount` arguments, to extract a nested command. */
 export function skipArguments(
   { bytes, count, starts, ends }: Request,
   skippedCount: number,

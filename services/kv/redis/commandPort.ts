@@ -51,11 +51,11 @@ export interface CommandPort {
    * order.
    */
   readonly isSharded?: boolean;
-  /** With several logs, orders reads of the whole keyspace among the writes of a pipeline. */
+  /** Keeps keyspace-wide reads in order with a pipeline's writes, if there are several groups. */
   readonly runs?: CommandRuns | undefined;
   /** Tells which processes serve which slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
-  /** If absent, clients cannot subscribe. */
+  /** Direct access to each group, which pub/sub needs. If absent, clients cannot subscribe. */
   readonly groupLogs?: GroupLogs | undefined;
 }
 
@@ -68,10 +68,13 @@ export interface GroupLogs {
   watch(group: string, query: Uint8Array, done: OnOutcome): void;
 }
 
-/** The role that a command can have in a run (`CommandRuns`); `none` if it cannot join one. */
+/**
+ * How a command can join a batch of `CommandRuns`: as a command on one slot (`keyed`), as a read of
+ * the whole keyspace, or not at all.
+ */
 export type RunRole = 'keyed' | 'keyspaceRead' | 'none';
 
-/** Runs consecutive commands of one connection together. */
+/** Executes a run, which is a batch of consecutive commands from one connection. */
 export interface CommandRuns {
   roleOf(command: Uint8Array): RunRole;
   /**
@@ -87,7 +90,7 @@ export interface CommandRuns {
 /** Memory use of the data on this server. */
 export interface DataMemory {
   readonly usedBytes: number;
-  /** `maxmemory`; 0 means no limit. */
+  /** The memory limit in bytes (Redis's `maxmemory`). 0 means no limit. */
   readonly maxBytes: number;
   /**
    * Whether this or another server is over its limit. If so, writes that may grow the data are
@@ -137,8 +140,8 @@ export interface ProcessAdmin extends ServerAdmin {
   /** Reports faults of slot ownership and how to repair them, as a JSON-serializable object. */
   check?(done: (error: string | undefined, report?: object) => void): void;
   /**
-   * Returns the bytes of the client's backup from `offset` on; none at its end. Offset 0 starts a
-   * backup. An error begins with its code, which is TRYAGAIN if a new backup may succeed.
+   * Returns the next chunk of the client's backup, from `offset` on. An empty chunk marks the end,
+   * and offset 0 starts a new backup. An error starts with TRYAGAIN if a new backup may succeed.
    */
   backup?(
     client: { readonly id: number; isConnected(): boolean },
@@ -173,8 +176,8 @@ export interface PortResult {
   /** For a read across groups, the state that it saw in each group. `index` is then 0. */
   readonly readStates?: readonly ReadState[] | undefined;
   /**
-   * Set if the command was redirected, or ran as a transaction, or if its slots changed groups
-   * meanwhile. Log indexes then do not tell whether a concurrent read saw an older state.
+   * Set if the command was redirected, ran as a transaction, or had its slots moved while it ran.
+   * `index` then cannot show whether a concurrent read saw an older state.
    */
   readonly wasRedirected?: boolean;
 }

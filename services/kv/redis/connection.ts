@@ -24,8 +24,8 @@ import { locateClient } from './slotMap.js';
 import { describeUnexpected } from './unexpectedError.js';
 
 /**
- * A received chunk of at least this size makes the server send overdue heartbeats. After a shorter
- * chunk no more data is waiting, so the event loop will run the timers anyway.
+ * After receiving a chunk of at least this size, the server sends any overdue heartbeats. A shorter
+ * chunk means that no more data is waiting, so the event loop will run the timers anyway.
  */
 const longChunkBytes = 16 * 1024;
 const queuedMessageOverheadBytes = 160;
@@ -270,7 +270,9 @@ export class RedisConnection implements RedisSession {
     }
   }
 
-  /** Whether the socket is read although no request can run: a paused socket hides its end. */
+  /**
+   * Whether to keep reading from a blocked client. A paused socket would not report its closing.
+   */
   #mustNoticeClose(): boolean {
     const { unansweredBytesMax } = this.frontEnd.limits;
     return this.client.waiter !== undefined && this.#parser.unparsedBytes < unansweredBytesMax;

@@ -51,7 +51,7 @@ export function createRedisTlsServer(
 ): { readonly server: Server; readonly closeHandshakes: () => void } {
   const contextOptions = () => {
     const { cert, key, clientCa: ca } = tls.material.options;
-    // A resumed session would skip the check of the client's certificate.
+    // Disable session tickets if clients need certificates, as a resumed session skips that check.
     const secureOptions = ca === undefined ? 0 : constants.SSL_OP_NO_TICKET;
     return { cert, key, ca, secureOptions, minVersion: 'TLSv1.2' } as const;
   };
@@ -62,7 +62,7 @@ export function createRedisTlsServer(
     ...contextOptions(),
     handshakeTimeout: handshakeTimeoutMs,
     requestCert,
-    // The listener below rejects unauthorized clients, because Node would give no reason.
+    // Reject unauthorized clients in the listener below instead, so that the reason is logged.
     rejectUnauthorized: false,
   });
   server.on('secureConnection', (socket) => {

@@ -34,12 +34,12 @@ import { WatchPlacement } from './watchPlacement.js';
  */
 const loggedReadsMax = 16;
 
-/** Maximum number of commands in a run. */
+/** The most commands in one batch of writes and keyspace-wide reads (`CommandRuns`). */
 const runLengthMax = 128;
 
 /**
- * KEYS and a long SCAN join a run while this process has at most this many keys. Every server
- * executes a run, and beyond that size such a read costs more than the round trip that it saves.
+ * KEYS and a long SCAN are batched with writes only while this process has at most this many keys.
+ * Every server executes the batch, so with more keys that costs more than the saved round trip.
  */
 const runKeysMax = 4_096;
 
@@ -270,7 +270,7 @@ export class Pipeline {
       return true;
     if (this.#inFlightCount === 0) return false;
     if (this.#isExclusive || isExclusive(command)) return true;
-    // EXEC needs the versions that WATCH returns.
+    // Hold back EXEC until the pending WATCH commands have returned their key versions.
     if (this.#loggedWatchCount > 0 && request.hooks?.beforeSubmit !== undefined) return true;
     if (isWrite === this.#isWriting) return false;
     if (isWrite || this.#loggedReadCount >= loggedReadsMax) return true;
@@ -304,7 +304,9 @@ export class Pipeline {
     });
   }
 
-  /** Submits a run that starts with `first`, if that is a keyspace read and a write follows. */
+  /**
+   * Submits a batch that starts with `first`, if it reads the whole keyspace and a write follows.
+   */
   #trySubmitRun(first: PendingRequest): boolean {
     const runs = this.#inFlightCount === 0 && first.next !== undefined && this.#port.runs;
     if (!runs || runs.roleOf(first.command!) !== 'keyspaceRead' || !this.#hasCapacityFor(first))

@@ -22,17 +22,17 @@ export interface ListenerHandlers {
   /** Called when a connection could not be accepted. */
   readonly onError: (error: Error) => void;
   readonly onFailedHandshake: (host: string | undefined, reason: string) => void;
-  /** Reports a defect of the certificates that does not stop the listener. */
+  /** Reports a problem with the certificates that is not serious enough to stop the listener. */
   readonly onTlsNotice: (line: string) => void;
 }
 
 /** A listening TCP socket. */
 export interface ClientListener {
-  /** Throws if the certificates are unusable. */
+  /** Starts listening. Throws if the certificates are unusable. */
   listen(host: string, tcpPort: number, done: (error?: Error) => void): void;
   /** Returns the bound port; 0 before listening. */
   tcpPort(): number;
-  /** With TLS: when the certificates expire, in ms since 1970, by purpose. */
+  /** Returns the expiry time of each TLS certificate, in Unix ms, keyed by its purpose. */
   certificateExpiries?(): Readonly<Record<string, number>> | undefined;
   /** Stops accepting connections. Idempotent. */
   close(): void;

@@ -11,12 +11,12 @@
 import { replyType } from '../protocol/reply.js';
 import type { PortOutcome, PortResult, ReadState } from './commandPort.js';
 
-/** The fields that `ReadOrder` keeps in each read. Times are counts of completed reads. */
+/** The fields that `ReadOrder` keeps in each read. Its clock ticks once per completed read. */
 export interface OrderedRead<T> {
   submittedAt: number;
   completedAt: number;
   retryCount: number;
-  /** The outcome, while it waits for earlier reads. */
+  /** The read's outcome, which is held here until all earlier reads have been accepted. */
   heldOutcome: PortOutcome | undefined;
   nextRead: T | undefined;
 }
@@ -130,7 +130,7 @@ export class ReadOrder<T extends OrderedRead<T>> {
         this.#repeatedAt = Math.max(this.#repeatedAt, read.submittedAt);
         this.#repeatedIn.add(index > 0 ? logName : null);
       }
-      // This lowers the index only after the group was recovered or created anew.
+      // Overwrite the index: it can only decrease if the group was recovered or recreated.
       if (index > 0) this.#seenIndexes.set(logName, index);
       else for (const state of readStates ?? []) this.#recordState(state);
     }

@@ -3,7 +3,7 @@
  *
  * Connections share one writer: each writes its replies and then takes them as a few buffers. The
  * buffers are slices of a slab that is never overwritten. A long bulk string is passed on without a
- * copy, so slow clients share a value with the store.
+ * copy, so a value that waits for a slow client shares its memory with the store.
  */
 import { FieldReader, MalformedDataError, putBytes } from '../protocol/fields.js';
 import { errorReply, type Reply, replyType } from '../protocol/reply.js';

@@ -38,7 +38,7 @@ export interface RedisSession {
   readonly isInTransaction?: boolean;
   /** Queues a reply behind those of earlier requests. */
   reply(reply: Reply): void;
-  /** Queues a message that answers no request. Closes a connection that is too far behind. */
+  /** Queues a push message, such as from pub/sub. Closes the connection if it is too far behind. */
   pushMessage(message: Reply): void;
   /** Submits a store command to the log, and replies with its result. */
   execute(command: Uint8Array, hooks?: CommandHooks): void;
@@ -73,7 +73,7 @@ export interface ClientState {
   libraryName: string;
   libraryVersion: string;
   protocol: RespVersion;
-  /** Undefined until the client has logged in, if it must. */
+  /** The connection's user. Undefined if a login is required and has not happened yet. */
   user: AclUser | undefined;
   /**
    * Whether the latest SELECT named something other than database 0. If so, data commands are
@@ -92,9 +92,9 @@ export interface ClientState {
   /** The transaction opened by MULTI, if any. */
   transaction: QueuedTransaction | undefined;
   watchedKeys: WatchedKeys | undefined;
-  /** Set from the first SUBSCRIBE on. */
+  /** The connection's subscriptions. Undefined until its first SUBSCRIBE. */
   subscriber: Subscriber | undefined;
-  /** Set while a blocking command runs. */
+  /** The blocking command in progress, if any. */
   waiter: Waiter | undefined;
   /** Returns how many bytes of unparsed requests and of unsent replies the connection holds. */
   readonly buffered: () => { readonly requestBytes: number; readonly replyBytes: number };
@@ -138,7 +138,7 @@ export interface RedisTotals {
   rejectedConnections: number;
   failedLogins: number;
   failedHandshakes: number;
-  /** The commands that the ACL did not permit, except for those of scripts. */
+  /** The number of commands that the ACL has denied, not counting commands inside scripts. */
   deniedCommands: number;
 }
 

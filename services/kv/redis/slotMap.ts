@@ -38,7 +38,10 @@ export interface SlotMap {
  */
 export type ClientLocation = 'local' | 'remote' | 'mapped';
 
-/** `localAddress` is the server's end of the connection, and `announce` the operator's choice. */
+/**
+ * Infers where a client is. It uses `announce`, the address that the operator configured for
+ * clients, or else `localAddress`, the server's end of the connection.
+ */
 export function locateClient(localAddress: string, announce: string | undefined): ClientLocation {
   if (announce !== undefined) return isLoopback(endpointOf(announce)) ? 'mapped' : 'remote';
   return isLoopback(endpointOf(localAddress)) ? 'local' : 'remote';
@@ -60,7 +63,7 @@ export interface SlotGroup {
   readonly slots: readonly Shards[];
   /** Whether the group has a leader, as far as this process knows. */
   readonly isServed: boolean;
-  /** The group's processes, at least one. The first has not failed, and serves the slots. */
+  /** The group's processes, at least one. The first is alive, and is listed as the master. */
   readonly processes: readonly SlotProcess[];
 }
 

@@ -1,16 +1,17 @@
 /**
- * Decides whether a WATCH may join the writes before it in the log.
+ * Decides whether a pipelined WATCH may go through the log, right behind the writes before it.
  *
- * Only a query can start a group's record of key creations, which WATCH needs for a missing key
- * (`../server/creationTracking.ts`). So a WATCH goes through the log if that record is on, or if
- * its keys will almost certainly exist. If one is missing after all, it counts as changed.
+ * Watching a missing key requires the group to track key creations, and only a WATCH that runs as a
+ * query can turn that on (`../server/creationTracking.ts`). So a WATCH goes through the log only if
+ * tracking is on, or if its keys almost certainly exist. If a key is missing after all, it counts
+ * as changed.
  */
 import { fieldEnd } from '../protocol/fields.js';
 import { integer } from '../protocol/reply.js';
 import { commandHeaderBytes, operation, setFlag, versionsFlag } from '../store/kvCommand.js';
 import type { CommandPort } from './commandPort.js';
 
-/** The replies to a `versions` query with the flag `outlook`. */
+/** The possible replies to a probe (the `outlook` flag) that asks how a WATCH would fare now. */
 export const watchOutlook = {
   keyMissing: integer(0),
   keysExist: integer(1),

@@ -5,14 +5,14 @@ import type { CommandPort } from '../redis/commandPort.js';
 import { firstQueryOpcode } from '../store/kvCommand.js';
 
 /**
- * Replaces the methods of `port` with timed ones, and returns their timer. The port is changed in
- * place, so that a process without a monitor has no wrapper on the path of a command.
+ * Wraps the methods of `port` with timing, and returns the timer. The port is patched in place, so
+ * that a process without a monitor has no overhead.
  */
 export function instrumentPort(port: CommandPort, clock: Clock): RequestTimer {
   const timer = new RequestTimer(clock);
   const [execute, query] = [port.execute.bind(port), port.query.bind(port)];
   port.execute = (command, done) => {
-    // A read behind a write in a pipeline goes through the log.
+    // `execute` also receives reads: those that follow a write in a pipeline.
     const kind = command[0]! < firstQueryOpcode ? 'write' : 'read';
     execute(command, timer.time(kind, done));
   };

@@ -1,12 +1,12 @@
 /**
- * Turns on a group's record of key creations (`../store/keyCreations.ts`) when a client first
+ * Turns on a group's tracking of key creations (`../store/keyCreations.ts`) when a client first
  * watches a missing key.
  *
- * Servers below feature level 4 would decide EXEC differently. So the leader starts the record with
- * a log entry that such servers refuse to read. It appends that entry only once all servers have
- * level 4. Until the entry is applied, WATCH gets a `busy` redirect, and the front ends of all
- * releases retry the WATCH. If no client ever watches a missing key, the group writes nothing that
- * prevents a downgrade.
+ * Servers below feature level 4 do not track creations, and would disagree on the result of EXEC.
+ * So the leader enables tracking with a log entry that such servers refuse to read, and only once
+ * all servers have level 4. Until the entry is applied, WATCH gets a `busy` redirect, which the
+ * front ends of all releases retry. If no client ever watches a missing key, the group writes
+ * nothing that prevents a downgrade.
  */
 import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Slicing } from '../../../actors/applying/slicing.js';

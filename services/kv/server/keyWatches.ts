@@ -1,8 +1,9 @@
 /**
- * Serves the watches of keys on which clients are blocked (`../redis/blocking/waiters.ts`).
+ * Serves the long polls that wait for a key to change on behalf of blocked clients
+ * (`../redis/blocking/waiters.ts`).
  *
- * After a tick in which entries were applied, the server evaluates each watched key again. So no
- * command has to report what it changes, and a slot that leaves ends its watches too.
+ * After each tick in which entries were applied, the server rechecks every watched key. Commands
+ * therefore need not report what they change, and a watch also ends when its slot moves away.
  */
 import type { AppliedEntry } from '../../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
@@ -19,9 +20,9 @@ import type { GroupStateMachine } from './creationTracking.js';
 
 /** A watch ends after this long, in ms, because this server may be cut off from the leader. */
 const holdMs = 1_500;
-/** Checks are delayed by 1 ms for this many watches, which bounds their share of the processor. */
+/** Rechecking is delayed by 1 ms per this many watches, to bound its share of the CPU time. */
 const watchesPerMs = 100;
-/** A leader that has applied nothing for this long announces its commit index, in ms. */
+/** After this many ms without applying an entry, the leader sends followers its commit index. */
 const quietMs = 2;
 
 export interface KeyWatchesOptions {
@@ -30,10 +31,10 @@ export interface KeyWatchesOptions {
 }
 
 class KeyWatches {
-  /** Whether a client has waited for a key while this server led. */
+  /** Whether any client has blocked on a key since this server became leader. */
   hasWaiters = false;
   readonly #options: KeyWatchesOptions;
-  /** Each function ends its watch if the key has changed. */
+  /** One callback per watch. Each ends its watch if the key has changed. */
   readonly #checks = new Set<() => void>();
   #isCheckScheduled = false;
   #isAnnouncementScheduled = false;
@@ -71,7 +72,10 @@ class KeyWatches {
     else clock.schedule(this.#checks.size / watchesPerMs, checkAll);
   }
 
-  /** Without this, the watches of followers would wait for the next entry or heartbeat. */
+  /**
+   * Sends the commit index to the followers once writes pause. Watches on followers would otherwise
+   * wait for the next entry or heartbeat.
+   */
   #announceWhenQuiet(index: number): void {
     this.#isAnnouncementScheduled = true;
     this.#options.clock.schedule(quietMs, () => {
@@ -79,13 +83,13 @@ class KeyWatches {
       this.#isAnnouncementScheduled = false;
       if (!server.isLeader) this.hasWaiters = false;
       else if (server.lastApplied > index) this.#announceWhenQuiet(server.lastApplied);
-      // A read sends heartbeats at once.
+      // Start a read only because it triggers heartbeats, which carry the commit index.
       else server.read(() => {});
     });
   }
 }
 
-/** Wraps a group's state machine so that it answers watches of keys. An answer has no content. */
+/** Wraps a group's state machine to serve key watches. A response only means "check again". */
 export function withKeyWatches<M extends GroupStateMachine>(
   machine: M,
   options: KeyWatchesOptions,

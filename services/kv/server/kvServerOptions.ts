@@ -31,7 +31,7 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly redisPort: number;
   /**
    * The Redis address (`host:port`) that cluster clients are given, for NAT and containers.
-   * Default: the address above; for a wildcard host, with the host of the Raft address.
+   * Default: `redisHost` and `redisPort`. A wildcard host is replaced by the Raft address's host.
    */
   readonly announce?: string | undefined;
   /**

@@ -31,8 +31,8 @@ const reportTtlMs = 5_000;
 /** Moves may fill this fraction of the limit. The rest is left for the writes of clients. */
 const moveFraction = 0.9;
 /**
- * A server that has logged being full does not log it again until its memory use has first fallen
- * below the limit by this fraction.
+ * After logging that it is full, a server logs that again only once its memory use has dropped this
+ * fraction below the limit.
  */
 const logHysteresis = 0.1;
 
@@ -53,7 +53,7 @@ export interface MemoryLimitOptions {
   readonly report: (line: string) => void;
 }
 
-/** A server's room for moves, in bytes, and the groups that its process hosts. */
+/** The bytes that a server has free for incoming slots, and the groups that its process hosts. */
 interface Room {
   readonly bytes: number;
   readonly groups: readonly string[];
@@ -62,7 +62,7 @@ interface Room {
 /** A server's latest report, as the leader keeps it. */
 interface MemoryReport {
   readonly isFull: boolean;
-  /** Undefined if the server has no limit, or runs an earlier release. */
+  /** The server's free memory. Undefined if it has no limit, or runs an earlier release. */
   readonly room: Room | undefined;
   /** When the report arrived, in monotonic ms, and the leader's own memory use at that time. */
   readonly receivedMs: number;
@@ -133,10 +133,10 @@ export class MemoryLimit implements DataMemory {
   }
 
   /**
-   * On the leader: returns the least room that a server has for slots of the group `source`, or
-   * undefined if there is no limit. Processes that also host `source` do not count, because a move
-   * frees as much of their memory as it takes. There is no room until each of `followers` has
-   * reported.
+   * On the leader: returns the smallest free memory among the group's servers for slots arriving
+   * from the group `source`, or undefined if there is no limit. Processes that also host `source`
+   * are skipped, because a move frees as much of their memory as it uses. The result is 0 until all
+   * `followers` have reported.
    */
   roomFor(source: string, followers: readonly ServerId[]): DestinationReport['room'] {
     this.#forgetOldReports();
@@ -151,7 +151,7 @@ export class MemoryLimit implements DataMemory {
     };
     consider(id, this.#roomHere, 0);
     for (const [server, report] of this.#reports) {
-      // A follower's data has grown like the leader's since its report.
+      // Assume that the follower's data has grown as much as the leader's since its report.
       const growth = Math.max(this.usedBytes - report.usedBytes, groupBytes() - report.groupBytes);
       if (server !== id) consider(server, report.room, Math.max(0, growth));
     }

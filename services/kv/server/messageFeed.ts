@@ -24,10 +24,10 @@ import {
 } from '../store/messagePoll.js';
 import type { GroupStateMachine } from './creationTracking.js';
 
-/** The most memory for the messages of one process. Processes share the bytes of a message. */
+/** The memory limit for one process's queued messages. Queues share the bytes of a message. */
 const queueBytesMax = 64 * 1024 * 1024;
 const itemOverheadBytes = 256;
-/** A response ends with the item that exceeds this size. */
+/** The soft size limit for a response. The item that crosses it is the last one included. */
 const responseBytesMax = 1024 * 1024;
 
 interface QueuedItem extends FeedPosition {
@@ -74,7 +74,7 @@ class MessageFeed {
   readonly #polls = new Map<Poll, (reply: Reply) => void>();
   /** The index of the entry that is being applied. */
   #index = 0;
-  /** The feed starts after this index. Undefined from a restore until the next entry is applied. */
+  /** The log index after which the feed starts. Undefined between a restore and the next entry. */
   #baseIndex: number | undefined = 0;
   #isNotifying = false;
 

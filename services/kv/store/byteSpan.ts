@@ -1,4 +1,4 @@
-/** Views of bytes that need no `subarray`, and their lexicographic order. */
+/** Byte ranges that avoid the cost of `subarray`, and their lexicographic comparison. */
 
 /** A temporary view of `bytes[start, end)`. The receiver must not keep a reference to it. */
 export interface ByteSpan {

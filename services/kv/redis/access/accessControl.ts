@@ -1,18 +1,18 @@
 /**
- * Users and logins of one Redis front end. Users are configuration of a process, and are not
+ * Users and logins of one Redis front end. Users are part of a process's configuration, and are not
  * replicated. `aclFile.ts` parses them, and `store/commands/permissions.ts` checks their commands.
  *
- * Failed logins are counted for each client host and user. Each doubles the time that the next
- * logins wait for their reply, up to a second. A correct login waits too, or a client could take
- * the lack of a quick reply for a failure. Nobody is locked out, because an attacker could then
- * lock out the application.
+ * Failed logins are counted for each client host and user. Each failure doubles the delay before
+ * later logins get their reply, up to a second. Correct logins are delayed too, since a client
+ * could otherwise treat any slow reply as a failure. No user is ever locked out, because an
+ * attacker could then lock out the application.
  */
 import type { Clock } from '../../../../actors/time/clock.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import { type AclUser, type AclUsers, defaultUserName } from './aclFile.js';
 
 export interface AccessControlOptions {
-  /** Reads the users. Throws an error for the operator. */
+  /** Loads the users. On failure, throws an error whose message is meant for the operator. */
   readonly loadUsers: () => AclUsers;
   /** Whether the users come from an ACL file. */
   readonly hasAclFile: boolean;
@@ -22,7 +22,7 @@ export interface AccessControlOptions {
 }
 
 export interface LoginResult {
-  /** Undefined if the login has failed. */
+  /** The user who has logged in, or undefined if the login failed. */
   readonly user: AclUser | undefined;
   /** How long the reply must wait, in ms. */
   readonly delayMs: number;
@@ -120,7 +120,10 @@ export class AccessControl {
 
 export const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':'));
 
-/** Returns the key for counting failures. Unknown users count too, so delays do not reveal them. */
+/**
+ * Returns the key under which failed logins are counted. Unknown user names are counted too, so
+ * that the delays do not reveal which users exist.
+ */
 function sourceOf(address: string, name: string): string {
   return `${hostOf(address)} ${name.slice(0, 64)}`;
 }

@@ -1,4 +1,4 @@
-/** Parses users in the format of Redis's ACL file. A rule is either enforced or refused. */
+/** Parses users in the format of Redis's ACL file. Unsupported rules are rejected, not ignored. */
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { aclCategories } from '../../store/commands/commandInfo.js';
 import { Permissions } from '../../store/commands/permissions.js';
@@ -39,8 +39,8 @@ export function usersWithPassword(password: string | undefined): AclUsers {
 }
 
 /**
- * Parses lines of the form `user NAME RULE...`. Throws an error that names the line and the cause,
- * but no password. `commandNames` are those that rules may name.
+ * Parses lines of the form `user NAME RULE...`. Throws an error that gives the line and the cause,
+ * but never a password. `commandNames` lists the commands that a rule may refer to.
  */
 export function parseAclFile(text: string, commandNames: ReadonlySet<string>): AclUsers {
   const users = new Map<string, AclUser>();
@@ -84,7 +84,8 @@ const aliases = new Map<string, readonly string[]>([
   ['allcommands', ['+@all']],
   ['nocommands', ['-@all']],
   ['reset', ['off', 'resetpass', 'resetkeys', 'resetchannels', '-@all']],
-  // No-ops, since raftchart lacks RESTORE and selectors. Redis's ACL SAVE writes the first one.
+  // These rules do nothing, as raftchart has no RESTORE or selectors. Redis's ACL SAVE writes
+  // `sanitize-payload`, so they must be accepted.
   ['sanitize-payload', []],
   ['skip-sanitize-payload', []],
   ['clearselectors', []],
@@ -116,7 +117,7 @@ class UserBuilder {
     };
   }
 
-  /** Returns the reason if the rule is refused. */
+  /** Applies one ACL rule to the user. Returns an error message if the rule is rejected. */
   apply(rule: string): string | undefined {
     if (/^[>#<!]/u.test(rule)) return this.#applyPasswordRule(rule[0]!, rule.slice(1));
     if (/^[+-]/u.test(rule)) return this.#applyCommandRule(rule.toLowerCase());

@@ -1,4 +1,4 @@
-/** What a blocked client waits for, and the commands that serve it. */
+/** Describes a blocking command: the keys that it waits for, and how to retry and undo it. */
 import { ReplyError } from '../../protocol/errors.js';
 import { latin1Bytes } from '../../protocol/latin1.js';
 import type { Reply } from '../../protocol/reply.js';
@@ -17,17 +17,17 @@ import { valueType } from '../../store/record.js';
 
 export interface BlockingRequest {
   readonly command: Uint8Array;
-  /** 0 means no timeout. */
+  /** How long the client is willing to wait, in ms. 0 means forever. */
   readonly timeoutMs: number;
   /** The keys that can end the wait, with one character for each byte. */
   readonly keys: readonly string[];
-  /** Whether the command may be tried for one key after another if they are in several groups. */
+  /** Whether the command may be tried on each key separately, if its keys are in several groups. */
   readonly isDivisible: boolean;
   /** The keys whose state must be passed to `onStart` before the first attempt. */
   readonly startKeys?: readonly string[];
   onStart?(key: string, state: KeyState): void;
   isReady(key: string, state: KeyState): boolean;
-  /** Returns the command for one of the keys, or for all. */
+  /** Returns the command restricted to `key`, or the whole command if `key` is omitted. */
   commandFor(key?: string): Uint8Array;
   /** Returns the command that puts back what `reply` has popped. */
   undo?(reply: Reply): Uint8Array;
@@ -94,7 +94,7 @@ function pop({ name, group }: StoreCommand, command: Uint8Array, args: Arguments
         : withWords(command, [...(isMultiPop ? ['0', '1'] : []), key, ...textsOf(args, keysEnd)]),
     undo(reply) {
       const [key, ...popped] = flatten(reply).map((leaf) => leaf.subarray(1));
-      // The reversal restores the order of a list, and puts each score before its member.
+      // Reverse, so that list elements return in their old order, and scores precede members.
       popped.reverse();
       if (isList) return encode(isFromEnd ? 'rpush' : 'lpush', [key!, ...popped]);
       return encode('zadd', [key!, latin1Bytes('nx'), ...popped]);
@@ -106,7 +106,7 @@ function streamRead(command: Uint8Array, args: Arguments): BlockingRequest | und
   const { blockMs, firstKey, keyCount } = parseReadOptions(args);
   if (blockMs === undefined) return undefined;
   const keys = textsOf(args, firstKey, firstKey + keyCount);
-  /** For each key, the id after which the client wants entries. `$` is not known at first. */
+  /** For each key, the id after which to read. Undefined for `$`, until `onStart` resolves it. */
   const ids = textsOf(args, firstKey + keyCount).map((id) =>
     id === '$' ? undefined : parseId(id),
   );

@@ -1,4 +1,4 @@
-/** One blocking command, from its first attempt to its reply. `waiters.ts` has the overview. */
+/** Tracks one blocking command, from its first attempt to its reply. See `waiters.ts` first. */
 import type { Cancel, Clock } from '../../../../actors/time/clock.js';
 import { clusterDown, crossSlot } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
@@ -13,16 +13,16 @@ export interface WaiterHost {
   readonly clock: Clock;
   add(waiter: Waiter): void;
   remove(waiter: Waiter): void;
-  /** Checks whether the waiters of this one's keys can be served. */
+  /** Rereads the keys of `waiter`, and wakes any clients that can now be served. */
   refresh(waiter: Waiter): void;
 }
 
 /** Wraps a callback so that its exceptions close only the waiter's connection. */
 type Guard = (callback: OnOutcome) => OnOutcome;
 
-/** A timer cannot be much longer, in ms. */
+/** The longest delay for one timer, in ms. JavaScript timers overflow at 2^31. */
 const timerMaxMs = 2 ** 30;
-/** A client that ends its input within this time still expects the reply, in ms. */
+/** A client that half-closes within this many ms of its command is assumed to await the reply. */
 const halfCloseMs = 250;
 
 const isEmpty = ([type]: Reply): boolean => type === replyType.nil || type === replyType.nilArray;
@@ -31,7 +31,7 @@ const hasCode = (reply: Reply, code: RegExp): boolean =>
 
 export class Waiter {
   readonly request: BlockingRequest;
-  /** Whether the first attempt has found nothing. */
+  /** Whether the first attempt found no element, so that the client is now blocked. */
   hasBlocked = false;
   readonly #host: WaiterHost;
   readonly #guard: Guard;
@@ -43,7 +43,7 @@ export class Waiter {
   #startedMs = 0;
   #cancelTimeout: Cancel | undefined;
 
-  /** `done` is called once. Without a reply, the connection must be closed. */
+  /** `done` is called once. If it receives no reply, the caller must close the connection. */
   constructor(
     request: BlockingRequest,
     host: WaiterHost,
@@ -71,7 +71,7 @@ export class Waiter {
     this.#readStartKeys(startKeys);
   }
 
-  /** Makes an attempt on a key that has elements, unless one is in flight. */
+  /** Retries the command on a key that now has elements, unless an attempt is in flight. */
   wake(key: string): void {
     if (this.#state !== 'idle') return;
     this.#state = 'attempting';
@@ -84,7 +84,10 @@ export class Waiter {
     if (this.#state === 'idle') this.#end(reply);
   }
 
-  /** TCP does not tell a client that has closed from one that has only ended its input. */
+  /**
+   * Handles the end of the client's input. TCP does not say whether that is a close or a
+   * half-close, so it counts as a half-close only if it closely follows the command.
+   */
   onInputEnd(): void {
     const isRecent = this.#host.clock.monotonicMs() < this.#startedMs + halfCloseMs;
     if (this.#state === 'new' || (isRecent && !this.hasBlocked)) this.interrupt(undefined);

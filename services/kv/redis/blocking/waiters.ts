@@ -33,10 +33,10 @@ import {
 import type { CommandPort, PortResult } from '../commandPort.js';
 import type { Waiter, WaiterHost } from './waiter.js';
 
-/** The delay after a failure, and between the reads of a port that has no watches, in ms. */
+/** The delay before a key is read again after a failure, or if watches are unsupported, in ms. */
 const retryMs = 100;
 
-/** The waiters of a process, by key. */
+/** The blocked clients of a process, indexed by the keys that they wait for. */
 export class Waiters implements WaiterHost {
   readonly port: CommandPort;
   readonly clock: Clock;
@@ -67,7 +67,7 @@ export class Waiters implements WaiterHost {
 }
 
 class KeyQueue {
-  /** In order of arrival, including those that are making an attempt. */
+  /** The clients blocked on this key, in order of arrival. Some may have an attempt in flight. */
   readonly waiters = new Set<Waiter>();
   readonly #key: string;
   readonly #host: WaiterHost;
@@ -75,7 +75,7 @@ class KeyQueue {
   #isReading = false;
   /** Whether the key must be read again after the read in flight. */
   #isStale = false;
-  /** Whether a watch or a retry is pending. Each ends with `refresh`. */
+  /** Whether a watch or a retry timer is pending. Either one calls `refresh` when it ends. */
   #isWatching = false;
 
   constructor(key: string, host: WaiterHost, onUnused: () => void) {
@@ -84,7 +84,7 @@ class KeyQueue {
     this.#onUnused = onUnused;
   }
 
-  /** Reads the key, if a waiter is idle. */
+  /** Reads the key's state and wakes waiters. Does nothing unless some waiter is idle. */
   refresh(): void {
     this.#isStale = this.#isReading;
     if (this.#isReading) return;
@@ -106,7 +106,7 @@ class KeyQueue {
   }
 
   #wake(state: KeyState): void {
-    // Reading a stream consumes nothing.
+    // A stream can serve every waiter, because reading it does not remove entries.
     let available = state.newestId > 0n ? Infinity : state.size;
     for (const waiter of this.waiters) {
       if (available === 0) return;
@@ -116,7 +116,7 @@ class KeyQueue {
     }
   }
 
-  /** `seen` is the result of the latest read, unless that has failed. */
+  /** Waits for the key to change from `seen`, the latest read's result (undefined if it failed). */
   #watch(seen: PortResult | undefined): void {
     const { port, clock } = this.#host;
     const onEnd = (): void => {

@@ -28,7 +28,7 @@ import {
   withSubcommands,
 } from './command.js';
 
-/** Describes a denial in Redis's words. */
+/** Describes why the ACL denies a command, with the same wording as Redis. */
 export function denialText(denial: Denial, commandName: string): string {
   const action =
     denial === 'command'

@@ -32,7 +32,9 @@ export interface ClusterView {
   readonly groups: readonly SlotGroup[];
   /** Number of the current shard plan. */
   readonly planNumber: number;
-  /** This process's id, and its announced address or the one that the client connected to. */
+  /**
+   * This process's node id. `ownAddress` is its announced address, or else the one the client used.
+   */
   readonly ownId: string;
   readonly ownAddress: string;
   readonly usesTls?: boolean;

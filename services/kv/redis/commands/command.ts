@@ -1,4 +1,4 @@
-/** The front end's record of a command: its description, and the handler that a request runs. */
+/** Defines commands for the front end. Each has a description, and a handler for its requests. */
 import { keyword, type Request } from '../../protocol/request.js';
 import type { Caller, StoreCommand } from '../../store/commands/command.js';
 import {
@@ -27,8 +27,9 @@ export interface RedisCommand extends CommandInfo {
 }
 
 /**
- * Defines a command of the front end. `usage` is its name and its syntax. `flags` are separated by
- * spaces, and those with an `@` are additional ACL categories. `inGroup` sets the group.
+ * Defines a command of the front end. `usage` is its name followed by its syntax. `flags` are
+ * separated by spaces, and those that start with `@` are ACL categories. The documentation group is
+ * `server`, unless `inGroup` changes it.
  */
 export function command(
   usage: string,
@@ -120,7 +121,7 @@ export function submit(record: StoreCommand, request: Request, session: RedisSes
   else session.query(encoded.command, encoded);
 }
 
-/** Encodes a request for a command of `defineCommand`. May overwrite a long request. */
+/** Encodes a request as a store command. A long request may be overwritten, to avoid a copy. */
 export function encodeFor(
   record: StoreCommand,
   request: Request,
@@ -145,8 +146,8 @@ class SessionCaller implements Caller {
   }
 
   /**
-   * A cluster-aware client queries every process and merges the results, so for such a client a
-   * process covers only the slots that it leads.
+   * Returns the slots that keyspace commands should cover, or undefined for all. A cluster-aware
+   * client queries every process and merges the results, so it gets only the slots led here.
    */
   ownSlots(): ReturnType<Caller['ownSlots']> {
     const { client, frontEnd } = this.#session;

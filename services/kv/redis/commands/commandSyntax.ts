@@ -1,5 +1,5 @@
 /**
- * Translates the syntax in a command's record for COMMAND DOCS, from which redis-cli shows hints.
+ * Converts a command's syntax string to the format of COMMAND DOCS, which redis-cli uses for hints.
  *
  * Notation: lower-case words are placeholders and upper-case words are literals. `[]` marks an
  * optional part, `{}` a group, `|` alternatives, and `...` repetition.

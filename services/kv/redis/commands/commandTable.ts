@@ -1,7 +1,6 @@
 /**
- * The front end's command table, which extends the store's, and the dispatcher.
- * The dispatcher looks up a request's command. Before running
- * the command, it checks the arity, the rights of the client's user and the memory limit.
+ * The front end's command table, which extends the store's, and the dispatcher. The dispatcher
+ * looks up a request's command, checks its arity, the ACL and the memory limit, and then runs it.
  */
 
 import {

@@ -1,4 +1,4 @@
-/** The SCRIPT subcommands that need no store. */
+/** The SCRIPT subcommands that the front end handles itself, without the store. */
 import { errorReply } from '../../protocol/reply.js';
 import { command, container, noKeys, type RedisCommand } from './command.js';
 

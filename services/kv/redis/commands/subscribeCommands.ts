@@ -32,7 +32,7 @@ import {
 
 const unsupported = errorReply('ERR this server does not support subscriptions');
 
-/** Returns the count in a confirmation. Shard channels are counted apart from the others. */
+/** Returns the subscription count for a (un)subscribe reply. Shard channels have their own. */
 function countOf({ active: [channels, patterns, shardChannels] }: Subscriber, kind: TopicKind) {
   return kind === topicKind.shardChannel ? shardChannels.size : channels.size + patterns.size;
 }
@@ -103,8 +103,8 @@ export const subscribeCommands: readonly RedisCommand[] = [
 ];
 
 /**
- * In RESP2 a message looks like a reply, so a subscriber may send only a few commands. Returns the
- * reply that this rule gives a request, or undefined if the command runs as usual.
+ * Restricts a RESP2 subscriber to a few commands, since it cannot tell messages from replies.
+ * Returns the reply to send instead of running the command, or undefined to run it as usual.
  */
 export function subscriberModeReply(
   { name }: RedisCommand,

@@ -35,12 +35,14 @@ const updateBytesMax = 256 * 1024;
 
 export class GroupLink {
   readonly #options: GroupLinkOptions;
-  /** The topics whose counts the group may not know. */
+  /** The topics whose subscriber counts have changed, and may not have reached the group yet. */
   readonly #changed: Set<string>;
-  /** The callbacks of `confirm`, each with the number of the update it awaits, once sent. */
+  /**
+   * Maps each pending `confirm` callback to its update's sequence number (undefined until sent).
+   */
   readonly #waiting = new Map<OnConfirmed, number | undefined>();
   #sequence = 0;
-  /** The position in the feed. Undefined while the link is idle, or not yet registered. */
+  /** How far the group's messages have been read. Undefined while idle or not yet registered. */
   #position: FeedPosition | undefined;
   #isUpdating = false;
   #isStopped = false;
@@ -51,14 +53,14 @@ export class GroupLink {
     this.#changed = new Set(options.counts.keys());
   }
 
-  /** Notes that a topic's count has changed. `update` sends it. */
+  /** Notes that a topic's subscriber count has changed. The next `update` sends it to the group. */
   markChanged(topic: string): void {
     this.#changed.add(topic);
   }
 
   /**
-   * Calls back at the point in the group's messages from which the current counts are in effect.
-   * Returns a function that cancels the callback.
+   * Calls `onConfirmed` once the group has applied the current subscriber counts, and all earlier
+   * messages have been delivered. Returns a function that cancels the callback.
    */
   confirm(onConfirmed: OnConfirmed): Cancel {
     this.#waiting.set(onConfirmed, undefined);
@@ -135,7 +137,7 @@ export class GroupLink {
     const { group, id, groupLogs, clock } = this.#options;
     const unlessSuperseded = (run: () => void) => () => void (this.#position === after && run());
     this.#position = after;
-    // Defer the response: a hosted group may answer at once, and a backlog would starve sockets.
+    // Defer: a local group may respond synchronously, so a backlog could starve the sockets.
     groupLogs.watch(group, encodePoll({ id, after }), (outcome) =>
       clock.defer(
         unlessSuperseded(() => {

@@ -50,7 +50,7 @@ const otherGroupsTimeoutMs = 1_000;
 /** A connection is closed if the first group takes this many ms to confirm its subscriptions. */
 const confirmTimeoutMs = 10_000;
 const groupCheckMs = 100;
-/** The limits for the distinct topics of one process. Each message is matched with each pattern. */
+/** Limits on one process's distinct topics. Every message must be tested against every pattern. */
 const patternsMax = 10_000;
 const topicBytesMax = 64 * 1024 * 1024;
 const bytesOf = (topic: string): number => topic.length + 96;
@@ -65,9 +65,12 @@ export const nameReplyOf = (topic: string): Reply => bulk(latin1Bytes(topic.slic
 
 /** The subscriptions of one connection. */
 export class Subscriber {
-  /** The topics that the connection receives, for each kind. */
+  /**
+   * The topics that the connection receives: one set each for channels, patterns and shard
+   * channels.
+   */
   readonly active = [new Set<string>(), new Set<string>(), new Set<string>()] as const;
-  /** The topics that the groups count it for. Differs from `active` until a change is confirmed. */
+  /** The topics reported to the groups. `active` catches up once the groups have confirmed them. */
   readonly registered = new Set<string>();
   cancelChange: Cancel | undefined;
 
@@ -95,7 +98,7 @@ export class PubSub {
   readonly #counts = new Map<string, number>();
   #patternCount = 0;
   #topicBytes = 0;
-  /** The subscribers that receive each topic, for each kind. */
+  /** The subscribers of each topic: one map each for channels, patterns and shard channels. */
   readonly #receivers = [0, 1, 2].map(() => new Map<string, Set<Subscriber>>());
   #cancelGroupCheck: Cancel | undefined;
 
@@ -149,7 +152,7 @@ export class PubSub {
     for (const link of this.#links.values()) link.stop();
   }
 
-  /** Returns whether anything changed. */
+  /** Adds or removes a subscriber's topic, and updates its count. Returns whether it changed. */
   #register({ registered }: Subscriber, topic: string, isRegistered: boolean): boolean {
     if (registered.has(topic) === isRegistered) return false;
     const sign = isRegistered ? 1 : -1;

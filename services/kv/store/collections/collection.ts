@@ -11,7 +11,9 @@ export function sequenceOf(item: StoredValue): Sequence {
   return item.tree?.sequence ?? Sequence.ofPacked(-1, item);
 }
 
-/** Returns the entries of a collection, which the keyspace's `generation` may modify. */
+/**
+ * Returns a collection's entries for writing. They are copy-on-write if older than `generation`.
+ */
 export function writableSequenceOf(item: StoredValue | undefined, generation: number): Sequence {
   if (item === undefined) return new Sequence(generation);
   return item.tree?.sequence.writable(generation) ?? Sequence.ofPacked(generation, item);

@@ -29,7 +29,10 @@ class EntryBuilder implements ByteSpan {
     return this.#number(8);
   }
 
-  /** Inverts the sign bit, and every bit of a negative number. Negative zero becomes zero. */
+  /**
+   * Appends a double in a form whose bytes sort numerically: the sign bit is inverted, or all bits
+   * if the number is negative. Negative zero becomes zero.
+   */
   score(value: number): this {
     numberView.setFloat64(0, value + 0);
     invertScore(value < 0);

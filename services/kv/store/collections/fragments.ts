@@ -22,7 +22,7 @@ import { Sequence } from './sequence.js';
 
 const fragmentBytesMin = 32 * 1024;
 
-/** One record of a key whose value is a tree. It must be written before the tree changes. */
+/** One part of a large collection, as a record. Write it out before the collection changes. */
 export class Fragment {
   /** The size of the record, in bytes. */
   readonly size: number;
@@ -33,7 +33,7 @@ export class Fragment {
   readonly #runs: readonly ByteSpan[];
   readonly #valueBytes: number;
 
-  /** The fragment starts with the entry at `rank`. */
+  /** Creates the fragment that starts with the collection's entry at index `rank`. */
   constructor(key: ByteSpan, item: StoredValue, rank: number) {
     const { sequence } = item.tree!;
     const bytesMin = Math.max(fragmentBytesMin, key.end - key.start);
@@ -58,7 +58,7 @@ export class Fragment {
   }
 }
 
-/** The fragments that have been read of a collection whose last fragment is still to come. */
+/** A collection that is being reassembled from fragments, and still lacks its last one. */
 export class PartialCollection {
   readonly key: ByteSpan;
   readonly version: number;

@@ -1,10 +1,10 @@
 /**
- * The members of a hash or set. An entry is the member's hash (u32), the member as a field, and the
- * value, which is empty in a set.
+ * The members of a hash or set. An entry consists of the member's hash (u32), the length-prefixed
+ * member, and the value, which is empty in a set.
  *
- * A small table keeps the order of insertion, as Redis does, and is searched linearly. A large one
- * is sorted by its bytes. The limits between them decide the order of replies and snapshots, so
- * they must never change.
+ * A small table keeps insertion order, as Redis does, and is searched linearly. A large table is
+ * sorted by its bytes. The thresholds between small and large determine the order of replies and
+ * snapshots, so they must never change.
  */
 import { fieldEnd, fieldSize, varintEnd } from '../../protocol/fields.js';
 import { type ByteSpan, compareBytes, spanOf, startsWith } from '../byteSpan.js';
@@ -78,7 +78,7 @@ export class MemberTable {
     return rank >= 0;
   }
 
-  /** Returns the entry's rank or, if it is absent, the bitwise complement of its insertion rank. */
+  /** Returns the entry's index. If it is absent, returns `~index` of where it would be inserted. */
   #find(key: ByteSpan): number {
     const { sequence } = this;
     if (!this.isSmall) return findSorted(sequence, key);
@@ -101,7 +101,7 @@ export class MemberTable {
 
 const keyOf = (member: ByteSpan) => newEntry().uint32(memberHash(member)).field(member);
 
-/** Returns the rank of the entry that starts with `key`, or its insertion rank's complement. */
+/** Returns the index of the entry that starts with `key`, or else `~index` of where it belongs. */
 export function findSorted(sequence: Sequence, key: ByteSpan): number {
   const rank = sequence.countBefore(key);
   return rank < sequence.size && startsWith(sequence.at(rank), key) ? rank : ~rank;

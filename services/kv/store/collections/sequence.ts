@@ -37,13 +37,13 @@ import {
 } from './treeNodes.js';
 
 export class Sequence {
-  /** The keyspace generation that may modify this sequence. */
+  /** The copy-on-write generation that owns this sequence. Later generations must copy it first. */
   readonly generation: number;
   /** An identity that all versions of one key's sequence share. */
   readonly lineage: object;
   #root: TreeNode;
   #editor: Editor = { releasedBytes: 0 };
-  /** The bytes that this version shared with the previous version at its own creation. */
+  /** The number of bytes that this version shared with the previous version when it was created. */
   #inheritedBytes = 0;
   #reportedBytes = 0;
 
@@ -81,7 +81,7 @@ export class Sequence {
     return Math.max(0, this.#inheritedBytes - this.#editor.releasedBytes);
   }
 
-  /** Returns how many bytes were released since the previous call, but older versions retain. */
+  /** Returns the bytes that this version dropped since the last call, but older ones still hold. */
   takeReleasedBytes(): number {
     const bytes = this.#editor.releasedBytes - this.#reportedBytes;
     this.#reportedBytes += bytes;
@@ -158,8 +158,8 @@ export class Sequence {
   }
 
   /**
-   * Returns the entries from `rank` on, encoded as fields, up to the first one that reaches
-   * `bytesMin` bytes. The runs are views that are valid until the sequence changes.
+   * Returns consecutive encoded entries from `rank` on, until they total at least `bytesMin` bytes.
+   * Each run is a view into one block, and is valid until the sequence changes.
    */
   packedRuns(rank: number, bytesMin: number): { runs: ByteSpan[]; nextRank: number } {
     const runs: ByteSpan[] = [];
@@ -198,7 +198,7 @@ function locate(root: TreeNode, rank: number): { block: Block; index: number } {
   return { block: node, index };
 }
 
-/** Iterates over entries, and is a view of the current one. A change of the sequence ends it. */
+/** An iterator that is also a view of its current entry. Changing the sequence invalidates it. */
 export class Cursor implements ByteSpan {
   bytes: Uint8Array = emptyBlock.bytes;
   start = 0;

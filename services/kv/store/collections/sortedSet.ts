@@ -63,7 +63,7 @@ export class SortedSet {
     return this.sequence.countBefore(scoreEntry(member, score)) - this.#indexSize;
   }
 
-  /** Returns the number of members with a lower score, or also an equal one. */
+  /** Counts the members with a score below `score`, or equal to it if `includesEqual` is set. */
   countBelow(score: number, includesEqual: boolean): number {
     const key = newEntry().byte(scoreTag).score(score);
     if (includesEqual) {
@@ -75,7 +75,9 @@ export class SortedSet {
     return this.sequence.countBefore(key) - this.#indexSize;
   }
 
-  /** Like `countBelow`, but compares members. Their byte order must match their rank order. */
+  /**
+   * Like `countBelow`, but compares member names. Requires that they are in lexicographic order.
+   */
   countBelowMember(member: ByteSpan, includesEqual: boolean): number {
     let low = 0;
     for (let high = this.size; low < high; ) {
@@ -88,7 +90,7 @@ export class SortedSet {
     return low;
   }
 
-  /** `oldScore` is the member's present score, if it has one. */
+  /** Adds a member or changes its score. `oldScore` is its current score, if it exists. */
   set(member: ByteSpan, score: number, oldScore: number | undefined): void {
     const { sequence } = this;
     if (oldScore !== undefined) sequence.remove(sequence.countBefore(scoreEntry(member, oldScore)));

@@ -1,14 +1,15 @@
 /**
- * A stream. An entry is its id (u128), followed by its names and values as fields.
+ * A Redis stream. An entry is its id (u128), followed by its length-prefixed names and values.
  *
- * The sequence starts with a header, so an empty stream still has a key. It has the id 0-0, which
- * no entry can have, then the last id, the highest deleted id, and the number of additions (u64).
+ * The first entry is a header, so that an empty stream still has a key. The header has the id 0-0,
+ * which no real entry can have. It holds the last id, the highest deleted id, and the number of
+ * entries ever added (u64).
  */
 import type { ByteSpan } from '../byteSpan.js';
 import { type EntryBuilder, newEntry, readUint64 } from './entryBuilder.js';
 import type { Cursor, Sequence } from './sequence.js';
 
-/** The time in ms in the upper 64 bits, and the sequence number in the lower 64. */
+/** A stream entry's id: a time in ms in the upper 64 bits, and a sequence number in the lower. */
 export type StreamId = bigint;
 
 export const idBytes = 16;

@@ -12,16 +12,16 @@
 import { fieldEnd, fieldSize, putField, varintEnd } from '../../protocol/fields.js';
 import { type ByteSpan, compareBytes } from '../byteSpan.js';
 
-/** A block is larger than this only if it has a single entry. */
+/** The size limit for a block, in bytes. Only a block with a single entry may exceed it. */
 export const blockBytesMax = 2048;
 const childrenMax = 32;
 const mergedFractionMax = 3 / 4;
 /** Approximate size of a node's objects on the JavaScript heap, in bytes. */
 const nodeOverheadBytes = 256;
 
-/** The owner of the nodes that one version of a tree has created. */
+/** A copy-on-write token. A version of a tree may modify only the nodes that its editor created. */
 export interface Editor {
-  /** The size of the nodes that this version has replaced or removed, but older ones retain. */
+  /** The bytes of the nodes that this version has dropped, but older versions still hold. */
   releasedBytes: number;
 }
 
@@ -78,7 +78,8 @@ export class Block {
 
   countBefore(key: ByteSpan): number {
     const { bytes } = this;
-    // Binary search. Reaching the middle means skipping entries, which is cheaper than comparing.
+    // Binary search. Finding the middle takes a linear skip, but skipping is cheaper than
+    // comparing.
     let low = 0;
     let lowOffset = this.start;
     for (let high = this.size; low < high; ) {
@@ -141,10 +142,13 @@ export class Block {
     if (this.editor !== editor && this.editor !== undefined) editor.releasedBytes += this.heldBytes;
   }
 
-  /** Splits and inserts. An entry at either end starts a new block, so queues fill their blocks. */
+  /**
+   * Inserts into a full block by splitting it. An entry at either end gets a new block instead, so
+   * that a list used as a queue keeps its blocks full.
+   */
   #splitAndInsert(editor: Editor, rank: number, entry: ByteSpan): TreeNode[] {
     if (rank === 0 || rank === this.size) {
-      // A tree must not keep the buffer of a packed record alive.
+      // Copy a borrowed buffer, so that the tree does not keep a keyspace record's memory alive.
       const kept = this.editor === undefined ? Block.copyOf(editor, this, this.size) : this;
       const added = emptyBlock.insert(editor, 0, entry) as Block;
       return rank === 0 ? [added, kept] : [kept, added];
@@ -170,7 +174,7 @@ export class Block {
   }
 }
 
-/** The first six bytes, padded with zeros, as a number. A lower prefix means a lower entry. */
+/** Returns an entry's first six bytes as a number, zero-padded. A lower prefix sorts first. */
 function prefixOf(bytes: Uint8Array, start: number, end: number): number {
   let prefix = 0;
   for (let offset = start; offset < start + 6; offset++)
@@ -287,7 +291,7 @@ export class Branch {
     else for (const child of this.children) child.release(editor);
   }
 
-  /** Replaces the child at `index`, which the totals currently omit, and splits if necessary. */
+  /** Replaces a child and splits this node if needed. The old child must be out of the totals. */
   #replaceChild(index: number, replacement: TreeNode | TreeNode[]): TreeNode | TreeNode[] {
     if (!Array.isArray(replacement)) {
       this.#setChild(index, replacement);

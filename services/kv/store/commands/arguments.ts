@@ -5,7 +5,7 @@ import { latin1, putLatin1 } from '../../protocol/latin1.js';
 import type { Request } from '../../protocol/request.js';
 import type { ByteSpan } from '../record.js';
 
-/** Room before each word for a length prefix, because `commandFromRequest` may encode in place. */
+/** Bytes left free before each word, so that `commandFromRequest` can add a length in place. */
 const gapBytes = 6;
 
 /**
@@ -39,7 +39,7 @@ export class Arguments implements Request {
     return new Arguments(bytes, starts, ends);
   }
 
-  /** `words` have one character for each byte, and begin with the command's name. */
+  /** Builds arguments from strings with one character per byte. The first is the command's name. */
   static fromWords(words: readonly string[]): Arguments {
     let length = 0;
     for (const word of words) length += gapBytes + word.length;

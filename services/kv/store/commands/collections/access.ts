@@ -1,4 +1,4 @@
-/** What the commands on collections share: their definition, opening a key, and pacing. */
+/** Helpers for commands on collections: defining them, opening keys, and slicing long work. */
 import { ReplyError, stringTooLong, wrongType } from '../../../protocol/errors.js';
 import type { ByteSpan } from '../../byteSpan.js';
 import { collectionValue, sequenceOf, writableSequenceOf } from '../../collections/collection.js';
@@ -35,7 +35,7 @@ export function defineCommands(
   );
 }
 
-/** Whether an entry would exceed one chunk of a slot move, as one built by a script might. */
+/** Whether the arguments are too large for one chunk of a slot move. A script can cause this. */
 function isTooLong({ starts, ends, count }: Arguments): boolean {
   if (ends[count - 1]! - starts[1]! <= stringBytesMax) return false;
   let bytes = 0;
@@ -51,7 +51,7 @@ function itemOfType(keyspace: Keyspace, key: ByteSpan, type: number): StoredValu
   return item;
 }
 
-/** Returns a key's entries, which are none if it is missing. Throws WRONGTYPE. */
+/** Returns a key's entries, or an empty sequence if the key is missing. Throws WRONGTYPE. */
 export function readSequence({ keyspace }: CommandContext, key: ByteSpan, type: number): Sequence {
   const item = itemOfType(keyspace, key, type);
   return item === undefined ? noEntries : sequenceOf(item);
@@ -59,14 +59,14 @@ export function readSequence({ keyspace }: CommandContext, key: ByteSpan, type: 
 
 /** A key that is open for writing. A command that changes `sequence` must call `save`. */
 export class OpenKey {
-  /** Empty if the key is missing. */
+  /** The key's entries. Empty if the key is missing. */
   readonly sequence: Sequence;
   readonly #context: CommandContext;
   readonly #key: ByteSpan;
   readonly #type: number;
   readonly #expiresAt: number;
 
-  /** Throws WRONGTYPE. */
+  /** Opens a key for writing. Throws WRONGTYPE if it holds a value of another type. */
   constructor(context: CommandContext, key: ByteSpan, type: number) {
     const item = itemOfType(context.keyspace, key, type);
     this.sequence = writableSequenceOf(item, context.keyspace.generation);
@@ -96,10 +96,10 @@ export function storeSequence(
   else keyspace.put(key, collectionValue(type, sequence), version, expiresAt);
 }
 
-/** The number of bytes that take as long to process as one more element. */
+/** The bytes that count as one unit of work. One unit is the cost of visiting one element. */
 const bytesPerWork = 256;
 
-/** Decides when a loop over elements pauses. That depends only on the elements. */
+/** Decides when a long loop should yield. It counts elements, not time, so it is deterministic. */
 export class Pacer {
   #work = 0;
 
@@ -112,13 +112,13 @@ export class Pacer {
   }
 }
 
-/** The work for an element that is searched or inserted, relative to one that is only visited. */
+/** The cost of searching for or inserting an element, where merely visiting one costs 1. */
 export const searchWork = 8;
 
 /** Extra work assumed for any key, because earlier commands of a transaction may add elements. */
 const unknownKeyWork = 32;
 
-/** The work of visiting at most `countMax` entries of a key. */
+/** Estimates the cost of visiting at most `countMax` entries of a key. */
 export function workOnKey(keyspace: Keyspace, key: ByteSpan, countMax = Infinity): number {
   const item = keyspace.get(key);
   if (item === undefined || item.isString) return unknownKeyWork;
@@ -129,7 +129,7 @@ function workOnEntries({ size, contentBytes }: Sequence, countMax: number): numb
   return unknownKeyWork + Math.min(size, countMax) * (1 + contentBytes / size / bytesPerWork);
 }
 
-/** The work of visiting a range of a key. `ranksIn` may parse arguments, and throw their error. */
+/** Estimates the cost of visiting a range of a key. If `ranksIn` rejects the arguments, it is 0. */
 export function workOnRange(
   keyspace: Keyspace,
   key: ByteSpan,
@@ -139,7 +139,7 @@ export function workOnRange(
   const item = keyspace.get(key);
   if (item?.type !== type) return unknownKeyWork;
   const sequence = sequenceOf(item);
-  // Only a tree can hold a long range. For a small collection, count all entries instead.
+  // A small collection is cheap anyway, so count all its entries without parsing the range.
   if (item.tree === undefined) return workOnEntries(sequence, Infinity);
   try {
     const { from, to } = ranksIn(sequence);
@@ -150,7 +150,7 @@ export function workOnRange(
   }
 }
 
-/** The work of LMPOP or ZMPOP, whose count is the last argument if there is one. */
+/** Builds the cost estimator for LMPOP or ZMPOP, whose optional count is the last argument. */
 export function multiPopWork(workPerElement: number): Work {
   return (args, keyspace) => {
     const count = Number(args.integer(args.count - 1) ?? 1);
@@ -163,8 +163,8 @@ export function multiPopWork(workPerElement: number): Work {
 export const perElement: Work = (args, keyspace) => workOnKey(keyspace, args.span(1));
 
 /**
- * The work of RENAME and COPY. They take constant time, but a later command of their transaction
- * may visit the collection under its new name, where its own estimate does not find it.
+ * Estimates the cost of RENAME and COPY. They take constant time, but a later command in the same
+ * transaction may scan the collection under its new name. That command's estimate would miss it.
  */
 export const perElementOfTree: Work = (args, keyspace) =>
   searchWork * (keyspace.get(args.span(1))?.tree?.sequence.size ?? 0);
@@ -172,7 +172,7 @@ export const perElementOfTree: Work = (args, keyspace) =>
 export const searchPerArgument: Work = ({ count, starts, ends }) =>
   searchWork * (count - 2) + (ends[count - 1]! - starts[1]!) / bytesPerWork;
 
-/** The work of a command whose argument at `index` gives the number of elements to handle. */
+/** Builds the cost estimator for a command whose argument at `index` is a count of elements. */
 export function perCount(index: number, workPerElement: number): Work {
   return (args, keyspace) => {
     if (args.count <= index) return 0;
@@ -183,7 +183,7 @@ export function perCount(index: number, workPerElement: number): Work {
   };
 }
 
-/** The work of a command that searches for all elements of its keys. Any argument may be a key. */
+/** Estimates the cost of looking up every element of every key. Any argument may be a key. */
 export const perElementOfAllKeys: Work = (args, keyspace) => {
   let work = args.count;
   for (let index = 1; index < args.count && work < workEstimateMax; index++)

@@ -1,6 +1,7 @@
 /**
- * The blocking pops, as the store runs them: one attempt that never waits. That is all they do in a
- * transaction or script. Otherwise the front end waits (`../../../redis/blocking/waiters.ts`).
+ * The store's side of the blocking pops: a single attempt that never waits. In a transaction or
+ * script, that is the whole command. Otherwise the front end waits and retries
+ * (`../../../redis/blocking/waiters.ts`).
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { FieldReader } from '../../../protocol/fields.js';
@@ -23,7 +24,7 @@ export function timeoutAt(args: Arguments, index: number): number {
   return timeoutMs < 0 ? fail(negativeTimeout) : timeoutMs;
 }
 
-/** Returns the strings and numbers of nested arrays, in order. */
+/** Flattens a nested array reply into its strings and numbers, in order. */
 export function flatten(reply: Reply, leaves: Reply[] = []): Reply[] {
   if (reply[0] !== replyType.array) leaves.push(reply);
   else

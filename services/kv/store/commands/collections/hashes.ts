@@ -52,7 +52,7 @@ const readHash = (args: Arguments, context: CommandContext): MemberTable =>
 const openHash = (args: Arguments, context: CommandContext): OpenKey =>
   new OpenKey(context, args.span(1), valueType.hash);
 
-/** Returns the number of new fields. */
+/** Sets the given fields of a hash, and replies with the number of fields that are new. */
 function* setFields(args: Arguments, context: CommandContext): Steps<Reply> {
   const key = openHash(args, context);
   const hash = new MemberTable(key.sequence);

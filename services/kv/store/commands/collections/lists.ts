@@ -87,7 +87,7 @@ function removeFromSide(list: Sequence, isFromEnd: boolean, count: number): void
   else list.remove(0, Math.min(count, list.size));
 }
 
-/** Pops up to `count` elements of a list that is not empty. `wrap` completes the reply. */
+/** Pops up to `count` elements of a non-empty list. `wrap` turns their array into the reply. */
 function* popMany(
   context: CommandContext,
   key: OpenKey,
@@ -230,7 +230,7 @@ function* positions(args: Arguments, context: CommandContext): Steps<Reply> {
   }
   const all = new BoundedReply(context);
   let first = nil;
-  /** The number of the latest match, where 1 is the first to return. */
+  /** Counts the matches. It starts low enough that the matches that RANK skips stay below 1. */
   let matchNumber = 1 - Math.abs(firstMatch);
   const search = { isFromEnd: firstMatch < 0, comparisonsMax };
   yield* findElements(readList(args, context), args.span(2), search, (rank) => {
@@ -279,7 +279,7 @@ function range(args: Arguments, context: CommandContext): Result {
   return listEntries(new BoundedReply(context), list.from(from), to - from, elementFormat);
 }
 
-/** Comparing an element takes much less time than copying it into a reply. */
+/** The cost of comparing an element, where copying one into a reply costs 1. */
 const comparisonWork = 1 / 16;
 
 const removalWork: Work = (args, keyspace) => {

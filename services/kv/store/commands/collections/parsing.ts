@@ -13,7 +13,7 @@ export function integerAt(args: Arguments, index: number): number {
   return Number(args.integer(index) ?? fail(notAnInteger));
 }
 
-/** Reads an integer of at least `min`. Any other argument gets `error`. */
+/** Reads an integer of at least `min`. Throws `error` if the argument is anything else. */
 export function integerFrom(min: number, args: Arguments, index: number, error: Reply): number {
   const value = args.integer(index);
   return value === undefined || value < min ? fail(error) : Number(value);
@@ -33,7 +33,7 @@ export function negatableAt(args: Arguments, index: number): number {
   return args.integer(index) === integerMin ? fail(notNegatable) : integerAt(args, index);
 }
 
-/** Returns whether the keyword at `index` is the second of the two that are allowed. */
+/** Parses one of two `keywords`, and returns true for the second. Throws on any other word. */
 export function isSecondOf(keywords: readonly string[], args: Arguments, index: number): boolean {
   const position = keywords.indexOf(args.keyword(index));
   return position < 0 ? fail(syntaxError) : position === 1;
@@ -45,7 +45,7 @@ export interface RankRange {
   readonly to: number;
 }
 
-/** Converts inclusive indexes, of which negative ones count from the end. */
+/** Converts Redis's inclusive indexes to a half-open range. Negative ones count from the end. */
 export function rankRange(first: number, last: number, size: number): RankRange {
   const from = Math.min(size, first < 0 ? Math.max(0, size + first) : first);
   return { from, to: Math.max(from, Math.min(size, (last < 0 ? size + last : last) + 1)) };
@@ -95,7 +95,7 @@ export function parseLenientDouble(text: string): number | undefined {
   return sign === '-' ? -value : value;
 }
 
-/** Whether a number's text is beyond the range of a double, and was read as `value`. */
+/** Whether `text` overflowed or underflowed a double when it was parsed as `value`. */
 export function isOutOfRange(text: string, value: number): boolean {
   if (value === 0) return /^[^ep]*[1-9]/iu.test(text);
   return !Number.isFinite(value) && !infinityPattern.test(text);

@@ -31,7 +31,9 @@ export class BoundedReply extends ArrayBuilder {
   }
 }
 
-/** Returns a write's reply, or throws if it is too long. Call it before the first change. */
+/**
+ * Returns `reply`, or throws if it is too long. A write must call this before changing any data.
+ */
 export function checkLength(context: CommandContext, reply: Reply): Reply {
   return reply.length > context.replyBytesMax ? fail(replyTooLong) : reply;
 }

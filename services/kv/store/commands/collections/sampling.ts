@@ -19,7 +19,7 @@ export interface SamplingOptions {
   /** Opens the key. It is called once the arguments have been checked. */
   readonly open: () => Population;
   readonly memberOf: (entry: ByteSpan) => ByteSpan;
-  /** The keyword that asks for pairs, and their format. */
+  /** The option that adds each member's value to the reply, such as WITHSCORES, and its format. */
   readonly pairs?: { readonly keyword: string; readonly format: EntryFormat };
 }
 
@@ -54,7 +54,9 @@ export function* randomMembers(
 export const randomRank = (context: CommandContext, size: number): number =>
   Math.floor(context.random() * size);
 
-/** Visits `count` distinct entries, or all if there are fewer, or `-count` arbitrary ones. */
+/**
+ * Visits up to `count` distinct random entries. A negative count visits that many, with repeats.
+ */
 export function* visitSample(
   context: CommandContext,
   population: Population,
@@ -63,7 +65,7 @@ export function* visitSample(
 ): Steps<void> {
   const { size } = population;
   if (size === 0) return;
-  // An element takes at least two bytes of a reply.
+  // Fail early if the reply cannot fit: each element takes at least two bytes.
   if (-2 * count > context.replyBytesMax) fail(replyTooLong);
   const pacer = new Pacer();
   for (const rank of sampleRanks(context, size, count)) {

@@ -27,10 +27,13 @@ export const scanSyntax = 'key cursor [MATCH pattern] [COUNT count]';
 export const scanWork: Work = (args, keyspace) =>
   args.count > 3 ? workOnKey(keyspace, args.span(1), scanCountMax) : 0;
 
-/** The members of a small collection, in the order of the reply, each with its value's reply. */
+/** All members of a small collection, in reply order, each with its encoded value if it has one. */
 export type SmallScan = readonly (readonly [member: ByteSpan, value?: Reply])[];
 
-/** The first `size` entries of `sequence` hold `tag`, if any, then a hash and a member. */
+/**
+ * A large collection to scan. Each of the first `size` entries of `sequence` starts with the `tag`
+ * byte, if there is one, followed by a hash and a member.
+ */
 export interface LargeScan {
   readonly sequence: Sequence;
   readonly size: number;
@@ -42,7 +45,7 @@ const invalidCursor = errorReply('ERR invalid cursor');
 const scanReply = (cursor: number, elements: Reply): Reply =>
   array([bulkText(String(cursor)), elements]);
 
-/** `open` is called once the cursor has been checked. */
+/** Implements HSCAN, SSCAN and ZSCAN. It calls `open` only after it has validated the cursor. */
 export function* scanMembers(
   args: Arguments,
   context: CommandContext,

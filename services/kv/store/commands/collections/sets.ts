@@ -143,10 +143,12 @@ function* readSets(
   return sets;
 }
 
-/** Passes each member of the result to `visit`, possibly twice, until it returns false. */
+/**
+ * A set operation. It calls `visit` for each result, maybe repeatedly, until that returns false.
+ */
 type SetOperation = (sets: MemberTable[], visit: (member: ByteSpan) => boolean) => Steps<void>;
 
-/** Visits the members of `sets[0]` that are in all other sets if `isRequired`, or else in none. */
+/** Visits the intersection of the sets if `isRequired`, or else `sets[0]` minus all the others. */
 function* filterMembers(
   sets: readonly MemberTable[],
   isRequired: boolean,

@@ -1,7 +1,7 @@
 /**
- * SORT and SORT_RO. The elements are sorted by insertion into a sequence, so the work can pause.
- * BY and GET read keys that the command does not declare, so they do it as a script would: within
- * the user's rights, and with several groups only in the slots of the command's own keys.
+ * SORT and SORT_RO. The elements are sorted by insertion into a B-tree, so that the work can pause.
+ * BY and GET read keys that the command does not declare. As in a script, those reads obey the
+ * user's ACL, and in a sharded cluster are limited to the slots of the command's own keys.
  */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError, wrongType } from '../../../protocol/errors.js';
@@ -85,7 +85,7 @@ function sortKeys({ bytes, starts, ends, count }: Request): readonly number[] {
   return keys;
 }
 
-/** Yields the elements in their stored order, or backwards. A set has no direction. */
+/** Yields a collection's elements in stored order, or in reverse. A set ignores `isBackwards`. */
 function* elementsOf(item: StoredValue | undefined, isBackwards: boolean): Generator<ByteSpan> {
   if (item === undefined) return;
   const sequence = sequenceOf(item);

@@ -54,7 +54,7 @@ function readOperand(context: CommandContext, key: ByteSpan): Operand {
 
 type Aggregate = (total: number, score: number) => number;
 
-/** Infinity minus infinity, and infinity times zero, are 0 here. */
+/** Maps NaN to 0, as Redis does for infinity minus infinity, and infinity times zero. */
 const zeroIfNaN = (value: number): number => (Number.isNaN(value) ? 0 : value);
 
 const aggregates = new Map<string, Aggregate>([
@@ -70,7 +70,7 @@ type Operation = (
   visit: (member: ByteSpan, score: number) => boolean,
 ) => Steps<void>;
 
-/** Redis adds scores in this order, which decides how their sum is rounded. */
+/** Sorts operands by size. Redis adds scores in this order, which affects how the sum rounds. */
 const smallestFirst = (operands: Operand[]): Operand[] => operands.sort((a, b) => a.size - b.size);
 
 export const union: Operation = function* (operands, _aggregate, visit) {
