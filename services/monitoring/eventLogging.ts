@@ -77,7 +77,7 @@ function rateLimitKeyOf(event: RaftEvent): string {
   return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
 }
 
-/** Turns the statuses of one process into a record for each change of role, term or leader. */
+/** Watches the statuses of a process's servers, and logs each change of role, term or leader. */
 export class StateRecords {
   readonly #lastMessageByGroup = new Map<string, string>();
 

@@ -4,7 +4,7 @@ import type { Cancel, Clock } from '../../actors/time/clock.js';
 export const logLevels = ['info', 'warn', 'error'] as const;
 export type LogLevel = (typeof logLevels)[number];
 
-/** `plain` is `text` without time and level, for a journal that adds its own. */
+/** The log formats. `plain` is `text` without time and level, for loggers that add their own. */
 export const logFormats = ['text', 'json', 'plain'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
@@ -14,15 +14,17 @@ export interface LogRecord {
   readonly group: string;
   /** Whether the message concerns all groups of the process. `group` is then its first group. */
   readonly isProcessWide?: boolean | undefined;
-  /** The peer or the part of the process that the message concerns, unless it is the server. */
+  /** The peer or component that the message concerns. Absent if it concerns the server itself. */
   readonly about?: string | undefined;
   readonly message: string;
-  /** Whether the message reports a state. Messages with other numbers then count as different. */
+  /**
+   * Whether the message reports a state. Rate limiting then treats other numbers as a new message.
+   */
   readonly isState?: boolean | undefined;
 }
 
 export interface LoggerOptions {
-  /** Default: `text`. */
+  /** The format of the log lines. Default: `text`. */
   readonly format?: LogFormat | undefined;
   /** The least severe level that is written. Default: `info`. */
   readonly level?: LogLevel | undefined;
@@ -31,14 +33,16 @@ export interface LoggerOptions {
   readonly time: () => string;
   /** Receives each line, without a line end. */
   readonly write: (line: string, record: LogRecord) => void;
-  /** Returns what a text line says about its source. Default: `server s1 of cluster main`. */
+  /**
+   * Returns the label for a record's origin in a text line. Default: `server s1 of cluster main`.
+   */
   readonly sourceOf?: ((record: LogRecord) => string) | undefined;
 }
 
 /** In each interval, this many similar messages are written, and then one summary. */
 export const burstMax = 5;
 export const repeatIntervalMs = 10_000;
-/** Beyond this many different messages in an interval, all further ones count as similar. */
+/** The most kinds of message tracked per interval. Further kinds are rate-limited together. */
 const kindsMax = 200;
 
 interface Repetition {
@@ -72,7 +76,7 @@ export class Logger {
     if (count <= burstMax) this.#write(record, 0);
   }
 
-  /** Writes the latest of each kind of suppressed message, and stops the timer. */
+  /** Writes the latest suppressed message of each kind, and stops the timer. */
   flush(): void {
     this.#cancelFlush?.();
     this.#cancelFlush = undefined;

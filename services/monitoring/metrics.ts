@@ -10,20 +10,20 @@ import type {
 } from './observation.js';
 import type { Labels, MetricFamily, Sample } from './prometheusText.js';
 
-/** What the platform knows about the process. */
+/** The resource usage of the process, as the platform reports it. */
 export interface ProcessObservation {
   readonly startedMs: number;
   readonly cpuMs: number;
   readonly residentBytes: number;
-  /** The memory of the container or machine. */
+  /** The total memory of the container or machine, in bytes. */
   readonly memoryBytesMax: number;
   readonly heapBytes: number;
   readonly heapBytesMax: number;
 }
 
-/** An undefined value yields no sample. */
+/** The value of a metric. If it is undefined, the sample is omitted. */
 type Value = number | boolean | HistogramData | undefined;
-/** A single value, or an additional label with one metric value for each of the label's values. */
+/** A single value, or several values that are distinguished by an additional label. */
 type Values = Value | { readonly label: string; readonly values: Readonly<Record<string, Value>> };
 /** A metric's definition. The name has no prefix, and its suffix determines the type (`typeOf`). */
 type Metric<T> = readonly [name: string, help: string, read: (subject: T) => Values];
@@ -179,7 +179,7 @@ const kvMetrics: readonly Metric<KvObservation>[] = [
   ['redis_denied_commands_total', 'Commands that the ACL denied.', (kv) => kv.redis.deniedCommands],
 ];
 
-/** The security of a port, which is the Raft port of a server or a Redis port. */
+/** The security statistics of a Raft or Redis port: rejections and certificate expiry times. */
 interface Port {
   readonly labels: Labels;
   readonly rejections: Readonly<Record<string, number | undefined>>;

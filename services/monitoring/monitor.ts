@@ -37,7 +37,7 @@ import {
   sourceOf,
 } from './source.js';
 
-/** How long an observation waits for the free space of a disk, in ms. */
+/** How long `measureDisks` waits for a disk to report its free space, in ms. */
 export const diskTimeoutMs = 500;
 
 export class Monitor {
@@ -47,7 +47,7 @@ export class Monitor {
   #isDraining = false;
   #isStopped = false;
 
-  /** Throws a TypeError if a target is not a server or a cluster, or if two have the same name. */
+  /** Throws a TypeError if a target is neither a server nor a cluster, or if two share a name. */
   constructor(targets: Monitorable, clock: Clock) {
     this.#targets = targets;
     this.#clock = clock;
@@ -60,7 +60,7 @@ export class Monitor {
     this.#currentMonitors();
   }
 
-  /** Returns the current state. Disk space is that of the latest `measureDisks`. */
+  /** Returns the current state. Free disk space is as of the latest call of `measureDisks`. */
   observe(): Observation {
     const monitors = this.#currentMonitors();
     return {
@@ -161,7 +161,7 @@ class SourceMonitor {
   }
 }
 
-/** Creates and stops monitors until there is one for each key, and returns them. */
+/** Creates monitors for new keys and stops those of removed keys. Returns the current monitors. */
 function reconcile<K, M extends { stop(): void }>(
   monitors: Map<K, M>,
   keys: readonly K[],

@@ -1,4 +1,4 @@
-/** Serves a monitor's routes in the HTTP frameworks of Node. */
+/** Adapts a monitor's HTTP routes to `node:http`, Fastify and Fetch-style frameworks. */
 import type { ServerResponse } from 'node:http';
 import process from 'node:process';
 import { pipeline, Readable } from 'node:stream';
@@ -15,13 +15,13 @@ import { monitoringRoutes, type RouteRequest, type Routes, serveRoute } from './
 import type { Monitorable } from './source.js';
 
 export interface MonitoringOptions {
-  /** The path before `/metrics`, such as `/raft`, unless the framework removes it. */
+  /** The path prefix of the routes, such as `/raft`. Omit it if the framework strips the prefix. */
   readonly prefix?: string | undefined;
   /** Serves the live view at `/`, and its stream at `/events`. Default: false. */
   readonly liveView?: boolean | LiveViewOptions | undefined;
 }
 
-/** `/metrics`, `/live` and `/ready`, in the forms that frameworks expect. */
+/** Serves `/metrics`, `/live` and `/ready`. It has one adapter for each kind of HTTP framework. */
 export interface MonitoringHandler {
   /** A request listener for `node:http`, and a middleware that passes other paths to `next`. */
   readonly node: (
@@ -37,7 +37,7 @@ export interface MonitoringHandler {
   readonly metrics: () => Promise<string>;
   /** Makes `/ready` fail from now on. Call it when the app begins to shut down. */
   readonly drain: () => void;
-  /** Stops monitoring, and ends the live view's streams. Both probes fail from then on. */
+  /** Stops monitoring, and ends the live view's streams. `/live` and `/ready` fail from then on. */
   readonly close: () => void;
 }
 
@@ -125,7 +125,7 @@ function nodeResponder(request: NodeRequest, response: NodeResponse): Responder 
   const stream: Responder['stream'] = (headers, body) => {
     const output = response as ServerResponse;
     const isHttp1 = request.headers[':method'] === undefined;
-    // Without chunks, a browser takes the death of this process for the stream's normal end.
+    // Avoid chunked encoding, so that a browser sees a crash of this process as a normal end.
     if (isHttp1) output.removeHeader('transfer-encoding');
     output.writeHead(200, { ...headers, ...(isHttp1 && { connection: 'close' }) });
     pipeline(Readable.fromWeb(body), output, () => {});

@@ -1,4 +1,4 @@
-/** What a monitor knows about a process at one moment. Metrics and probes are views of it. */
+/** A snapshot of a process's monitored state. Metrics and health probes are derived from it. */
 import type { Status } from '../../actors/observing/status.js';
 import type { DiskSpace } from '../../actors/store/disk.js';
 import type { TransportStatistics } from '../../actors/transport/transport.js';
@@ -9,20 +9,20 @@ import type { HistogramData } from './histogram.js';
 export interface Observation {
   /** When the observation was made, in ms since 1970. */
   readonly atMs: number;
-  /** One for each Raft server in the process. */
+  /** The state of each Raft server in the process. */
   readonly servers: readonly ServerObservation[];
-  /** One for each source of client commands: a Redis front end, or an embedded server. */
+  /** The statistics of each source of client commands: a Redis front end or an embedded server. */
   readonly commands: readonly CommandObservation[];
-  /** One for each key-value server. */
+  /** The state of each key-value server in the process. */
   readonly services: readonly KvObservation[];
 }
 
 export interface ServerObservation {
   readonly group: string;
   readonly status: Status;
-  /** Why the server is not live; undefined if it is. */
+  /** Why the liveness probe fails for this server. Undefined if the probe passes. */
   readonly notLive: string | undefined;
-  /** Why the server is not ready; undefined if it is. */
+  /** Why the readiness probe fails for this server. Undefined if the probe passes. */
   readonly notReady: string | undefined;
   /** The cluster's time according to this server, in ms since 1970. */
   readonly clusterTimeMs: number;
@@ -33,7 +33,7 @@ export interface ServerObservation {
   readonly syncs: HistogramData;
   readonly diskSpace: DiskSpace | undefined;
   readonly transport: TransportStatistics | undefined;
-  /** Absent unless the state machine is sharded. */
+  /** The group's shard status and activity. Absent unless the state machine is sharded. */
   readonly shards: (ShardActivity & { readonly status: ShardStatus }) | undefined;
 }
 
@@ -55,18 +55,20 @@ export interface CommandObservation {
   readonly group: string;
   readonly write: HistogramData;
   readonly read: HistogramData;
-  /** The commands that certainly had no effect, and those whose outcome is unknown. */
+  /**
+   * The numbers of failed commands: those that had no effect, and those with an unknown outcome.
+   */
   readonly failures: { readonly notDone: number; readonly unknown: number };
 }
 
 export interface KvObservation {
   readonly server: string;
-  /** The first group of the process. */
+  /** The name of the first Raft group that the process hosts. */
   readonly group: string;
   readonly dataBytes: number;
-  /** `maxmemory`; 0 means no limit. */
+  /** The memory limit (`maxmemory`), in bytes. 0 means no limit. */
   readonly dataBytesMax: number;
-  /** Whether writes are rejected because this or another server is over its limit. */
+  /** Whether writes are rejected because this or another server is over its memory limit. */
   readonly isFull: boolean;
   readonly keysByGroup: Readonly<Record<string, number>>;
   readonly redis: RedisStatistics;
@@ -78,12 +80,12 @@ export interface RedisStatistics {
   readonly clientsMax: number;
   readonly connections: number;
   readonly commands: number;
-  /** The connections that were rejected at `maxclients`. */
+  /** The number of connections that were rejected because of the `maxclients` limit. */
   readonly rejectedConnections: number;
   readonly failedLogins: number;
-  /** The connections that failed their TLS handshake. */
+  /** The number of connections that failed their TLS handshake. */
   readonly failedHandshakes?: number | undefined;
-  /** The commands that the ACL did not permit. */
+  /** The number of commands that the ACL denied. */
   readonly deniedCommands?: number | undefined;
   /** When the certificates expire, in ms since 1970, by purpose: `redis`, `redis_ca`. */
   readonly certificateExpiries?: Readonly<Record<string, number>> | undefined;

@@ -13,12 +13,12 @@ export interface Sample {
 export interface MetricFamily {
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
-  /** One line without backslashes. */
+  /** The metric's description. It must be a single line without backslashes. */
   readonly help: string;
   readonly samples: readonly Sample[];
 }
 
-/** Families without samples are left out. Histograms are converted from ms to seconds. */
+/** Formats the metrics, except those without samples. Converts histograms from ms to seconds. */
 export function prometheusText(families: readonly MetricFamily[]): string {
   return families
     .filter(({ samples }) => samples.length > 0)

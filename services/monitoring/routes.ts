@@ -1,4 +1,4 @@
-/** The HTTP routes of a monitor, for any framework. */
+/** Defines a monitor's HTTP routes, independently of any HTTP framework. */
 import type { HttpExchange, ResponseHeaders } from '../web/server/httpEndpoint.js';
 import type { Monitor } from './monitor.js';
 import type { Observation } from './observation.js';
@@ -6,7 +6,7 @@ import { prometheusContentType } from './prometheusText.js';
 
 export interface RouteRequest {
   readonly query: URLSearchParams;
-  /** For headers, and for noticing that the client has disconnected. */
+  /** The underlying HTTP exchange. It gives the request headers and reports a disconnect. */
   readonly exchange: HttpExchange;
   /** Sends a response whose body is read only as fast as the client takes it. */
   readonly stream: (headers: ResponseHeaders, body: ReadableStream<Uint8Array>) => void;
@@ -14,9 +14,9 @@ export interface RouteRequest {
 
 export interface RouteResponse {
   readonly status: number;
-  /** By default the body is plain text, and may not be cached. */
+  /** The response headers. By default, the body is plain text and must not be cached. */
   readonly headers?: ResponseHeaders;
-  /** A stream needs the status 200. */
+  /** The response body. If it is a stream, `status` must be 200. */
   readonly body: string | Uint8Array | ReadableStream<Uint8Array>;
 }
 
@@ -80,7 +80,7 @@ export async function serveRoute(
       exchange.method === 'HEAD' ? new Uint8Array() : bytes,
     );
   } catch {
-    // The app has sent a response of its own meanwhile.
+    // The app has already sent its own response to this request.
     exchange.disconnect();
   }
 }

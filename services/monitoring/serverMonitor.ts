@@ -1,4 +1,4 @@
-/** Follows one Raft server: counts its events, and decides whether it is live and ready. */
+/** Monitors one Raft server: counts its events, and decides whether it is live and ready. */
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
 import type { Status } from '../../actors/observing/status.js';
 import type { ServerActor, ServerStep } from '../../actors/serverActor.js';
@@ -36,17 +36,17 @@ export class ServerMonitor {
     stalls: 0,
     instanceFailures: 0,
   };
-  /** The term of the last leader that was counted. */
+  /** The term of the latest leader change that was counted. */
   #leaderTerm: number;
   #knownCommitIndex: number;
-  /** A commit index that the server must apply, and when it was learned, in monotonic ms. */
+  /** The commit index that the server must catch up to. It became known at `#targetSinceMs`. */
   #targetIndex: number;
   #targetSinceMs: number;
   /** Whether the server has reached `#targetIndex` since it started or installed a snapshot. */
   #hasCaughtUp = false;
   #stopReason = 'has stopped';
   #diskSpace: DiskSpace | undefined;
-  /** The callbacks that wait for the measurement of the disk in progress, if there is one. */
+  /** The callbacks that wait for the current measurement of free disk space, if one is running. */
   #diskCallbacks: Set<() => void> | undefined;
 
   constructor(server: MonitoredServer) {
@@ -85,8 +85,9 @@ export class ServerMonitor {
   }
 
   /**
-   * Measures the disk for later observations, and returns a function that withdraws `done`. Only
-   * one measurement runs at a time, so that a disk that hangs cannot occupy all I/O threads.
+   * Measures the free disk space for later observations. Returns a function that cancels the call
+   * of `done`. Only one measurement runs at a time, so that a hung disk cannot occupy all I/O
+   * threads.
    */
   measureDisk(done: () => void): () => void {
     const { store } = this.#actor.dependencies;

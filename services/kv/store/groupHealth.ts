@@ -1,4 +1,6 @@
-/** The health query. The leader answers it from local knowledge (`../server/healthQuery.ts`). */
+/**
+ * Encodes the health query, which a group's leader answers locally (`../server/healthQuery.ts`).
+ */
 import type { ServerId } from '../../../machines/entry.js';
 import type { DestinationReport } from '../../shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';
@@ -14,7 +16,7 @@ export interface GroupHealth extends DestinationReport {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** `source` names the group that wants to move slots to the queried one, if any. */
+/** Encodes the query. `source` is the group that wants to move slots to the queried one, if any. */
 export function encodeHealthQuery(source = ''): Uint8Array {
   return encodeCommand(reservedOpcodes.health, 0, encoder.encode(source));
 }
@@ -27,7 +29,7 @@ export function encodeHealth(health: GroupHealth): Reply {
   return bulkText(JSON.stringify(health));
 }
 
-/** The leader of an earlier release replies with an error, which yields no fields. */
+/** Decodes the response. It is empty if the leader runs an older release and returned an error. */
 export function decodeHealth(reply: Reply): GroupHealth {
   if (reply[0] !== replyType.bulk) return {};
   return JSON.parse(decoder.decode(reply.subarray(1))) as GroupHealth;

@@ -48,12 +48,12 @@ export class KeyCreations {
     for (let probe = 0; probe < cellsPerKey; probe++) this.cells[cellOf(hash, probe)] = this.time;
   }
 
-  /** Treats these slots' keys as just created, since another group may create them unseen. */
+  /** Marks all keys of these slots as just created, since their next owner may create any key. */
   recordSlots({ first, last }: Shards): void {
     this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);
   }
 
-  /** Whether `version` is this group's, and the key has certainly not been created since. */
+  /** Whether this group issued `version`, and the key has certainly not been created since then. */
   isUnchangedSince(key: ByteSpan, version: number): boolean {
     const time = version - this.firstVersion;
     if (time < 0 || time > this.time) return false;
@@ -70,7 +70,7 @@ export class KeyCreations {
   }
 }
 
-/** FNV-1a. `keyHash` is unsuitable: only 16 bits differ between keys with one hash tag. */
+/** Hashes with FNV-1a. `keyHash` is unsuitable: keys with one hash tag differ in only 16 bits. */
 function hashOf({ bytes, start, end }: ByteSpan): number {
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)
@@ -78,7 +78,7 @@ function hashOf({ bytes, start, end }: ByteSpan): number {
   return hash;
 }
 
-/** Returns the cell for a hash and a probe. MurmurHash3's finalizer decorrelates the probes. */
+/** Returns the cell index for the `probe`-th hash of a key. Mixes with MurmurHash3's finalizer. */
 function cellOf(hash: number, probe: number): number {
   let mixed = hash ^ Math.imul(probe, 0x9e3779b9);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);

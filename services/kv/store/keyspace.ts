@@ -30,7 +30,7 @@ export class Keyspace {
    * `trackCreations` has been applied.
    */
   creations: KeyCreations | undefined;
-  /** The scripts and subscriptions. A change replaces the value. */
+  /** The group's scripts and subscriptions. The value is immutable, so a change replaces it. */
   groupState = emptyGroupState;
   #regions: (Region | undefined)[];
   #expiringLeaves = new ExpiringLeaves();
@@ -45,9 +45,9 @@ export class Keyspace {
    */
   #viewBytes = 0;
   #readerCount = 0;
-  /** The value of `dueMs` if this keyspace is a view (see `view`), which has no expiry queue. */
+  /** For a view, the earliest expiry time when it was taken. A view has no expiry queue. */
   #viewDueMs: number | undefined;
-  /** The collection whose fragments `joinRecord` is reading. It is not yet a key. */
+  /** The collection that `joinRecord` is assembling from fragments. It is stored once complete. */
   #partial: PartialCollection | undefined;
 
   constructor(regions = emptyRegions()) {
@@ -59,7 +59,7 @@ export class Keyspace {
     return this.#nowMs;
   }
 
-  /** The generation whose trees may be modified in place. */
+  /** The current copy-on-write generation. Only its regions and leaves may be modified in place. */
   get generation(): number {
     return this.#generation;
   }
@@ -131,8 +131,9 @@ export class Keyspace {
   }
 
   /**
-   * Returns the value of a record of a snapshot or move, or undefined if the next record continues
-   * it. All records of a key must be read at one log time. Throws `MalformedDataError`.
+   * Returns the value of a record from a snapshot or slot move, or undefined if the record is a
+   * fragment that the next one continues. Log time must not advance between the fragments of a key.
+   * Throws `MalformedDataError`.
    */
   joinRecord(key: ByteSpan, record: RecordReader): Value | undefined {
     const joined = joinRecord(this.#partial, key, record, this.#generation);

@@ -17,8 +17,8 @@ import { parseInteger } from '../protocol/integer.js';
 import type { Request } from '../protocol/request.js';
 
 /**
- * The opcodes whose arguments the front end parses, each with its fields. Those from 128 on are
- * read-only. All other opcodes are in the records of `commands/commandTable.ts`.
+ * The opcodes of the commands that the front end parses. Each comment lists the fields. Opcodes
+ * from 128 on are read-only. All other opcodes are defined in `commands/commandTable.ts`.
  */
 export const operation = {
   set: 1, //               key, value, optionally an expiry in ms
@@ -39,7 +39,7 @@ export const operation = {
   getAndExpire: 16, //     key, optionally an expiry in ms; flags of `set`
   clearSlots: 17, //       slot ranges: first, last, first, last, ...
   batch: 18, //            commands that share one log entry
-  trackCreations: 19, //   none; needs feature level 4
+  trackCreations: 19, // no fields; needs feature level 4
   get: 128, //             key
   length: 129, //          key
   exists: 130, //          keys
@@ -73,8 +73,8 @@ export const reservedOpcodes = {
   identityStamp: 123,
   /**
    * The query that asks which servers are over their memory limit; see `MemoryLimit`. Its argument
-   * is the sender's id, and flag 1 means that the sender is full. A server with a limit adds its
-   * room for moves, in bytes, and the groups that its process hosts.
+   * is the sender's id, and flag 1 means that the sender is full. A sender with a limit also
+   * reports its free memory for incoming slots, in bytes, and the groups that its process hosts.
    */
   fullServers: 160,
   /** The query for a group's clock, free memory and failed servers; see `groupHealth.ts`. */
@@ -107,17 +107,17 @@ export const setFlag = {
  */
 export const scanFlag = { ranges: 1 } as const;
 
-/** The types that `scan` can select. Flag bits above `ranges` hold the index plus 1; 0 is any. */
+/** The types that SCAN can filter by. The flag bits above `ranges` hold index + 1, or 0 for any. */
 const scannedTypes = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
 
 /** Returns the flags of a `scan` for a type's name, or 0 if there is no such type. */
 export const scanTypeFlags = (name: string): number => (scannedTypes.indexOf(name) + 1) << 1;
 export const scannedTypeOf = (flags: number): string | undefined => scannedTypes[(flags >> 1) - 1];
 
-/** Flag of `get`, for a part of an MGET. */
+/** Flag of `get` when it reads one key of an MGET: a value of another type yields nil. */
 export const getFlag = { nilIfWrongType: 1 } as const;
 
-/** Flag of `versions`: the local server says whether WATCH could go through the log. */
+/** Flag of `versions`: instead of the versions, report whether WATCH could go through the log. */
 export const versionsFlag = { outlook: 1 } as const;
 
 /** Flags of `expire`. */
@@ -129,7 +129,7 @@ export const expireFlag = {
   relative: 16,
 } as const;
 
-/** Flags of the operations `rename` and, on the next line, `copy`. */
+/** Flag of the operation `rename`: do not overwrite an existing key. */
 export const renameFlag = { ifAbsent: 1 } as const;
 export const copyFlag = { replace: 1 } as const;
 
@@ -266,7 +266,7 @@ export class CommandReader extends FieldReader {
 }
 
 const slabBytes = 32 * 1024;
-/** V8 allocates arrays up to this size on its heap, which is faster than using the slab. */
+/** V8 allocates arrays up to this size on its heap, which is faster than slab allocation. */
 const onHeapBytesMax = 64;
 /**
  * Buffers above this size are not taken from the slab, because allocating them costs little

@@ -26,10 +26,10 @@ import { RecordReader, readValue } from './record.js';
 
 const sliceBytes = 64 * 1024;
 const frameHeaderBytes = 4;
-const magic = [0x4b, 0x56] as const; // KV
+const magic = [0x4b, 0x56] as const; // "KV" in ASCII
 const plainFormat = 1;
 const creationsFormat = 2;
-/** Added to the format if the snapshot has a group state. */
+/** Added to the format version if the snapshot contains scripts or subscriptions. */
 const groupStateOffset = 2;
 /**
  * The number of cells of the `KeyCreations` filter in one frame. A cell's varint has at most 8
@@ -51,7 +51,7 @@ function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
   let offset = putHeader(slice, view);
   const hasCapacity = (frameBytes: number): boolean =>
     offset + frameHeaderBytes + frameBytes <= slice.length;
-  /** Starts a slice that can hold the frame, and returns the previous slice. */
+  /** Starts a new output slice with room for `frameBytes`, and returns the finished slice. */
   const replaceSlice = (frameBytes: number): Uint8Array => {
     const finished = slice.subarray(0, offset);
     slice = new Uint8Array(Math.max(sliceBytes, frameHeaderBytes + frameBytes));

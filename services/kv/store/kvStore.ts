@@ -57,7 +57,8 @@ import { longWorkMinDefault, storeSlicing } from './storeSlicing.js';
 
 /**
  * The key-value state machine. Commands are encoded by `kvCommand.ts` and results by `reply.ts`.
- * Only the restore methods throw, and `apply` for an opcode of a later release.
+ * The restore methods may throw, and `apply` throws for an opcode of a later release. No other
+ * method throws.
  */
 export interface KvStateMachine
   extends Required<
@@ -85,8 +86,8 @@ export function kvStateMachine(_id?: ServerId): KvStateMachine {
 }
 
 /**
- * Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. Work on
- * at least `longWorkMin` keys runs in slices; a simulation lowers it so that short runs slice too.
+ * Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. Work on at
+ * least `longWorkMin` keys runs in slices. Simulations lower that threshold to exercise slicing.
  */
 export function shardableKvStateMachine(
   group = 1,

@@ -136,8 +136,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Inserts as many records as one bulk copy allows, starting at index `from`. Only hashes below
-   * `end` qualify. Returns the index of the first record that was not inserted, which may be
+   * Inserts as many records as one bulk copy allows, starting at index `from` and stopping before
+   * the hash `end`. Returns the index of the first record that was not inserted, which may be
    * `from`.
    */
   putRecords(records: MigratedRecords, from: number, end: number): number {

@@ -1,13 +1,13 @@
-/** The long poll by which a process fetches its messages from a group, and its response. */
+/** Encodes the long poll by which a process fetches pub/sub messages, and the group's response. */
 import { FieldReader } from '../protocol/fields.js';
 import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulk, integer, nil, type Reply, replyType } from '../protocol/reply.js';
 import { CommandReader, commandFromFields } from './kvCommand.js';
 
-/** No operation of the store has this opcode. `../server/messageFeed.ts` answers the poll. */
+/** The opcode of the poll. `../server/messageFeed.ts` handles it, not the store. */
 export const pollOpcode = 249;
 
-/** A position in the feed of one process: a log index, and a number within that entry. */
+/** A position in a process's message feed: a log index, and an item's number within that entry. */
 export interface FeedPosition {
   readonly index: number;
   readonly ordinal: number;
@@ -18,7 +18,7 @@ export const endOfEntry = (index: number): FeedPosition => ({ index, ordinal: 2 
 export const isBefore = (a: FeedPosition, b: FeedPosition): boolean =>
   a.index < b.index || (a.index === b.index && a.ordinal < b.ordinal);
 
-/** A message, or the confirmation that an update of the registration has been applied. */
+/** A published message, or the confirmation that a subscription update has been applied. */
 export type FeedItem =
   | { readonly topic: string; readonly message: Uint8Array }
   | { readonly sequence: number };
@@ -33,7 +33,7 @@ export interface PollResult {
   readonly end: FeedPosition;
 }
 
-/** The response of a server that no longer has all items after the position. */
+/** The response of a server that has already discarded some of the requested items. */
 export const gapReply = nil;
 
 export function encodePoll({ id, after }: Poll): Uint8Array {
@@ -41,7 +41,7 @@ export function encodePoll({ id, after }: Poll): Uint8Array {
   return commandFromFields(pollOpcode, 0, fields);
 }
 
-/** Throws `MalformedDataError`. */
+/** The inverse of `encodePoll`. Throws `MalformedDataError`. */
 export function decodePoll(query: Uint8Array): Poll {
   const reader = new CommandReader(query);
   const id = latin1(reader.field());

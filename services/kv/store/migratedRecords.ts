@@ -121,7 +121,7 @@ export class MigratedRecords {
     return to;
   }
 
-  /** Whether the record at `index` is short enough to be stored as it is, whatever its type. */
+  /** Whether the record at `index` is short enough to be stored inline, whatever its type. */
   isInline(index: number): boolean {
     return this.offsetAt(index + 1) - this.offsetAt(index) <= blockBytesMax;
   }

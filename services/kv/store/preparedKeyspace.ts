@@ -49,11 +49,11 @@ export class PreparedKeyspace {
   /** Receives the events of each command when the command takes effect. */
   onEvent: ((event: StoreEvent) => void) | undefined;
   readonly #onExpired: OnExpired | undefined;
-  /** The prepared changes that are not visible yet: the advance of time, and then the writes. */
+  /** The prepared advance of log time, until it is applied. It takes effect before `#writes`. */
   #time: PreparedTime | undefined;
   #writes: PreparedWrite[] = [];
 
-  /** For `onExpired`, see `Keyspace.advance`. */
+  /** `onExpired` receives each hash range in which keys have expired. */
   constructor(onExpired?: OnExpired) {
     this.#onExpired = onExpired;
   }
@@ -122,7 +122,7 @@ export class PreparedKeyspace {
       if (write.kind === 'command') {
         // Copy `creations` explicitly: views share it, and it is not copy-on-write.
         latest.creations = latest.creations?.copy();
-        // An unknown opcode ends the preparation, and applying the entry decides what it means.
+        // An unknown opcode only ends the preparation. It is handled when the entry is applied.
         const execution = new Execution(latest, { ...write, toleratesUnknown: false });
         const started = execution.start(write.bytes);
         prepared.result = started instanceof Uint8Array ? started : yield* started;

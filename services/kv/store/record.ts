@@ -26,15 +26,15 @@ export type { ByteSpan };
 /** The first byte of a stored value. */
 export const valueType = {
   string: replyType.bulk,
-  hash: 0x68, // h
-  list: 0x6c, // l
-  set: 0x73, // s
-  sortedSet: 0x7a, // z
-  stream: 0x78, // x
+  hash: 0x68, // 'h'
+  list: 0x6c, // 'l'
+  set: 0x73, // 's'
+  sortedSet: 0x7a, // 'z'
+  stream: 0x78, // 'x'
 } as const;
 
-/** The type byte of a fragment, a record that the next one continues in a snapshot or move. */
-export const fragmentType = 0x63; // c
+/** The type byte of a fragment: a partial collection that the next record continues. */
+export const fragmentType = 0x63; // 'c'
 
 const typeNames = new Map<number, string>([
   [valueType.string, 'string'],
@@ -48,7 +48,7 @@ const typeNames = new Map<number, string>([
 /** Returns the name that Redis's TYPE command has for the value's type. */
 export const typeName = ({ type }: StoredValue): string => typeNames.get(type)!;
 
-/** Whether a record of a snapshot or move may have this type byte. */
+/** Whether this type byte is valid in a record of a snapshot or slot move. */
 export const isRecordType = (type: number | undefined): boolean =>
   type === valueType.string || type === fragmentType || typeNames.has(type ?? 0);
 
@@ -62,7 +62,7 @@ export const outOfLineBytesMin = 4 * 1024;
 export interface Value extends ByteSpan {
   /** One of `valueType`. Defaults to a string. */
   readonly type?: number;
-  /** Set for a collection that is too large to be packed into its record. It has no bytes. */
+  /** Set for a collection that is too large to be packed into its record. `bytes` is then empty. */
   readonly tree?: TreeValue | undefined;
   /**
    * Whether the value has its own buffer, which the store may retain. If so, byte 0 is the type
@@ -131,7 +131,7 @@ const noBytes = new Uint8Array(0);
 
 /**
  * A collection that is stored as a tree. A write changes the tree in place and then stores a new
- * `TreeValue`, so the sizes here are those that the keyspace has counted.
+ * `TreeValue`. So this object's sizes stay fixed, and match the keyspace's memory accounting.
  */
 export class TreeValue implements Value {
   readonly bytes = noBytes;
@@ -155,8 +155,8 @@ export class TreeValue implements Value {
 }
 
 /**
- * Returns a value for another key, which later writes to either key leave unchanged. A tree is
- * shared, in constant time. A long string is copied when it is stored, because APPEND would
+ * Copies a value for use under another key, so that a write to one key does not affect the other. A
+ * tree is shared, in constant time. A long string is copied when it is stored, because APPEND would
  * otherwise extend a buffer that both keys share.
  */
 export function duplicateValue({ bytes, start, end, type, tree }: StoredValue): Value {

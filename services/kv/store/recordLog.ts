@@ -39,7 +39,7 @@ export class RecordLog {
   #deadBytes = 0;
   /** Out-of-line values, by the offset of their record. */
   #outOfLineValues: Map<number, Value> | undefined;
-  /** The memory that the out-of-line values use, and the size of their content. */
+  /** The memory that the out-of-line values use, in bytes, including spare capacity. */
   #outOfLineBytes = 0;
   #outOfLineContentBytes = 0;
   /** The highest version of any record appended to this log. */

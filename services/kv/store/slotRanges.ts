@@ -22,7 +22,7 @@ export const slotOfHash = (hash: number) => Math.floor(hash / hashesPerSlot);
 export const rangeArguments = (ranges: readonly Shards[]): readonly Uint8Array[] =>
   ranges.flatMap(({ first, last }) => [latin1Bytes(String(first)), latin1Bytes(String(last))]);
 
-/** Reads the remaining arguments as ranges. Undefined, if there are none, means all slots. */
+/** Reads the remaining arguments as slot ranges. Returns undefined (all slots) if none remain. */
 export function readRanges(command: CommandReader): readonly Shards[] | undefined {
   if (!command.hasMore) return undefined;
   const ranges: Shards[] = [];

@@ -1,4 +1,4 @@
-/** Measures the data in slot ranges, for the plan of a rebalance and for the memory limit. */
+/** Measures the data in slot ranges. Rebalancing and the memory limit use these sizes. */
 import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
@@ -9,11 +9,11 @@ import { hashRangeOf, rangeArguments } from './slotRanges.js';
 
 export interface SlotsSize {
   readonly keys: number;
-  /** The size of the keys' records, which is about what a move sends. */
+  /** The size of the keys' records, which is roughly the data sent when these slots migrate. */
   readonly bytes: number;
 }
 
-/** Takes time in proportion to the number of leaves in the range. */
+/** Returns the key count and size of a slot range. The cost is linear in the number of leaves. */
 export function measureSlots(keyspace: Keyspace, slots: Shards): SlotsSize {
   const { begin, end } = hashRangeOf(slots);
   let [keys, bytes] = [0, 0];
@@ -32,7 +32,7 @@ export function encodeSizesQuery(ranges: readonly Shards[]): Uint8Array {
   return commandFromFields(operation.slotSizes, 0, rangeArguments(ranges));
 }
 
-/** Returns one size for each range, or undefined for the error reply of an earlier release. */
+/** Returns one size for each range, or undefined if an older release replied with an error. */
 export function decodeSizes(reply: Reply): SlotsSize[] | undefined {
   if (reply[0] !== replyType.array) return undefined;
   const reader = new FieldReader(reply, 1);

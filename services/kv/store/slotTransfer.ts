@@ -10,7 +10,7 @@ import { MigratedRecords } from './migratedRecords.js';
 import { type ByteSpan, valueType } from './record.js';
 import { hashRangeOf, slotOfHash } from './slotRanges.js';
 
-/** Where a chunk starts: at a hash, or within the collection of a key that has this hash. */
+/** The start of the next chunk: a key hash, and a position if a collection is partly exported. */
 interface ExportCursor {
   readonly hash: number;
   readonly within?: { readonly key: ByteSpan; readonly rank: number };
@@ -69,7 +69,7 @@ export function exportSlots(
   return { piece: chunk, next: encodeCursor({ hash: nextHash, within }) };
 }
 
-/** Returns the rank at which to resume a key at the cursor's hash; undefined if fully exported. */
+/** Returns the rank of the key's first element not yet exported, or undefined if none is left. */
 function firstRankToExport({ within }: ExportCursor, key: ByteSpan): number | undefined {
   if (within === undefined) return 0;
   const order = compareBytes(key.bytes, key.start, key.end, within.key);

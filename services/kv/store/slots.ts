@@ -48,7 +48,7 @@ export function slotsOf(command: Uint8Array): readonly number[] | 'all' {
 const slotsOfLargeCommands = new WeakMap<Uint8Array, readonly number[] | 'all'>();
 const cachedBytesMin = 64 * 1024;
 
-/** Marks slots during a call of `distinctSlots`. */
+/** Scratch space in which `distinctSlots` marks the slots that it has seen. */
 const isSlotSeen = new Uint8Array(slotCount);
 
 /** Returns each slot once, in the order of first occurrence. */
@@ -138,7 +138,7 @@ function slotsOfTransaction(command: Uint8Array): readonly number[] {
   return slotsOfCommands(reader, watched);
 }
 
-/** For a read of slot ranges, returns a key. Reads with equal keys cover the same slots. */
+/** Returns a deduplication key for a read of slot ranges: equal keys mean equal slots. */
 function rangesKeyOf(bytes: Uint8Array, start: number, end: number): string | undefined {
   const opcode = bytes[start];
   if (opcode === operation.countSlots || opcode === operation.scan)

@@ -1,4 +1,4 @@
-/** Decides which entries and reads of the store run in slices. */
+/** Decides which log entries and reads take so long that they run in time slices. */
 
 import type { Steps } from '../../../actors/applying/slicing.js';
 import type { ShardSlicing } from '../../shardable/shardSlicing.js';
@@ -10,8 +10,9 @@ import { operation } from './kvCommand.js';
 import type { KeyspaceWrite, PreparedKeyspace } from './preparedKeyspace.js';
 
 /**
- * The least work, in keys (about 4 ms), for which a command runs in slices. Slicing freezes the
- * keyspace, so the next write to each leaf must copy it. For less work, that costs too much.
+ * A command runs in slices if it touches at least this many keys (about 4 ms of work). Slicing
+ * freezes the keyspace, so the next write to each leaf must copy it. For shorter commands, that
+ * copying is not worth it.
  */
 export const longWorkMinDefault = 8_192;
 
@@ -23,7 +24,7 @@ const keyspaceReadFraction = 1 / 32;
 
 /** The work of removing the expired keys of one leaf. */
 const expiryWorkPerLeaf = 32;
-/** The fewest bytes that a command takes for each unit of work that its arguments cause. */
+/** The minimum size of an argument, in bytes, for each unit of work that it can cause. */
 const bytesPerWork = 2;
 /** Limit on the prepared commands of one entry, since each may copy the `KeyCreations` filter. */
 const preparedCommandsMax = 8;

@@ -1,4 +1,6 @@
-/** Decides whether a group serves, which of its members are silent, and how many more may fail. */
+/**
+ * Computes a group's health: whether it is available, who is silent, and how many more may fail.
+ */
 import type { MemberStatus, Status } from '../../../actors/observing/status.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import { hasLostQuorum } from '../../../machines/rules/election.js';
@@ -6,7 +8,7 @@ import { followerTimer } from '../../../machines/rules/timeouts.js';
 import type { LiveGroup, LiveMember } from './liveFrame.js';
 
 export interface GroupEvidence {
-  /** The best-informed server of the group in this process. */
+  /** The group's server in this process that has the most current view of the group. */
   readonly actor: ServerActor;
   readonly status: Status;
   /** The statuses of all the group's servers in this process. */
@@ -73,7 +75,8 @@ function describeMember(
   const { silentMs, lagEntries, lagMs, matchIndex, snapshotOffset } = progress;
   if (snapshotOffset !== undefined && silentMs <= timeoutMs)
     return { ...member, lagEntries, lagMs, warning: 'installs a snapshot' };
-  // A new leader counts silence from its election, and does not know the lag until a response.
+  // A follower's lag is unknown until it responds to a new leader. Silence counts from the
+  // election.
   const lag = matchIndex > 0 && { lagEntries, lagMs };
   if (silentMs > timeoutMs) return { ...member, ...lag, absence: 'silent', silentMs };
   return lag || own ? { ...member, ...lag } : { ...member, absence: 'unknown' };

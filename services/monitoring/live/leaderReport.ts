@@ -8,7 +8,7 @@ import type {
   ForwardStream,
 } from '../../../actors/transport/transport.js';
 
-/** An older report is not shown, and a request that has waited this long is given up. */
+/** The maximum age of a report that is shown, and the timeout of a request for one, in ms. */
 const reportAgeMsMax = 2_000;
 
 /** Returns a `members` request that is answered at once. */
@@ -21,7 +21,7 @@ const request = membersRequest(withFollowersPayload);
 export class LeaderReport {
   readonly #actor: ServerActor;
   #stream: ForwardStream | undefined;
-  /** The term whose leader the stream leads to. */
+  /** The term of the leader to which `#stream` is connected. */
   #term = 0;
   #requestedMs: number | undefined;
   #latest: { readonly followers: Status['followers']; readonly atMs: number } | undefined;
@@ -30,7 +30,7 @@ export class LeaderReport {
     this.#actor = actor;
   }
 
-  /** Returns the current leader's latest report, if there is one, and requests the next. */
+  /** Returns the current leader's latest report, if there is one, and requests a new report. */
   poll(): Status['followers'] | undefined {
     const { id, term, leaderId, isStopped, dependencies } = this.#actor;
     const nowMs = dependencies.clock.monotonicMs();

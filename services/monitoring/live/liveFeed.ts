@@ -42,7 +42,9 @@ export const missedFramesMax = 120;
 const errorLengthMax = 300;
 
 export interface Viewer {
-  /** Sends a frame as JSON. Returns false, without sending, while the previous one is unread. */
+  /**
+   * Sends a frame as JSON. Skips it and returns false if the viewer has not read the last frame.
+   */
   offer(json: string): boolean;
   end(reason: 'closed' | 'stalled'): void;
 }
@@ -110,7 +112,7 @@ export class LiveFeed {
     try {
       json = JSON.stringify(this.#frame());
     } catch {
-      // A failed server's state machine may throw. That must not end the process from a timer.
+      // A failed server's state machine may throw. Inside a timer, that would crash the process.
       return this.close();
     }
     for (const [viewer, missed] of this.#missedByViewer) {
@@ -151,7 +153,9 @@ export class LiveFeed {
     };
   }
 
-  /** Describes a group, and moves the report that it uses from `unusedReports` to `#reports`. */
+  /**
+   * Describes a group. If that needs a leader report, moves it from `unusedReports` to `#reports`.
+   */
   #group(
     name: string,
     { servers, services }: Observation,
@@ -185,7 +189,7 @@ export class LiveFeed {
   }
 }
 
-/** Orders the servers of a group by how current their knowledge is. */
+/** Ranks a group's servers: the higher the rank, the more current the server's view. */
 function rankOf({ status: { role, term, leaderId } }: ServerObservation): number {
   if (role === 'stopped') return -1;
   return 3 * term + Number(leaderId !== undefined) + Number(role === 'leader');

@@ -1,4 +1,4 @@
-/** What the live view's page receives. Counters are totals, so a page may miss any frame. */
+/** The frames that the live view's page receives. Counters are totals, so frames may be skipped. */
 import type { FailedInstance } from '../../../actors/failedActors.js';
 import { isLoopback } from '../../../actors/transport/address.js';
 import type { MachineOverview } from '../../replicated/listing/machineOverview.js';
@@ -8,7 +8,7 @@ import type { BlockedMoves } from '../../shards/shardStatus.js';
 export interface LiveFrame {
   /** The monotonic time of the process, in ms. */
   readonly atMs: number;
-  /** The ids of the servers whose view this is. */
+  /** The ids of the servers in the process that made this frame. */
   readonly servers: readonly string[];
   /** The URL of this process's page, if the process knows it. */
   readonly ownUrl: string | undefined;
@@ -29,9 +29,11 @@ export interface LiveFrame {
 export interface LiveGroup {
   readonly name: string;
   readonly term: number;
-  /** Why the group does not serve, as far as this process knows; undefined if it serves. */
+  /** Why the group is unavailable, as far as this process knows. Undefined if it is available. */
   readonly problem: string | undefined;
-  /** How many more voters may fail. Undefined without a report from the leader. */
+  /**
+   * How many more voters may fail before the quorum is lost. Undefined without a leader's report.
+   */
   readonly canLose: number | undefined;
   readonly commitIndex: number;
   readonly members: readonly LiveMember[];
@@ -42,7 +44,7 @@ export interface LiveGroup {
   readonly plannedMoves: readonly (readonly [to: string, shardCount: number])[];
   readonly blockedMoves: readonly BlockedMoves[];
   readonly machines: readonly MachineOverview[];
-  /** Empty unless keys may be shown. */
+  /** The failed statechart instances. Empty unless the option `showKeys` is set. */
   readonly failedInstances: readonly FailedInstance[];
 }
 
@@ -52,7 +54,7 @@ export interface LiveMember {
   /** The Raft role. It means nothing if `absence` is set. */
   readonly role: string;
   readonly term: number;
-  /** `unknown`: neither this process nor a leader has information about the member. */
+  /** Why the member is absent. `unknown` means that neither this process nor a leader knows. */
   readonly absence?: 'silent' | 'stopped' | 'unknown' | undefined;
   readonly silentMs?: number | undefined;
   readonly lagEntries?: number | undefined;

@@ -8,11 +8,11 @@ import type { RouteRequest, RouteResponse } from '../routes.js';
 import { isHttpUrl, type PeerViews } from './peerViews.js';
 
 export interface AccessOptions {
-  /** The secret that viewers present. Without it, only a server on loopback shows the page. */
+  /** The secret that viewers must present. If it is unset, the page is served on loopback only. */
   readonly token?: string | undefined;
   /** The host names that viewers use, besides `localhost` and IP addresses. */
   readonly hosts?: readonly string[] | undefined;
-  /** The URLs of the other processes' pages, which take over if this process goes silent. */
+  /** The URLs of the other processes' live views. The page fails over to them. */
   readonly peers?: readonly string[] | undefined;
   /**
    * The URL of this process's page. Members that have one tell it to each other, which makes
@@ -45,7 +45,7 @@ export class LiveAccess {
     this.#peerViews = peerViews;
   }
 
-  /** Returns the response to a request that may not see the view, or else undefined. */
+  /** Returns an error response if the request may not see the view, and undefined otherwise. */
   rejectionOf({ query, exchange: { request } }: RouteRequest): RouteResponse | undefined {
     const host = hostNameOf(hostHeaderOf(request)) ?? '';
     // A name that an attacker controls can resolve to this server (DNS rebinding).
@@ -65,7 +65,9 @@ export class LiveAccess {
     return { status: 401, headers: { 'www-authenticate': 'Bearer' }, body };
   }
 
-  /** Whether a page of `origin` may read the stream, given that `rejectionOf` let it pass. */
+  /**
+   * Whether a page from `origin` may read the stream. The request must have passed `rejectionOf`.
+   */
   allowsOrigin(origin: string, request: WebRequest): boolean {
     if (this.#tokenDigest !== undefined) return true;
     if (!URL.canParse(origin)) return false;

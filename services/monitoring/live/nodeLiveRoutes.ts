@@ -18,7 +18,7 @@ export interface LiveView {
   readonly close: () => void;
 }
 
-/** Throws a RangeError for an invalid option. */
+/** Creates the routes of the live view. Throws a RangeError for an invalid option. */
 export function liveView(monitor: Monitor, clock: Clock, options: LiveViewOptions): LiveView {
   const { showKeys, peers = [], url } = options;
   const feed = new LiveFeed(monitor, clock, { showKeys: showKeys === true, peers, url });
@@ -57,7 +57,7 @@ function streamResponse(
   }
   const headers = {
     'content-type': 'text/event-stream',
-    // These two keep middleware and proxies from holding frames back.
+    // This header and the next stop middleware and proxies from buffering the frames.
     'cache-control': 'no-store, no-transform',
     'x-accel-buffering': 'no',
     ...(origin !== undefined && { 'access-control-allow-origin': origin }),

@@ -53,20 +53,25 @@ export const replyTooLong = errorReply(
   `ERR the reply is longer than ${replyBytesMax} bytes; ask for fewer keys`,
 );
 
-/** A reply, or steps if the work may be long. The steps have the keyspace to themselves. */
+/**
+ * A command's reply, or a generator of steps if it may take long. No other command changes the
+ * keyspace between those steps.
+ */
 export type Result = Reply | Steps<Reply>;
 
 /** What a command sees while it runs. All commands of a transaction share one context. */
 export interface CommandContext {
   /** The data. `keyspace.now` is the log time. */
   readonly keyspace: Keyspace;
-  /** The version for written keys; 0 in a query. */
+  /** The version that written keys get. It is 0 in a query. */
   readonly version: number;
-  /** A write whose reply would be longer returns `replyTooLong` before it changes anything. */
+  /**
+   * The reply size limit. A write that would exceed it returns `replyTooLong` and has no effect.
+   */
   readonly replyBytesMax: number;
-  /** The steps that the entry's scripts have used so far. */
+  /** The number of execution steps that the scripts of this log entry have used so far. */
   scriptSteps: number;
-  /** Whether the entry is a batch, which a command may end by returning `replyTooLong`. */
+  /** Whether the log entry is a batch. A command that returns `replyTooLong` ends a batch early. */
   readonly isBatch: boolean;
   /** Set if a script has called the command. */
   readonly isInScript?: true;
@@ -74,7 +79,7 @@ export interface CommandContext {
   random(): number;
   /** Reports an event to this server's listener, once the entry has been applied. */
   emit(event: StoreEvent): void;
-  /** Lets a command with `runsCommands` run other commands. */
+  /** Returns the interface by which a script runs commands. The command must set `runsCommands`. */
   beginScript(script: ScriptOptions): ScriptCaller;
 }
 
@@ -86,7 +91,7 @@ export interface ScriptOptions {
 }
 
 export interface ScriptCaller {
-  /** Runs a command, or returns an error. `words` have one character for each byte. */
+  /** Runs a command, or returns an error reply. `words` are its name and arguments, in Latin-1. */
   call(words: readonly string[]): Result;
   /** Whether the script's user may run a command. Returns undefined for an unknown command. */
   isPermitted(words: readonly string[]): boolean | undefined;
@@ -97,8 +102,8 @@ export interface ScriptCaller {
 }
 
 /**
- * Estimates a command's work, in units of about half a microsecond, to decide whether it runs in
- * slices. An estimate affects no result.
+ * Estimates a command's work, in units of about half a microsecond. The estimate decides whether
+ * the command runs in slices, and never affects its result.
  */
 export type Work = (args: Arguments, keyspace: Keyspace) => number;
 
@@ -107,7 +112,7 @@ export const perArgument: Work = (args) => args.count - 1;
 /** The work of a command that may copy a value of several megabytes. */
 export const valueCopyWork: Work = () => 256;
 
-/** What the store, the routing and the pipeline know about one opcode. */
+/** The metadata and implementation of one opcode, used by the store, routing and pipelining. */
 export interface Operation {
   /** The first byte of the encoded command. Opcodes from 128 on are read-only. */
   readonly opcode: number;
@@ -115,15 +120,16 @@ export interface Operation {
   readonly level: 1 | 2 | 4;
   /** The keys among the command's fields, or the slots that it covers if it names no keys. */
   readonly keys: Keys | SlotScope;
-  /** Whether the reply can contain stored data of any length. The function gets the flags. */
+  /** Whether the reply can contain stored data of any length. May depend on the command's flags. */
   readonly reply: 'short' | 'long' | ((flags: number) => 'short' | 'long');
   readonly work: Work;
   /**
-   * Allows keys of several groups: each group runs the command on its keys. The replies are added
-   * up, or have one element for each key, or are replaced by a constant. Default: CROSSSLOT.
+   * How to merge the replies if the keys span several groups, each of which runs the command on its
+   * own keys: add them up, list one element per key, or use a constant reply. If this is absent,
+   * such a command fails with CROSSSLOT.
    */
   readonly acrossGroups?: 'sum' | 'list' | Reply;
-  /** Set if the command's flags may announce trailing fields; see `callerFlag`. */
+  /** Set if the arguments are logged unparsed. Extra fields may follow them; see `callerFlag`. */
   readonly hasRawArguments?: true;
   readonly run: Run;
 }
@@ -150,18 +156,18 @@ export interface Caller {
   isMemoryFull(): boolean;
 }
 
-/** A command for the store, with a conversion of its reply if needed, or an immediate reply. */
+/** An encoder's result: a store command (optionally with a reply conversion), or a ready reply. */
 export type Encoded =
   | Uint8Array
   | { readonly command: Uint8Array; readonly transformReply: (reply: Reply) => Reply }
   | { readonly reply: Reply };
 
-/** Converts a request, whose arity has been checked. May overwrite a long request. */
+/** Encodes a request whose arity has been checked. May overwrite the buffer of a long request. */
 export type Encoder = (request: Request, caller: Caller) => Encoded;
 
 export interface StoreCommand extends CommandInfo {
   readonly encode: Encoder;
-  /** The operation that belongs to this command alone, and its implementation. */
+  /** The command's own operation. This field and `run` are set only by `defineCommand`. */
   readonly operation?: Operation;
   readonly run?: CommandDefinition['run'];
 }
@@ -176,10 +182,13 @@ export interface CommandDefinition extends CommandDescription, Pick<Operation, '
   readonly run: (args: Arguments, context: CommandContext) => Result;
 }
 
-/** Flags of a command with raw arguments. The first two each announce a trailing field. */
+/**
+ * The flags of a command with raw arguments. `seed` and `aclRules` each mean that an extra field
+ * follows the arguments.
+ */
 export const callerFlag = { seed: 1, aclRules: 2, memoryFull: 4 } as const;
 
-/** Defines a command of feature level 4. */
+/** Defines a command whose arguments are logged raw and parsed by the store (feature level 4). */
 export function defineCommand(definition: CommandDefinition): StoreCommand {
   const { name, opcode, keys, reply, work, run, isRandom, runsCommands } = definition;
   const info = describeCommand(definition);
@@ -204,7 +213,7 @@ export function defineCommand(definition: CommandDefinition): StoreCommand {
   return { ...info, encode, operation, run };
 }
 
-/** Defines a command that the front end parses, or answers by itself. */
+/** Defines a command that the Redis front end parses with `encode`, and may answer by itself. */
 export function encodedCommand(
   definition: CommandDescription & { readonly encode: Encoder },
 ): StoreCommand {
@@ -250,7 +259,7 @@ export interface CallerFields {
   readonly isMemoryFull: boolean;
 }
 
-/** Throws `MalformedDataError`. */
+/** Decodes the caller's seed, ACL rules and memory flag. Throws `MalformedDataError`. */
 export function readCallerFields(command: Uint8Array): CallerFields {
   const flags = command[1]!;
   const isMemoryFull = (flags & callerFlag.memoryFull) !== 0;

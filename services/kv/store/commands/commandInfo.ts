@@ -1,4 +1,4 @@
-/** What COMMAND, the ACL and the manual know about a command, wherever it runs. */
+/** The metadata of a Redis command, which COMMAND, the ACL checks and the manual use. */
 import type { Keys } from './keyPositions.js';
 
 /** Redis's documentation groups, each with the ACL category of its commands, if it has one. */
@@ -46,11 +46,11 @@ export interface CommandInfo {
   readonly summary: string;
 }
 
-/** The notation in which a `CommandInfo` is written. Lists are separated by spaces. */
+/** The short form in which a `CommandInfo` is declared. Lists are space-separated strings. */
 export interface CommandDescription
   extends Pick<CommandInfo, 'name' | 'arity' | 'group' | 'keys' | 'syntax' | 'summary'> {
   readonly flags: string;
-  /** The ACL categories that follow neither from the group nor from the flags. */
+  /** Further ACL categories, besides those derived from the command's group and flags. */
   readonly categories?: string;
   readonly channels?: Keys;
 }
@@ -61,7 +61,7 @@ export function describeCommand(description: CommandDescription): CommandInfo {
   const memberships = [
     categoryByGroup[group],
     flags.includes('write') && 'write',
-    // The read-only variants of EVAL are not in Redis's category `read` either.
+    // As in Redis, the read-only variants of EVAL are not in the category `read`.
     flags.includes('readonly') && group !== 'scripting' && 'read',
     flags.includes('admin') && 'admin',
     flags.includes('fast') ? 'fast' : 'slow',

@@ -1,4 +1,4 @@
-/** Reads from the command table what the pipeline, the routing and the log need to know. */
+/** Looks up the properties of an encoded command that pipelining, routing and the log depend on. */
 import { commandKindOf } from '../../../../actors/applying/stateMachine.js';
 import { decodeShardOrder } from '../../../shards/controlCommands.js';
 import { MalformedDataError } from '../../protocol/fields.js';
@@ -89,8 +89,9 @@ const isLevel4Opcode = (opcode: number): boolean => operationsByOpcode[opcode]?.
 const isUnknownOpcode = (opcode: number): boolean => operationsByOpcode[opcode] === undefined;
 
 /**
- * Whether a server of 0.2.0 would apply a command differently. A client's command with an unknown
- * opcode never counts, so that it gets an error reply and cannot stop the servers.
+ * Whether a command needs feature level 4, because release 0.2.0 would apply it differently. This
+ * is false if a client's command has an unknown opcode, so that the command gets an error reply and
+ * cannot stop the servers.
  */
 export function needsLevel4(command: Uint8Array): boolean {
   const opcode = command[0] ?? 0;
@@ -173,7 +174,7 @@ function workOfContainer(keyspace: Keyspace, container: Uint8Array): number {
   let work = container[0] === operation.batch ? 0 : new CommandReader(container).varint();
   for (const reader = nestedCommandReader(container); reader.hasMore; work++) {
     reader.next();
-    // A nested transaction or batch is not run.
+    // Only commands with variable work are estimated. Nested transactions and batches never run.
     if ((operationsByOpcode[container[reader.start]!]?.work ?? constantWork) !== constantWork)
       work += workOf(keyspace, container.subarray(reader.start, reader.end));
   }

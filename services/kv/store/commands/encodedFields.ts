@@ -9,8 +9,8 @@ export function readArgument(command: CommandReader): ByteSpan {
 }
 
 /**
- * Counts the remaining arguments without consuming them. Call it before the first change: it throws
- * if one of them is malformed.
+ * Counts the remaining arguments without consuming them. Throws if one is malformed, so call this
+ * before changing the keyspace.
  */
 export function countArguments(command: CommandReader): number {
   const { offset } = command;

@@ -26,15 +26,15 @@ import { StoreScriptCaller } from './scriptCaller.js';
 import type { StoreEvent } from './storeEvent.js';
 import { runContainer } from './transaction.js';
 
-/** The circumstances of one log entry or query. They are the same on every server. */
+/** The inputs for executing one log entry or query. They are the same on every server. */
 export interface ExecutionOptions {
   /** The version for written keys; 0 for a query. */
   readonly version: number;
   /** Whether the group owns all slots, and none is migrating or locked. */
   readonly servesAllSlots: boolean;
   /**
-   * Whether an unknown opcode gets an error reply instead of stopping the server. Queries and the
-   * entries that 0.2.0 can read behave that way.
+   * Whether an unknown opcode gets an error reply instead of stopping the server. True for queries,
+   * and for entries of the kinds that release 0.2.0 can read.
    */
   readonly toleratesUnknown: boolean;
 }
@@ -51,7 +51,7 @@ export class Execution implements CommandContext {
   /** The events that the commands have emitted, in order. */
   events: StoreEvent[] | undefined = undefined;
   readonly #options: ExecutionOptions;
-  /** The opcode of the running command. The next field describes the command's caller. */
+  /** The opcode of the running command. */
   #opcode = 0;
   #caller = noCallerFields;
   #drawCount = 0;
@@ -129,7 +129,7 @@ export class Execution implements CommandContext {
         return this.start(nested);
       });
     }
-    // No release will use opcode 0, which also stands for an empty command.
+    // Opcode 0 stands for an empty command. No later release will use it, so an error is safe.
     if (opcode === 0 || this.#options.toleratesUnknown) return unknownOperation(opcode);
     const reason = `the log has a command with the opcode ${opcode}, which this release lacks`;
     throw new CannotApply('RAFT_VERSION', `${reason}: upgrade this server`);

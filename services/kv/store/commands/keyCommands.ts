@@ -1,4 +1,4 @@
-/** Commands on keys, independent of their values. */
+/** The commands that work on keys of any type, such as EXPIRE, TTL and RENAME. */
 
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';

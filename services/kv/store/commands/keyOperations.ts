@@ -1,4 +1,4 @@
-/** The operations that `keyCommands.ts` encodes, and the one behind WATCH. */
+/** Implements the commands that `keyCommands.ts` encodes, and the version query that WATCH uses. */
 import type { Steps } from '../../../../actors/applying/slicing.js';
 import { noSuchKey } from '../../protocol/errors.js';
 import { array, integer, ok, type Reply, statusReply } from '../../protocol/reply.js';
@@ -29,7 +29,7 @@ import { countArguments, readArgument, readArguments, readExpiry } from './encod
 
 const remove: Run = (command, { keyspace }) => countKeys(command, (key) => keyspace.remove(key));
 
-/** Calls `isCounted` for each argument, and replies with how often it returned true. */
+/** Replies with the number of arguments for which `isCounted` returns true. */
 function* countKeys(command: CommandReader, isCounted: (key: ByteSpan) => boolean): Steps<Reply> {
   let count = 0;
   for (let remaining = countArguments(command); remaining > 0; remaining--) {

@@ -1,7 +1,7 @@
 /** Describes which arguments of a command are keys. */
 import { integerArgument, type Request } from '../../protocol/request.js';
 
-/** Fixed positions. A negative `last` counts from the end, and three zeros mean no keys. */
+/** The argument positions of the keys. A negative `last` counts from the end; all 0: no keys. */
 export type KeyPositions = readonly [first: number, last: number, step: number];
 
 /**
@@ -16,7 +16,7 @@ export const twoKeys: KeyPositions = [1, 2, 1];
 export const allArgumentsKeys: KeyPositions = [1, -1, 1];
 export const keysAndValues: KeyPositions = [1, -1, 2];
 
-/** For commands with a key count at `countIndex`, then the keys, and optionally a destination. */
+/** Locates the keys that follow a key count at `countIndex`, plus an optional destination key. */
 export function countedKeys(countIndex: number, destinationIndex?: number): Keys {
   return (request) => {
     if (countIndex >= request.count) return [];

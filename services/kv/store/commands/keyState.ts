@@ -1,4 +1,4 @@
-/** The query and the watch by which a process learns whether its blocked clients can be served. */
+/** Queries and watches a key's state, so that a process knows when to wake its blocked clients. */
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { type Reply, statusReply } from '../../protocol/reply.js';
 import { sequenceOf } from '../collections/collection.js';
@@ -10,7 +10,7 @@ import { constantWork, type Operation, oneKey } from './command.js';
 import { readArgument } from './encodedFields.js';
 
 export const keyStateOpcode = 245;
-/** No operation of the store has this opcode. `../../server/keyWatches.ts` answers the watch. */
+/** The opcode of a key watch. `../../server/keyWatches.ts` handles it, not the store. */
 export const keyWatchOpcode = 248;
 
 export interface KeyState {
@@ -50,7 +50,7 @@ export function decodeKeyState(reply: Reply): KeyState {
   return { type: Number(type), size: Number(size), ...ids };
 }
 
-/** Waits until a query has another result than `seen`, which it had at the log index `index`. */
+/** A request to wait until a key's state differs from `seen`, its state at log index `index`. */
 export interface KeyWatch {
   readonly key: Uint8Array;
   readonly seen: Reply;
@@ -60,7 +60,7 @@ export interface KeyWatch {
 export const encodeKeyWatch = ({ key, seen, index }: KeyWatch): Uint8Array =>
   encodeCommand(keyWatchOpcode, 0, key, seen, latin1Bytes(String(index)));
 
-/** Throws `MalformedDataError`. */
+/** The inverse of `encodeKeyWatch`. Throws `MalformedDataError`. */
 export function decodeKeyWatch(query: Uint8Array): KeyWatch {
   const reader = new CommandReader(query);
   return { key: reader.field(), seen: reader.field(), index: Number(reader.integer()) };

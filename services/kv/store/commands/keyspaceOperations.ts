@@ -146,7 +146,7 @@ const randomKey: Run = (command, { keyspace }) => {
   return key === undefined ? nil : keyReply(key);
 };
 
-/** Returns the number of keys and their bytes for each range. */
+/** Returns the key count and the size in bytes of each slot range. */
 const slotSizes: Run = (command, { keyspace }) =>
   array(
     (readRanges(command) ?? []).flatMap((range) => {
@@ -170,7 +170,7 @@ function slotsIn(ranges: readonly Shards[]): readonly number[] {
   return slots;
 }
 
-/** The scope of an operation whose optional slot ranges follow `skippedCount` arguments. */
+/** Creates the scope of an operation with optional slot ranges after `skippedCount` arguments. */
 const rangesAfter = (skippedCount: number): SlotScope => ({
   coversKeyspace: true,
   slotsOf(command) {
@@ -192,7 +192,7 @@ const scannedSlots: SlotScope = {
 
 const everySlot: SlotScope = { coversKeyspace: true, slotsOf: () => 'all' };
 const ownedSlots: SlotScope = { coversKeyspace: true, slotsOf: () => [] };
-/** Any group serves the operation, whichever slots it owns. */
+/** The scope of an operation that any group can serve, whichever slots that group owns. */
 const anyGroup: SlotScope = { coversKeyspace: false, slotsOf: () => [] };
 
 const keysPerLeafVisit = 64;

@@ -1,6 +1,6 @@
 /**
- * What a user may do, in the rules of Redis's ACL. The front end checks requests against them. A
- * script's entry carries its user's rules, so that every server checks the script's calls alike.
+ * A user's permissions, written as Redis ACL rules. The front end checks requests against them. A
+ * script's log entry carries its user's rules, so that all servers check the script's calls alike.
  */
 import { globFilter } from '../../protocol/globMatch.js';
 import { latin1 } from '../../protocol/latin1.js';
@@ -8,15 +8,15 @@ import type { Request } from '../../protocol/request.js';
 import type { CommandInfo } from './commandInfo.js';
 import { type Keys, keyIndexes } from './keyPositions.js';
 
-/** The part of a command that a user has no right to. */
+/** The reason why the ACL denies a request: its command, one of its keys, or a channel. */
 export type Denial = 'command' | 'key' | 'channel';
 
 type Filter = (text: string) => boolean;
 
 export class Permissions {
   /**
-   * The rules, separated by spaces, with one character for each byte: `~keys`, `%R~keys`,
-   * `&channels`, and `+` or `-` before a command or an `@category`.
+   * The ACL rules as a space-separated Latin-1 string. A rule is `~keys`, `%R~keys`, `&channels`,
+   * or `+` or `-` followed by a command or an `@category`.
    */
   readonly rules: string;
   readonly isUnrestricted: boolean;
@@ -41,7 +41,10 @@ export class Permissions {
       words.includes('~*') && words.includes('&*') && this.#commandRules.at(-1) === '+@all';
   }
 
-  /** As in Redis, key patterns do not restrict commands without keys, such as KEYS or FLUSHALL. */
+  /**
+   * Returns why a request is denied, or undefined if it is allowed. As in Redis, key patterns do
+   * not restrict commands without keys, such as KEYS or FLUSHALL.
+   */
   denialOf(command: CommandInfo, request: Request): Denial | undefined {
     const { name, flags, group, keys, channels } = command;
     if (this.isUnrestricted || flags.includes('no_auth')) return undefined;
@@ -55,11 +58,11 @@ export class Permissions {
     return channels === undefined || every(channels, request, isOpen) ? undefined : 'channel';
   }
 
-  /** Whether a pattern is granted literally. Any other could match channels that are forbidden. */
+  /** Whether the ACL lists this exact pattern, or `*`. Others might match forbidden channels. */
   readonly #isOpenPattern: Filter = (pattern) =>
     this.#channelPatterns.includes('*') || this.#channelPatterns.includes(pattern);
 
-  /** Decided by the last rule that names the command, its parent or one of its categories. */
+  /** Whether the user may run a command. The last rule for its name, parent or category decides. */
   #mayRun({ name, categories }: CommandInfo): boolean {
     let verdict = this.#verdicts.get(name);
     if (verdict === undefined) {
@@ -87,7 +90,7 @@ function every(positions: Keys, request: Request, isAllowed: Filter): boolean {
 const cachedPermissionsMax = 64;
 const permissionsByRules = new Map<string, Permissions>();
 
-/** Like the constructor, but keeps the recently used results. */
+/** Returns the `Permissions` for these rules. Recently used instances are cached. */
 export function permissionsOf(rules: string): Permissions {
   if (permissionsByRules.size > cachedPermissionsMax) permissionsByRules.clear();
   const permissions = permissionsByRules.get(rules) ?? new Permissions(rules);

@@ -42,7 +42,7 @@ export const pubSubOpcode = {
   patternCount: 113,
 } as const;
 
-/** How long after its latest update a process's subscribers are counted, in ms of log time. */
+/** PUBLISH and PUBSUB count a process's subscribers this long after its last update (log time). */
 const countedMs = 4_000;
 /** A process receives messages for this long after its latest update, in ms of log time. */
 const registeredMs = 30_000;
@@ -76,7 +76,7 @@ function register(command: CommandReader, context: CommandContext): Reply {
   const { keyspace } = context;
   const previous = keyspace.groupState.registrations.get(id);
   if (previous === undefined && command.flags === 0) return zeroReply;
-  // An update whose outcome was unknown may arrive after its retry.
+  // Ignore an outdated update. The original request may arrive after its retry.
   if (previous !== undefined && sequence <= previous.sequence) return oneReply;
   const counts = (previous?.counts ?? TopicCounts.empty).with(changes);
   const registration = { sequence: Number(sequence), renewedAt: keyspace.now, counts };
@@ -137,7 +137,7 @@ function* publish(kind: TopicKind, args: Arguments, context: CommandContext): St
   return integer(total);
 }
 
-/** Returns the distinct names of one kind that have subscribers. */
+/** Yields the distinct channels or patterns that have subscribers and match `pattern`. */
 function* activeNames(kind: TopicKind, keyspace: Keyspace, pattern = '*'): Steps<Set<string>> {
   const [prefix, isMatch] = [topicOf(kind, ''), globFilter(pattern)];
   const names = new Set<string>();

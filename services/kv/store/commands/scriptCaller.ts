@@ -47,7 +47,7 @@ const denials: Readonly<Record<Denial, Reply>> = {
   channel: denied('publish to the channel mentioned in the command'),
 };
 
-/** No command has a longer name. */
+/** The maximum length of a command's name. */
 const nameLengthMax = 32;
 
 export class StoreScriptCaller implements ScriptCaller {
@@ -124,7 +124,10 @@ export class StoreScriptCaller implements ScriptCaller {
     return this.#isWithinSlots(command, args) ? undefined : undeclaredSlot;
   }
 
-  /** An undeclared slot may be migrating or locked, and reads across groups would miss a change. */
+  /**
+   * Whether a command stays within the slots of the script's declared keys. Another slot may be
+   * migrating or locked, and a cross-group read would not notice a change to it.
+   */
   #isWithinSlots({ keys, flags }: StoreCommand, args: Arguments): boolean {
     const slots = this.#slots;
     if (slots === undefined) return true;

@@ -2,7 +2,8 @@
  * EVAL and SCRIPT. Every server runs a script when it applies the entry (`../../lua/engine.ts`).
  *
  * A script that raises an error keeps its earlier writes, as in Redis. A script that exceeds a
- * limit is rolled back: Redis would have let it finish, so its author cannot expect half of it.
+ * limit is rolled back, because Redis would have let it finish and its author does not expect a
+ * partial run.
  */
 import type { CompiledScript } from '../../lua/engine.js';
 import { loadEngine } from '../../lua/loadEngine.js';
@@ -44,11 +45,16 @@ export const scriptOpcode = {
 export const shaLength = 40;
 export const noScript = errorReply('NOSCRIPT No matching script. Please use EVAL.');
 
-// Limits and costs are replicated behaviour; see `../../lua/meter.ts`.
+// These limits and costs affect results, so all servers must agree on them (`../../lua/meter.ts`).
 const scriptStepsMax = 20_000_000;
-/** A batch starts no script after this many steps. A transaction gets this plus the limit above. */
+/**
+ * A batch starts no further script once it has used this many steps. All scripts of one transaction
+ * may use this many steps plus `scriptStepsMax`.
+ */
 const batchStepsMax = 2_000_000;
-/** The fixed steps charged for a run, and for storing a script (not counting its compilation). */
+/**
+ * The fixed cost of running a script, in steps. Storing one costs `storeSteps` plus compilation.
+ */
 const runSteps = 200;
 const storeSteps = 2_000;
 /** The steps charged each time that a command pauses, which it does after about 256 elements. */
@@ -74,7 +80,7 @@ export function shaArgument(args: Arguments, index: number): string {
   return args.view(index).length === shaLength ? args.keyword(index) : '';
 }
 
-/** Throws `ReplyError`. */
+/** Returns the compiled script, and compiles it on first use. Throws `ReplyError`. */
 function codeOf(script: StoredScript): CompiledScript {
   const { source } = script;
   const code = script.code ?? loadEngine().compileScript(source.slice(readShebang(source)?.length));
@@ -103,7 +109,7 @@ function storeSource(source: Uint8Array, isKept: boolean, context: CommandContex
   return script;
 }
 
-/** Throws `ReplyError`. */
+/** Returns a stored script and marks it as kept. Throws `ReplyError` if it is unknown. */
 function findScript(sha: string, { keyspace }: CommandContext): StoredScript {
   const { scripts } = keyspace.groupState;
   const script = scripts.get(sha);
@@ -118,8 +124,8 @@ function availableSteps({
   scriptSteps,
   replyBytesMax: bytesLeft,
 }: CommandContext): number {
-  // The commands of a batch come from different clients, so none may use up the share of another.
-  // This reply ends the batch, and its remaining commands go into the next entry.
+  // The commands of a batch come from different clients, so one must not use up another's budget.
+  // `replyTooLong` ends the batch, and the remaining commands go into the next entry.
   const isUsed = scriptSteps > batchStepsMax || bytesLeft < replyBytesMax - earlierRepliesBytesMax;
   if (isBatch && isUsed) throw new ReplyError(replyTooLong);
   const steps = Math.min(scriptStepsMax, scriptStepsMax + batchStepsMax - scriptSteps);

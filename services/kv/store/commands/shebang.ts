@@ -21,7 +21,7 @@ function refuse(message: string): never {
   throw new ReplyError(errorReply(`ERR ${message}`));
 }
 
-/** Returns undefined if the script has no shebang. Throws `ReplyError`. */
+/** Parses a script's `#!` line, or returns undefined if it has none. Throws `ReplyError`. */
 export function readShebang(source: string): Shebang | undefined {
   if (!source.startsWith('#!')) return undefined;
   const length = source.indexOf('\n');

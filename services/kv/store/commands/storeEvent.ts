@@ -1,4 +1,4 @@
-/** Events that applying an entry reports to the local process. They are not replicated state. */
+/** Events that the store emits to the local process as it applies an entry. Not replicated. */
 
 export type StoreEvent = Published | RegistrationUpdated | RegistrationExpired;
 
@@ -6,7 +6,7 @@ export interface Published {
   readonly type: 'published';
   readonly topic: string;
   readonly message: Uint8Array;
-  /** The registrations that have subscribed to the topic, or to a pattern that matches it. */
+  /** The ids of the processes' registrations that subscribe to the topic or a matching pattern. */
   readonly recipients: readonly string[];
 }
 

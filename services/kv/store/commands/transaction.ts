@@ -18,7 +18,7 @@ import { countArguments, readArgument, readArguments } from './encodedFields.js'
 /** Starts a command. A write whose reply would exceed `replyBytesMax` changes nothing. */
 type StartCommand = (command: Uint8Array, replyBytesMax: number) => Result;
 
-/** The number of commands after which a transaction or batch pauses. Each may copy megabytes. */
+/** A transaction or batch pauses after this many commands, since each one may copy megabytes. */
 const commandsPerStep = 8;
 
 const repliesTooLongError = errorReply(
@@ -42,8 +42,8 @@ export function runContainer(
 }
 
 /**
- * Runs the remaining fields as commands. A command whose reply would make the total too long
- * changes nothing. It ends a batch, and gets an error in a transaction.
+ * Runs the remaining fields as commands. A command whose reply would make the total too long has no
+ * effect. In a batch, execution stops there. In a transaction, that command gets an error.
  */
 function* runCommands(commands: CommandReader, start: StartCommand): Steps<Reply> {
   const isBatch = commands.opcode === operation.batch;

@@ -1,4 +1,4 @@
-/** The commands that need no data, and that scripts may call too. */
+/** The commands that access no stored data. Both clients and scripts may call them. */
 import { databaseOutOfRange, notAnInteger, wrongArity } from '../../protocol/errors.js';
 import { array, bulk, bulkText, ok, statusReply } from '../../protocol/reply.js';
 import { argument, integerArgument } from '../../protocol/request.js';

@@ -1,6 +1,6 @@
 /**
- * The replicated state of a group that belongs to no slot, and so never migrates: its scripts and
- * the subscriptions of pub/sub. It is immutable, so a view of the keyspace shares it.
+ * A group's scripts and pub/sub subscriptions. This replicated state belongs to no slot, so it
+ * never migrates. It is immutable, so a view of the keyspace can share it.
  *
  * In a snapshot it is a list of frames, each encoded like a command: a tag, a zero, and fields.
  */

@@ -19,7 +19,7 @@ export const sourceBytesMax = 1024 * 1024;
 const totalBytesMax = 8 * 1024 * 1024;
 const transientCountMax = 500;
 const keptCountMax = 4_000;
-/** The memory of a typical script with its compiled code, for each byte of source. */
+/** The estimated memory use of a script and its compiled code, in bytes per byte of source. */
 const heldBytesPerSourceByte = 8;
 const heldBytesPerScript = 512;
 
@@ -29,7 +29,9 @@ export class ScriptSources {
   static readonly empty = new ScriptSources(new Map(), new Map(), 0);
 
   private constructor(
-    /** The transient and the kept scripts, each in order of arrival. */
+    /**
+     * The scripts that only EVAL has sent, oldest first. `kept` holds the others in the same way.
+     */
     readonly transient: Scripts,
     readonly kept: Scripts,
     private readonly sourceBytes: number,
@@ -53,7 +55,7 @@ export class ScriptSources {
     return this.kept.get(sha) ?? this.transient.get(sha);
   }
 
-  /** Adds a script, or promotes a transient script to a kept one. */
+  /** Returns a copy with the script added, or promoted from transient to kept. */
   with(script: StoredScript, isKept: boolean): ScriptSources {
     const { sha } = script;
     if (this.kept.has(sha) || (!isKept && this.transient.has(sha))) return this;

@@ -1,16 +1,16 @@
 /**
- * The subscriptions of each process, as a group knows them. All values are immutable.
+ * A group's record of each process's pub/sub subscriptions. All values are immutable.
  * `../../redis/pubSub/pubSub.ts` describes the protocol.
  */
 
-/** The three namespaces of subscriptions. The numbers are stored. */
+/** The three kinds of subscription. The numbers are part of the stored format. */
 export const topicKind = { channel: 0, pattern: 1, shardChannel: 2 } as const;
 export type TopicKind = (typeof topicKind)[keyof typeof topicKind];
 
-/** The longest name of a channel or pattern, in bytes. It bounds the time of a match. */
+/** The maximum length of a channel name or pattern, in bytes. It bounds the cost of matching. */
 export const topicBytesMax = 4_096;
 
-/** A topic is its kind as a digit, followed by its name with one character for each byte. */
+/** Builds a topic, which identifies a subscription: the kind as a digit, then the Latin-1 name. */
 export const topicOf = (kind: TopicKind, name: string): string => `${kind}${name}`;
 
 export type TopicCount = readonly [topic: string, count: number];
@@ -49,7 +49,7 @@ export class TopicCounts {
     for (const bucket of this.buckets) yield* bucket ?? [];
   }
 
-  /** Sets counts. A count of 0 removes the topic. */
+  /** Returns a copy with the given counts. A count of 0 removes the topic. */
   with(changes: readonly TopicCount[]): TopicCounts {
     if (changes.length === 0) return this;
     const buckets = this.buckets.slice();
@@ -69,12 +69,12 @@ export class TopicCounts {
 }
 
 export interface Registration {
-  /** The number of the latest update. */
+  /** The sequence number of the latest update. */
   readonly sequence: number;
   /** The log time of the latest update, in ms. */
   readonly renewedAt: number;
   readonly counts: TopicCounts;
 }
 
-/** The registrations by their random ids, in order of arrival. */
+/** Each process's registered subscriptions, by their random id, in order of arrival. */
 export type Registrations = ReadonlyMap<string, Registration>;

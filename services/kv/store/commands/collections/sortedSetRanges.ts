@@ -1,4 +1,4 @@
-/** Ranges of a sorted set by rank, score or member, and the replies that list them. */
+/** Parses ranges of a sorted set (by rank, score or member), and builds the replies to them. */
 import type { Steps } from '../../../../../actors/applying/slicing.js';
 import { syntaxError } from '../../../protocol/errors.js';
 import { double, errorReply, type Reply, replyType } from '../../../protocol/reply.js';
@@ -34,8 +34,9 @@ function lexBound(args: Arguments, index: number, isUpper: boolean): Bound {
 }
 
 /**
- * Parses the bounds at `index` and after it, and returns a function that finds their ascending
- * ranks. In a reversed range, indexes count from the highest member, and the upper bound is first.
+ * Parses the two bounds at `index` and `index + 1`. Returns a function that converts them to
+ * ascending ranks in a given set. In a reversed range, rank bounds count from the highest member,
+ * and other bounds are given with the upper bound first.
  */
 export function parseBounds(
   args: Arguments,
@@ -59,7 +60,9 @@ export function parseBounds(
   };
 }
 
-/** The options that a ZRANGE-like command's name implies. Without `kind`, arguments choose it. */
+/**
+ * The options that a command's name implies, as in ZREVRANGE. `kind` defaults to the arguments'.
+ */
 export interface RangeForm {
   readonly kind?: RangeKind;
   readonly isReversed?: boolean;

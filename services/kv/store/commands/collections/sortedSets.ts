@@ -189,7 +189,7 @@ function removeRange(kind: RangeKind): CollectionDefinition['run'] {
   };
 }
 
-/** How a pop lists its members. `wrap` completes the reply. */
+/** The reply format of a pop command. `wrap` builds the full reply from the popped members. */
 interface PopFormat {
   readonly type: number;
   readonly entry: EntryFormat;
@@ -259,7 +259,7 @@ function* storeRange(args: Arguments, context: CommandContext): Steps<Reply> {
   return integer(result.size);
 }
 
-/** The work of a command on a range of the key at `keyIndex`. */
+/** Creates the work estimate of a range command, whose key is the argument at `keyIndex`. */
 function perMemberOfRange(
   keyIndex: number,
   workPerMember: number,

@@ -16,7 +16,7 @@ function parseIdPart(text: string): bigint {
   return part > idPartMax ? fail(invalidId) : part;
 }
 
-/** Parses `ms-number`, or `ms`, which gets `defaultNumber`. */
+/** Parses a stream id, `<ms>-<number>`. If the number is omitted, it is `defaultNumber`. */
 export function parseId(text: string, defaultNumber = 0n): StreamId {
   const dash = text.indexOf('-');
   if (dash < 0) return streamId(parseIdPart(text), defaultNumber);
@@ -45,7 +45,7 @@ export interface Trimming {
   limit?: number;
 }
 
-/** The id of a new entry: all of it, only its time, or neither. */
+/** The id that XADD requests: an exact id, only the time part, or neither (fully automatic). */
 export interface WantedId {
   readonly exact?: StreamId;
   readonly timeMs?: bigint;
@@ -75,7 +75,7 @@ function nonNegativeAt(args: Arguments, index: number, option: string): number {
 const hasStrategy = ({ lengthMax, idMin }: Trimming): boolean =>
   lengthMax !== undefined || idMin !== undefined;
 
-/** Parses MAXLEN or MINID at `from`, and returns the index of the threshold. */
+/** Parses the MAXLEN or MINID option at argument `from`. Returns the index of its threshold. */
 function parseStrategy(args: Arguments, from: number, trimming: Trimming): number {
   if (hasStrategy(trimming)) fail(twoStrategies);
   const precision = from + 2 < args.count ? args.text(from + 1) : '';
@@ -93,7 +93,7 @@ function parseWantedId(text: string): WantedId {
     : { exact: parseId(text) };
 }
 
-/** Parses XADD up to its id, or all of XTRIM. */
+/** Parses the arguments of XADD up to the entry's id, or all arguments of XTRIM. */
 export function parseAddOptions(args: Arguments, isAdd: boolean): AddOptions {
   const trimming: Trimming = { isApproximate: false };
   let mustExist = false;
@@ -118,11 +118,11 @@ export function parseAddOptions(args: Arguments, isAdd: boolean): AddOptions {
 }
 
 export interface ReadOptions {
-  /** The most entries for each stream. */
+  /** The maximum number of entries to return from each stream. */
   readonly count: number;
   /** The timeout of BLOCK, where 0 means none. Undefined without that option. */
   readonly blockMs: number | undefined;
-  /** The keys start at this index, and their ids follow them. */
+  /** The argument index of the first key. The stream ids follow the keys. */
   readonly firstKey: number;
   readonly keyCount: number;
 }
@@ -157,7 +157,7 @@ export function parseReadOptions(args: Arguments): ReadOptions {
   return fail(syntaxError);
 }
 
-/** Returns the indexes of the keys of XREAD. Each option before them has one value. */
+/** Returns the argument indexes of XREAD's keys. Assumes that each option takes one value. */
 export function readKeys({ bytes, starts, ends, count }: Request): readonly number[] {
   for (let index = 1; index < count; index += 2) {
     if (latin1(bytes, starts[index], ends[index]).toLowerCase() !== 'streams') continue;

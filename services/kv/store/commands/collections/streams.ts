@@ -93,7 +93,9 @@ function listRange(
   return listEntries(new BoundedReply(context), cursor, to - from, entryFormat);
 }
 
-/** Entries in a Redis stream node (fewer if long). An approximate trim removes whole nodes. */
+/**
+ * The usual number of entries in a node of a Redis stream. Approximate trims remove whole nodes.
+ */
 const entriesPerNode = 100;
 const approximateLimitDefault = 100 * entriesPerNode;
 
@@ -236,7 +238,7 @@ function parseRange(args: Arguments, isReversed: boolean): StreamRange {
   return { count, ranksIn };
 }
 
-/** The work per stream entry, for formatting its id and nesting its fields. */
+/** The estimated work of putting one stream entry into a reply; see `Work`. */
 const entryWork = 8;
 
 function range(isReversed: boolean): Pick<CollectionDefinition, 'run' | 'work'> {
@@ -260,14 +262,14 @@ const groupsOnlyId = errorReply(
     '<consumer> option.',
 );
 
-/** Returns the ranks of the first `count` entries after an id of XREAD. */
+/** Returns the ranks of the first `count` entries whose ids are greater than `idText`. */
 function ranksAfter(stream: Stream, idText: string, count: number): RankRange {
   if (idText === '>') fail(groupsOnlyId);
   const from = idText === '$' ? stream.size : stream.countBefore(parseId(idText) + 1n);
   return { from, to: Math.min(stream.size, from + count) };
 }
 
-/** XREAD. The store never waits, so it only checks the timeout of BLOCK. */
+/** Implements XREAD. The store never blocks, so the timeout of BLOCK is only validated here. */
 function* read(args: Arguments, context: CommandContext): Steps<Reply> {
   const { count, firstKey, keyCount } = parseReadOptions(args);
   const found: (readonly [ByteSpan, Stream, RankRange])[] = [];
