@@ -1,4 +1,4 @@
-/** What a monitor reads from the servers of a process. */
+/** The interface through which a monitor reads the servers of a process. */
 import type { RequestTimer } from '../../actors/observing/requestTimer.js';
 import { internalsOf } from '../../actors/server.js';
 import type { ServerActor } from '../../actors/serverActor.js';
@@ -8,9 +8,9 @@ import type { KvObservation } from './observation.js';
 
 /** A key-value server with all its groups, or one embedded server. */
 export interface MonitoredSource {
-  /** The Raft servers. There is at least one, and a server may leave the list. */
+  /** Returns the current Raft servers. There is at least one, and the list may shrink. */
   servers(): readonly MonitoredServer[];
-  /** Returns the timer of client commands. Once this is called, timing may slow commands down. */
+  /** Returns the timer for client commands. Calling this turns timing on, at a small cost. */
   commandTimer(): RequestTimer;
   /** The phase of the service while it accepts no clients; otherwise undefined. */
   phase?(): 'starting' | 'draining' | undefined;
@@ -43,7 +43,7 @@ type Target = { status(): unknown } | { readonly servers: ReadonlyMap<string, un
  */
 export type Monitorable = Target | readonly Target[] | ReadonlyMap<string, Target>;
 
-/** Returns the servers, each with its name from a map. Those of a cluster change over time. */
+/** Maps each server to its name, if `targets` gives one. A cluster's servers may change. */
 export function serversOf(targets: Monitorable): ReadonlyMap<object, string | undefined> {
   const entries: (readonly [string | undefined, any])[] =
     targets instanceof Map ? [...targets] : [targets].flat().map((target) => [undefined, target]);
@@ -56,7 +56,7 @@ export function serversOf(targets: Monitorable): ReadonlyMap<object, string | un
   );
 }
 
-/** Throws a TypeError unless `server` is the result of `createServer` or `kvServer`. */
+/** Returns a server's source. Throws a TypeError unless `createServer` or `kvServer` made it. */
 export function sourceOf(server: object, name?: string): MonitoredSource {
   const service = server as Partial<HasMonitoredSource> | undefined;
   if (typeof service?.monitoredSource === 'function') return service.monitoredSource();

@@ -10,13 +10,13 @@ import type { ShardsEvent } from './planning/nextConfiguration.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 
-/** Identifies a move to its destination. */
+/** The fields by which the destination group identifies a shard move. */
 interface MoveIdentity {
   /** The source group. */
   readonly from: string;
   /** The move id: the index of its `begin` entry in the source's log. */
   readonly move: number;
-  /** How often the source group has left the plan and been drained. Default: 0. */
+  /** The source's incarnation: how often it has left the plan and been drained. Default: 0. */
   readonly life?: number;
   /** Low watermark: all of the source's moves with lower ids have ended. */
   readonly floor: number;
@@ -33,9 +33,9 @@ interface MoveIdentity {
  */
 export type ShardOrder =
   | (Shards & { readonly order: 'begin'; readonly to: string })
-  /** Stores any chunk but the last until the move is decided. `place` is its index, from 0. */
+  /** Sends a chunk, which is stored until the move is decided. `place` is its index, from 0. */
   | (MoveIdentity & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
-  /** Carries the last of `pieces` chunks, and asks the destination to accept or reject. */
+  /** Sends the last chunk and asks to accept or reject the move. `pieces` is the chunk count. */
   | (MoveIdentity &
       Shards & { readonly order: 'decide'; readonly pieces: number; readonly bytes: Uint8Array })
   | { readonly order: 'end'; readonly move: number; readonly isTaken: boolean }
@@ -55,12 +55,12 @@ export type ShardOrder =
 
 /** A control command that changes a group's identity or recovery state (`groupIdentity.ts`). */
 export type IdentityCommand =
-  /** Gives the group its id, unless it has one. Servers below level 4 must not apply this. */
+  /** Gives the group its id, unless it has one. Needs feature level 4. */
   | { readonly order: 'identify'; readonly id: string }
   | (SiteReport & { readonly order: 'site' })
-  /** Starts a recovery. With `disputed`, only if the group still serves those shards. */
+  /** Starts a recovery. If `disputed` is set, the group must still serve those shards. */
   | { readonly order: 'recover'; readonly id: string; readonly disputed?: Shards }
-  /** Starts a recovery. Stands for the entry that `raftchart recover` has appended. */
+  /** Starts a recovery. It represents the log entry that `raftchart recover` appended. */
   | { readonly order: 'recovered'; readonly id: string }
   /** Records that the plan of `group` gives no reason to give up this group's provisional plan. */
   | { readonly order: 'compared'; readonly id: string; readonly group: string }
@@ -75,7 +75,7 @@ export type MoveCommand = ShardOrderOf<'begin' | 'stage' | 'decide' | 'end'>;
 export type ShardVerdict =
   | { readonly verdict: 'begun'; readonly move: number }
   | { readonly verdict: 'staged' | 'ended' }
-  /** The destination's decision. The first is final, and repeated requests return it. */
+  /** The destination accepted or rejected the move. A retry gets the same decision. */
   | { readonly verdict: 'taken' | 'refused' }
   /** The destination lacks some chunks, so it has neither accepted nor rejected the move. */
   | { readonly verdict: 'incomplete' }
@@ -86,7 +86,7 @@ export type ShardVerdict =
   | { readonly verdict: 'planned'; readonly configuration: ShardConfiguration }
   /** The plan is unchanged. `planner` is set if another group holds the plan. */
   | { readonly verdict: 'notPlanned'; readonly reason: string; readonly planner?: string }
-  /** The group's status. Its plan may be newer than the one that was sent. */
+  /** The response to `follow`: the group's status. Its plan may be newer than the sent one. */
   | { readonly verdict: 'followed'; readonly status: ShardStatus }
   | { readonly verdict: 'announced' | 'recorded' }
   /** The command had no effect. A move that gets this result is retried. */

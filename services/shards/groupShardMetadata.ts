@@ -111,14 +111,14 @@ function rejected(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
 }
 
-/** Builds the controller chart's state from the latest configuration alone. */
+/** Builds the state of the shard controller's statechart from the latest configuration. */
 function stateOf(latest: ShardConfiguration): PackedState {
   const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
   const value = latest.seeking === undefined ? 'divided' : 'seeking';
   return { status: 'active', value, context };
 }
 
-/** Removes the initial planner, already a member, from the first `join` event. */
+/** Removes the first group from the first `join` event, because it is already a member. */
 function withoutFirstGroup(
   event: ShardsEvent,
   { number, planner }: ShardConfiguration,
@@ -143,7 +143,7 @@ function successorOf(
   return candidates.find((name) => !event.groups.includes(name));
 }
 
-/** The changes that a planner accepts while it may have forgotten some of its plans. */
+/** The plan changes that are allowed while the planner recovers from a rollback of its log. */
 const changesDuringRecovery = new Set(['reconcile', 'relocate', 'lose']);
 
 /** Part of the error of a change that succeeds once the named groups have answered the planner. */

@@ -1,4 +1,4 @@
-/** Describes for the operator what a reconciliation has cost. */
+/** Tells the operator which data was lost when shard ownership was reconciled after a recovery. */
 import type { ShardRange, Shards } from '../../shardable/shardRanges.js';
 import type { Reconciliation } from './reconcileOwners.js';
 

@@ -35,26 +35,27 @@ export const identityLevel = 4;
 export interface SiteReport {
   readonly server: ServerId;
   readonly site: string;
-  /** Whether the site is the expected one, in case none is recorded for the server. */
+  /** Whether this is the expected address. Used only if none is recorded for the server yet. */
   readonly isExpected: boolean;
-  /** The epoch that the server knew. A report from before a relocation is ignored. */
+  /** The plan's epoch as the server knew it. A report from before a relocation is ignored. */
   readonly epoch?: string | undefined;
 }
 
 /**
- * Whether a group must reconcile ownership before it serves. A recovered group that knows no plan
- * serves once it is settled, and stops again if another group sends it a plan.
+ * Whether a group must reconcile shard ownership before it serves. A recovered group that knows no
+ * plan serves once its interrupted transactions have finished. It stops serving again if another
+ * group sends it a plan.
  */
 export function isRecovering({ recovery, plan }: Pick<ShardStatus, 'recovery' | 'plan'>): boolean {
   return recovery !== undefined && !(recovery.isSettled === true && plan.number === 0);
 }
 
-/** Whether a server of the group runs at a site that no other server has confirmed. */
+/** Whether one of the group's servers runs at a new address that no other server confirmed. */
 export function isDisplaced({ identity }: Pick<ShardStatus, 'identity'>): boolean {
   return Object.keys(identity?.displaced ?? {}).length > 0;
 }
 
-/** A group's incarnation number. */
+/** Returns a group's incarnation number, which grows when it is drained or recovered. */
 export function incarnationOf(plan: ShardConfiguration, group: string): number {
   return plan.emptied?.[group] ?? 0;
 }
@@ -82,13 +83,16 @@ export function isForeignPlan(theirs: ShardConfiguration, ours: ShardConfigurati
   return theirs.epoch !== ours.epoch || !theirIds.some((id) => ourIds.includes(id));
 }
 
-/** Replaces the id. It stays the first field, so that all servers encode the identity alike. */
+/** Returns a copy with a new id. The id stays first, so that all servers encode the same JSON. */
 export function withId(identity: GroupIdentity, id: string | undefined): GroupIdentity {
   const { id: _, ...rest } = identity;
   return { id, ...rest };
 }
 
-/** Applies a site report. A server at its recorded site confirms the new sites of the others. */
+/**
+ * Records the address (site) that a server reports. If it is unchanged, the group is not a copy, so
+ * the report also confirms the new addresses of the other servers.
+ */
 export function withSite(identity: GroupIdentity, report: SiteReport): GroupIdentity {
   const { server, site, isExpected } = report;
   const { sites = {}, displaced = {} } = identity;

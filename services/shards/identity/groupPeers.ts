@@ -6,7 +6,7 @@ import type {
 import type { ShardOrder, ShardVerdict } from '../controlCommands.js';
 import type { ShardStatus } from '../shardStatus.js';
 
-/** Each method calls `done` once and asynchronously: with undefined if no result has arrived. */
+/** Requests to other groups. Each calls `done` once, asynchronously; undefined means no result. */
 export interface GroupPeers {
   /** Reads a group's status linearizably. */
   status(group: string, done: (status: ShardStatus | undefined) => void): void;
@@ -23,7 +23,7 @@ export interface GroupPeers {
   ): void;
 }
 
-/** Runs `request` for all groups concurrently, and passes on the results in the groups' order. */
+/** Runs `request` for all groups concurrently. Calls `done` with the results in group order. */
 export function askGroups<T>(
   groups: readonly string[],
   request: (group: string, done: (result: T) => void) => void,

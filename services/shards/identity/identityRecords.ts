@@ -2,17 +2,17 @@
 import type { ServerId } from '../../../machines/entry.js';
 
 export interface GroupIdentity {
-  /** Absent in a group that was recovered from a log that ends before the id was chosen. */
+  /** The group's random, permanent id. Absent if a recovery lost the entry that assigned it. */
   readonly id?: string | undefined;
-  /** The confirmed site of each server. */
+  /** The confirmed address of each server. */
   readonly sites?: Readonly<Record<ServerId, string>>;
-  /** The new sites of servers that have moved, until a server at its old site confirms them. */
+  /** The new addresses of moved servers, until a server that has not moved confirms them. */
   readonly displaced?: Readonly<Record<ServerId, string>>;
 }
 
 /** The state of a group between the rollback of its log and the reconciliation of ownership. */
 export interface GroupRecovery {
-  /** A random name of this recovery. The same backup may be recovered several times. */
+  /** A random id for this recovery, since the same backup may be recovered several times. */
   readonly id: string;
   /** The log time of the last surviving entry, in ms since 1970. Absent if it is not known. */
   readonly asOfMs?: number | undefined;
@@ -24,6 +24,6 @@ export interface GroupRecovery {
   readonly comparedWith?: readonly string[];
   /** Whether this group, as the planner, has superseded the plans that it may have lost. */
   readonly hasTakenOver?: boolean;
-  /** The incoming moves that the surviving log has accepted, by source group. */
+  /** The ids of the incoming moves that the surviving log accepted, by source group. */
   readonly taken: Readonly<Record<string, readonly number[]>>;
 }

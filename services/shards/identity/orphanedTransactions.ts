@@ -4,8 +4,8 @@
  * lock's group has lost the entry that released it. No coordinator would ever release such a lock.
  *
  * This is the cooperative termination protocol of two-phase commit: the transaction commits if any
- * other group has committed it. The question is an abort, which returns the results of an earlier
- * commit, and otherwise prevents a later one.
+ * other group has committed it. Each group is asked by sending it an abort. If the group has
+ * already committed, it returns the results. Otherwise the abort prevents a later commit.
  */
 
 import type { ShardConfiguration } from '../shardConfiguration.js';
@@ -13,7 +13,7 @@ import type { ShardStatus } from '../shardStatus.js';
 import { incarnationOf } from './groupIdentity.js';
 import { askGroups, type GroupPeers } from './groupPeers.js';
 
-/** The locks of one transaction in the group `holder`. `from` is its first participant. */
+/** A transaction's locks in the group `holder`. `from` is the transaction's first participant. */
 export interface PlacedLock {
   readonly holder: string;
   readonly from: string;
@@ -25,7 +25,7 @@ export interface OrphansOptions {
   readonly plan: ShardConfiguration;
   /** The status of every group. */
   readonly statuses: ReadonlyMap<string, ShardStatus>;
-  /** Locks seen before `statuses` was read. Their transactions were therefore recorded by then. */
+  /** The locks seen before `statuses` was read. One that lacks a record there is an orphan. */
   readonly earlierLocks: readonly PlacedLock[];
   readonly log: (line: string) => void;
 }
@@ -51,7 +51,7 @@ export function holdsLocksOf(
   return transactions.some((lock) => lock.from === from && lock.transaction === transaction);
 }
 
-/** Tries to finish the orphans among the earlier locks, and then calls `done`. */
+/** Tries to finish the orphaned transactions among `earlierLocks`, and then calls `done`. */
 export function finishOrphans(options: OrphansOptions, done: () => void): void {
   const { statuses, earlierLocks } = options;
   const orphans = earlierLocks.filter(

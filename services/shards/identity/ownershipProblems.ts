@@ -1,4 +1,4 @@
-/** Finds the faults in the groups' shard tables and locks that do not heal on their own. */
+/** Finds shard ownership conflicts, stuck moves and stuck locks that will not heal on their own. */
 import {
   clipRanges,
   coalesceRanges,
@@ -19,13 +19,16 @@ export interface OwnershipProblem {
   readonly type: 'noOwner' | 'twoOwners' | 'stuckMove' | 'stuckTransaction';
   readonly shards: readonly Shards[];
   /**
-   * The groups involved. Depending on the problem: the planned owner; both owners, the planned one
-   * first; the source and destination; or the first participant and the group with the locks.
+   * The groups involved, by problem type:
+   * - `noOwner`: the planned owner.
+   * - `twoOwners`: both owners, the planned one first.
+   * - `stuckMove`: the source and the destination.
+   * - `stuckTransaction`: the first participant and the group with the locks.
    */
   readonly groups: readonly string[];
   /** The group whose log seems to be rolled back. */
   readonly suspect: string;
-  /** The group that does not answer or is recovering, if the problem lasts only because of that. */
+  /** The unresponsive or recovering group that is the problem's only cause, if there is one. */
   readonly waitsFor?: string | undefined;
 }
 
@@ -33,8 +36,9 @@ export interface OwnershipProblem {
 const stuckMs = 10_000;
 
 /**
- * Returns the problems that both surveys show. One survey is not enough, because groups answer at
- * different times: a shard in transit may be seen twice, or not at all. `nowMs` is Unix time.
+ * Returns the problems that appear in two successive surveys of the groups' statuses. One survey is
+ * not enough, because groups answer at different times: a shard in transit may be seen twice, or
+ * not at all. `nowMs` is Unix time.
  */
 export function ownershipProblems(
   plan: ShardConfiguration,
@@ -58,7 +62,7 @@ export function ownershipProblems(
   ];
 }
 
-/** Whether a survey shows anything that a second survey could confirm as a problem. */
+/** Whether the groups' statuses show a possible problem, which a second poll must confirm. */
 export function isSuspicious(plan: ShardConfiguration, survey: Survey): boolean {
   return ownershipProblems(plan, [survey, survey], Number.POSITIVE_INFINITY).length > 0;
 }

@@ -25,9 +25,9 @@ export interface PeerMonitorOptions {
   /** Returns the status of the leader's own group. */
   readonly status: () => ShardStatus;
   readonly peers: GroupPeers;
-  /** Returns a random name for a recovery. */
+  /** Returns a random id for a recovery. */
   readonly randomId: () => string;
-  /** The plural for shards in messages, such as `slots`. */
+  /** The plural word for shards in messages, such as `slots`. */
   readonly noun: string;
   readonly log: (line: string) => void;
 }
@@ -50,7 +50,7 @@ export class PeerMonitor {
   readonly #polledGroups = new Set<string>();
   #nextPollMs = 0;
   #isRoundInFlight = false;
-  /** The locks that the previous round of the recovery has seen. */
+  /** The transaction locks that were seen in the previous polling round of the recovery. */
   #knownLocks: readonly PlacedLock[] = [];
   #lastObstacle = '';
   #wasRecovering = false;
@@ -217,7 +217,7 @@ export function servedShards({ owned, open }: ShardStatus): readonly Shards[] {
   return open.reduce<readonly Shards[]>(subtractRange, owned);
 }
 
-/** Returns why ownership cannot be reconciled now, given each group's status or its silence. */
+/** Returns why shard ownership cannot be reconciled yet, or undefined if it can. */
 export function recoveryObstacle(
   { planner }: ShardConfiguration,
   statuses: ReadonlyMap<string, ShardStatus | undefined>,

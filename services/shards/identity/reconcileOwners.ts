@@ -13,7 +13,7 @@ import {
 import type { OpenMove } from '../openMove.js';
 import type { GroupRecovery } from './identityRecords.js';
 
-/** What a group reports while moves are paused. */
+/** A group's report of its shards and open moves, made while all moves are paused. */
 export interface OwnershipReport {
   readonly owned: readonly Shards[];
   readonly open: readonly OpenMove[];
@@ -27,7 +27,7 @@ export interface Reconciliation {
   readonly groups: Readonly<
     Record<string, { readonly id: string; readonly asOfMs?: number | undefined }>
   >;
-  /** For each intact group, the id below which all its moves have ended. */
+  /** For each group that lost no entries, a low watermark: all moves with lower ids have ended. */
   readonly floors: Readonly<Record<string, number>>;
   /** The shards of which no group had a copy, with the groups in which they restart empty. */
   readonly emptied: readonly ShardRange[];
@@ -35,12 +35,12 @@ export interface Reconciliation {
   readonly discarded: readonly ShardRange[];
 }
 
-/** The ranks of claims. A copy of a higher rank is newer than every copy of a lower rank. */
+/** Ranks the groups' copies of a shard. A copy with a higher rank always has newer data. */
 const rank = {
-  /** The source's copy of shards that a recovered destination has accepted. */
+  /** The source's copy of shards that have since moved to a group that was then recovered. */
   superseded: 0,
   recovered: 1,
-  /** An intact group has frozen the shards for a move whose destination has forgotten it. */
+  /** A source that lost no entries froze the shards for a move that the destination forgot. */
   frozen: 2,
   served: 3,
 } as const;
@@ -52,7 +52,7 @@ interface Claim extends ShardRange {
 
 /**
  * Gives each shard to the group with its newest copy, or to its planned owner if no copy is left.
- * The reports must contain no open move between two intact groups.
+ * The reports must contain no open move between two groups that both lost no entries.
  */
 export function reconcileOwners(
   planned: readonly ShardRange[],

@@ -1,6 +1,6 @@
 /**
- * What the source of moves knows about each destination: its clock and its free memory. Both come
- * from a probe, which is repeated while moves are due. None of this is replicated state.
+ * Tracks each destination group's clock offset and free memory, for the source of shard moves. Both
+ * come from a probe, which is repeated while shards remain to be moved. This state is local.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { Shards } from '../../shardable/shardRanges.js';
@@ -10,7 +10,7 @@ import type { BlockedMoves } from '../shardStatus.js';
 export interface DestinationReport {
   /** The time with which the destination stamps its entries, in ms since 1970. */
   readonly wallMs?: number | undefined;
-  /** How many more bytes fit into the memory of the destination's fullest server. */
+  /** The free memory of the destination's server that has the least. */
   readonly room?: DestinationRoom | undefined;
   /** Returns why the destination could not store the data of these shards, if there is a reason. */
   readonly obstacleFor?: ((shards: Shards) => string | undefined) | undefined;
@@ -19,7 +19,7 @@ export interface DestinationReport {
 export interface DestinationRoom {
   readonly bytes: number;
   readonly server: string;
-  /** Set while the destination's leader has no report from that server. */
+  /** Set until the destination's leader has received a memory report from `server`. */
   readonly isPending?: boolean;
 }
 
@@ -38,7 +38,7 @@ const clockToleranceMs = 20;
  * installed them, and its data structures keep spare capacity.
  */
 const memoryPerByte = 2;
-/** The fraction of the reported room that one source may use, because others may be sending too. */
+/** The fraction of the free memory that one source may use, since others may be sending too. */
 const roomFraction = 1 / 4;
 
 interface Destination {
@@ -58,7 +58,7 @@ export class Destinations {
   readonly #probe: ProbeDestination | undefined;
   readonly #byName = new Map<string, Destination>();
 
-  /** Without `probe`, every destination has room and the same time as this group. */
+  /** Without `probe`, destinations are assumed to have free memory and no clock offset. */
   constructor(clock: Clock, probe: ProbeDestination | undefined) {
     this.#clock = clock;
     this.#probe = probe;
@@ -112,7 +112,7 @@ export class Destinations {
     return 'reserved';
   }
 
-  /** Call when no more moves to the group are due. */
+  /** Removes a group from `blocked`. Call it when no more shards must move to that group. */
   unblock(group: string): void {
     this.#destination(group).blockedReason = undefined;
   }
@@ -156,7 +156,10 @@ export class Destinations {
   }
 }
 
-/** The destination read its clock at some time between `sentMs` and `receivedMs` of this clock. */
+/**
+ * Estimates how far the destination's clock is ahead, in ms. The destination read its clock between
+ * the local times `sentMs` and `receivedMs`.
+ */
 function clockOffsetOf({ wallMs }: DestinationReport, sentMs: number, receivedMs: number): number {
   if (wallMs === undefined) return 0;
   const isEqual = sentMs - clockToleranceMs <= wallMs && wallMs <= receivedMs + clockToleranceMs;

@@ -6,7 +6,7 @@
 import type { ShardOrderOf, ShardVerdict } from '../controlCommands.js';
 
 interface SourceState {
-  /** The source's incarnation. A later one may be a new group of the same name. */
+  /** The source's incarnation number. A higher one may be a new group with the same name. */
   life: number;
   /** The source's low watermark: all of its moves with lower ids have ended. */
   floor: number;
@@ -99,7 +99,7 @@ export class ShardArrivals {
     this.#sources.delete(group);
   }
 
-  /** Advances the source's low watermark. Returns undefined for an ended or outdated move. */
+  /** Returns the source's state and advances its low watermark. Undefined if the move is stale. */
   #sourceOf({
     from,
     life = 0,

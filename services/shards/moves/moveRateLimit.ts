@@ -16,7 +16,7 @@ export class MoveRateLimit {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
-  /** The largest move that keeps the rate even, in bytes. */
+  /** The size limit for one move, in bytes: a quarter second's worth, which avoids bursts. */
   get moveBytesMax(): number {
     return (this.#bytesPerSecond() ?? Number.POSITIVE_INFINITY) / 4;
   }

@@ -13,7 +13,7 @@ import type { Shards } from '../../shardable/shardRanges.js';
  * quarters.
  */
 const targetMs = 12;
-/** The minimum transfer time, as a fraction of a fixed latency that uses up `targetMs`. */
+/** The time budget for transferring data is at least this fraction of the fixed latency. */
 const latencyFraction = 0.5;
 
 /** Approximate size of a chunk, which is one entry in the destination's log, in bytes. */
@@ -26,7 +26,7 @@ interface SizeLimits {
   readonly max: number;
 }
 
-/** Just under one chunk: a second chunk costs a round trip, and a smaller move saves little. */
+/** The size of a full move. It is just under one chunk, since a second costs a round trip. */
 const moveBytes = chunkBytesMax * (7 / 8);
 const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
 const countLimits: SizeLimits = { initial: 16, min: 1, max: 1_024 };
@@ -64,8 +64,8 @@ export class MoveWindow {
   }
 
   /**
-   * Returns the prefix of the range that fits into one move, and into `bytesMax` if sizes are
-   * known. The prefix has at least one shard; exactly one if there is a limit but no sizes.
+   * Returns the longest prefix of the range that fits into one move and into `bytesMax`. It has at
+   * least one shard. If `bytesMax` is given but shard sizes are unknown, it has exactly one.
    */
   nextRange({ first, last }: Shards, bytesMax = Number.POSITIVE_INFINITY): Shards {
     const max = Math.floor(Math.min(this.#window, this.#limits.max));

@@ -39,7 +39,7 @@ export interface RebalancerOptions<C> {
 const backoffMinMs = 200;
 const backoffMaxMs = 3_000;
 
-/** The longest wait of a throttled move before it checks the plan and its limits again, in ms. */
+/** The longest time that a throttled move waits before it checks its limits again, in ms. */
 const throttleMaxMs = 200;
 
 export class Rebalancer<C> {
@@ -183,7 +183,7 @@ class MoveStream<C> {
     this.#finishMove(inFlight, !owned.some((ownedRange) => overlap(ownedRange, inFlight.shards)));
   }
 
-  /** Handles the destination's decision. The next move may start before this one's end commits. */
+  /** Handles the destination's decision. The next move may start before `end` is committed. */
   onDecided(shards: Shards, isTaken: boolean): void {
     const inFlight = this.#moveInFlight;
     if (inFlight === undefined || !overlap(inFlight.shards, shards)) return;
@@ -234,7 +234,7 @@ class MoveStream<C> {
     });
   }
 
-  /** Counts a move against the limits and returns 0, or returns how long it must wait, in ms. */
+  /** Returns how long a move must wait, in ms. If that is 0, charges it against the limits. */
   #admit(shards: Shards): number {
     const { rateLimit, machine, destinations, destination } = this.#options;
     const delayMs = rateLimit.delayMs();

@@ -94,7 +94,7 @@ class Transfer<C> {
   readonly #move: OpenMove;
   readonly #actor: Actor<typeof moveMachine>;
   #attemptCount = 0;
-  /** The size of the chunks of all attempts. */
+  /** The total size of the chunks sent so far, in all attempts. */
   #sentBytes = 0;
   /** How far the destination's clock is ahead, as of the start of this attempt. */
   #clockOffsetMs = 0;

@@ -11,7 +11,7 @@ export type PlanAmendment =
   | { readonly type: 'identify'; readonly ids: Readonly<Record<string, string>> }
   /** Replaces the addresses of groups, and starts a new epoch. */
   | { readonly type: 'relocate'; readonly groups: ShardGroups; readonly epoch: string }
-  /** Pauses all moves. The sender has seen that no group knows a plan after number `plan`. */
+  /** Pauses all moves. `plan` is the highest plan number that the sender found in any group. */
   | { readonly type: 'reconcile'; readonly plan: number }
   /** Ends the pause that began with plan number `seeking`, given every group's report. */
   | {

@@ -31,7 +31,7 @@ export type ShardsEvent =
   | { readonly type: 'locate'; readonly groups: ShardGroups }
   /**
    * Declares groups permanently lost. Shards with no surviving copy restart empty in other groups.
-   * The leaving groups in `reinstate` become active again, since no other group would be left.
+   * `reinstate` lists leaving groups that become active again because no other group would remain.
    */
   | {
       readonly type: 'lose';
@@ -167,7 +167,7 @@ function applyLeave(
   return { groups, leaving, ranges, ...(isPlannerLeaving ? handOver(latest, successor!) : {}) };
 }
 
-/** Hands the planner role to a successor, which knows every configuration so far. */
+/** Hands the planner role to a successor. No configuration is lost, unlike in a takeover. */
 function handOver(
   { planner, takeovers = [], number }: ShardConfiguration,
   successor: string,

@@ -185,7 +185,7 @@ function dueChange(
   }
   if (!hasRecoveringGroup || statuses.get(planner!)!.identity === undefined)
     return { order: 'plan', event: recoveryEvent(statuses, seeking) };
-  // Moves between intact groups end on their own. A plan can end other moves only at level 4.
+  // Wait for moves between healthy groups to end. The plan can end other moves only at level 4.
   const isIntact = (group: string) => isMember(plan, group) && !isRecovering(statuses.get(group)!);
   const isReady = ({ recovery, identity, open }: ShardStatus) =>
     recovery === undefined

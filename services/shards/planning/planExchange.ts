@@ -7,7 +7,7 @@ import type { ShardStatus } from '../shardStatus.js';
 
 /** Connects a group to the other groups. */
 export interface ShardNeighbours<C> {
-  /** Executes a command in a group, at least once. A rejection (unknown outcome) is retried. */
+  /** Executes a command in a group, at least once. If the promise rejects, the caller retries. */
   execute(group: string, command: C): Promise<unknown>;
 }
 
@@ -54,8 +54,8 @@ export class PlanExchange<C> {
   }
 
   /**
-   * Whether another group has kept the old planner's plan instead of ours, because the new planner
-   * had missed some of the old planner's changes.
+   * Whether another group rejects our takeover as planner. It keeps the old planner's plan if that
+   * has changes which ours lacks.
    */
   #rejectsTakeover(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);

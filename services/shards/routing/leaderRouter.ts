@@ -1,4 +1,4 @@
-/** The shard router for a group's leader, whose state machine sends commands to other groups. */
+/** The router with which a group's leader sends its state machine's commands to other groups. */
 import type { Clock } from '../../../actors/time/clock.js';
 import { parseRedirect, type Shardable } from '../../shardable/shardable.js';
 import type { ShardNeighbours } from '../planning/planExchange.js';
@@ -13,7 +13,7 @@ export interface LeaderRouterOptions<C> {
   readonly neighbours: ShardNeighbours<C>;
   readonly clock: Clock;
   readonly status: () => ShardStatus;
-  /** Returns the group to which this one redirects a request for the shard; empty if none. */
+  /** Returns the group to which this group redirects requests for a shard, or '' if none. */
   readonly redirectTargetOf: (shard: number) => string;
 }
 
@@ -35,11 +35,11 @@ export function leaderRouter<C>(
       const target = to === group ? redirectTargetOf(shards[0]!) : to;
       if (target === '') return done({ error: new Error('no other group is known to own it') });
       const onError = (error: unknown) => {
-        // A silent group may be gone. Next time, try the owner that this group knows for the shard.
+        // The target may be gone. Route the retry via this group, which may know a newer owner.
         if (parseRedirect(error ?? {}) === undefined) routingTable.learnOwner(shards[0]!, group);
         done({ error });
       };
-      // The simulator cannot run native promises, so the neighbours' promise is not wrapped in one.
+      // Use the returned promise directly, because the simulator cannot run native promises.
       try {
         neighbours.execute(target, message).then((value) => done({ value }), onError);
       } catch (error) {

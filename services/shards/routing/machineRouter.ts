@@ -49,7 +49,7 @@ export interface MachineRouterOptions<C, R, Q> {
   readonly clock: Clock;
   /** How long a request is retried, in ms. */
   readonly timeoutMs: number;
-  /** Whether commands may share a log entry. Only then do they keep their order across a move. */
+  /** Whether commands may share a log entry. Without that, a shard move may reorder them. */
   readonly batching: boolean;
   /** Sends a request to one group. A failure is a `RaftError` if its outcome is known. */
   readonly send: (
@@ -79,7 +79,7 @@ interface Call {
   /** The options for the group's connection. */
   readonly options?: ReadOptions | undefined;
   readonly members?: readonly Call[];
-  /** The size in bytes, once it is known. */
+  /** The encoded size of the request, in bytes. Undefined until it has been measured. */
   bytes?: number;
   isInFlight?: boolean;
   /** Set when the caller has given up. The command is then never sent again. */
@@ -138,7 +138,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     this.#route('query', query, done, options);
   }
 
-  /** Runs a watch, and follows its shards to other groups without a time limit. */
+  /** Runs a watch without a timeout. If its shards move, it continues in the new group. */
   watch(query: Q, done: (outcome: Settled<A>) => void, options?: ReadOptions): void {
     this.#route('watch', query, done, options);
   }
@@ -162,8 +162,8 @@ export class MachineRouter<C, R, Q = never, A = never> {
   }
 
   /**
-   * Runs the queries as of one moment, without locks or log entries. If their shards keep changing,
-   * calls `fallback`; without one, starts over until the timeout.
+   * Runs the queries as one consistent snapshot read, without locks or log entries. If their shards
+   * keep changing, calls `fallback`. Without a fallback, retries until the timeout.
    */
   read(
     queries: readonly Q[],
@@ -216,7 +216,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
           }),
         join: (answers) =>
           split.merge((group) => answers[parts.findIndex((part) => part.group === group)]!),
-        // One linearizable query is consistent by itself.
+        // A single linearizable query is already consistent, so it needs no validation.
         validate: (group, reading, onValidated) =>
           parts.length === 1
             ? onValidated(true)
@@ -244,7 +244,8 @@ export class MachineRouter<C, R, Q = never, A = never> {
       if (read === undefined) return done('silent', new UnsupportedRead(group));
       if (read.index > 0 || !needsIndex)
         return done({ index: read.index, answer: read.answers as readonly A[] });
-      // After a snapshot or its first shards, a server tracks changes from the next entry on.
+      // Write an empty entry and retry. A server that has just received a snapshot or its first
+      // shards tracks changes only from the next entry on.
       this.#sendToParticipant(group, { order: 'run', commands: [] }, () => done('elsewhere'));
     });
   }
@@ -271,7 +272,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     return shards.length === 1 ? shards : [...new Set(shards)];
   }
 
-  /** Applies a signal and a timeout to a command that may wait in a queue or share an entry. */
+  /** Makes a queued or batched command cancellable by an abort signal and a timeout. */
   #withdrawable(
     call: Call,
     { signal, timeoutMs }: ReadOptions,
@@ -335,7 +336,7 @@ export class MachineRouter<C, R, Q = never, A = never> {
     if (response.verdict === 'decided') return { results: response.answers!.map(settledResultOf) };
     const rejection = response.verdict === 'refused' ? response.why : response;
     if (!('objection' in rejection)) return rejectedBatch;
-    // The error that a single command would have got.
+    // Report the same error that the command would get outside a batch.
     const { message } = new ShardElsewhere(rejection.objection);
     return { error: new RaftError('RAFT_APPLY_THREW', 'done', message) };
   }
@@ -374,7 +375,7 @@ function redirectOf(outcome: CallOutcome): ShardObjection | undefined {
   return 'error' in outcome ? parseRedirect(outcome.error ?? {}) : undefined;
 }
 
-/** Estimates a command's size: infinite if it is invalid and would fail its whole batch. */
+/** Estimates a command's size. An invalid command is infinitely large, so it is never batched. */
 function batchedSizeOf<C>(command: C, machine: Pick<Shardable<C, unknown>, 'refuses'>): number {
   try {
     machine.refuses?.(command);
@@ -384,7 +385,7 @@ function batchedSizeOf<C>(command: C, machine: Pick<Shardable<C, unknown>, 'refu
   }
 }
 
-/** JSON drops an undefined result, so the error is the field to test. */
+/** Converts a command's result. It tests for `error`, because JSON drops an undefined `result`. */
 function settledResultOf<R>(result: CommandResult<R>): Settled<R> {
   if (!('error' in result)) return { value: result.result };
   return { error: new RaftError('RAFT_APPLY_THREW', 'done', result.error) };

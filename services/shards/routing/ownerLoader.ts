@@ -39,7 +39,9 @@ export class OwnerLoader {
     });
   }
 
-  /** Calls `done` once the first load has ended, in call order. Passes false if none answered. */
+  /**
+   * Calls `done` when the first load has ended, in call order. Passes whether any group replied.
+   */
   whenLoaded(done: (isLoaded: boolean) => void): void {
     if (this.#hasStatus && this.#waiters.length === 0) return done(true);
     if (this.#waiters.push(done) === 1) this.reload();

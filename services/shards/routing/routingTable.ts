@@ -33,7 +33,7 @@ export interface RoutingTableOptions {
   readonly shardCount?: number;
   /** Returns the group to try for a shard whose owner is unknown. */
   readonly defaultGroup: () => string;
-  /** Called when a redirect shows the table to be stale. An empty `to` means unknown. */
+  /** Called when a redirect shows that the table is stale. `to` is the new owner, or empty. */
   readonly onMoved?: (shard: number, to: string) => void;
 }
 
@@ -77,7 +77,7 @@ export class RoutingTable {
     return this.cachedGroupOf(shard);
   }
 
-  /** Like `groupOf`, but as of the latest lookup: it does not check the hosted groups again. */
+  /** Like `groupOf`, but does not check the hosted groups for changes since the latest lookup. */
   cachedGroupOf(shard: number): string {
     if (this.#generations[shard] === this.#generation) return this.#owners[shard]!;
     const owner = this.#findOwner(shard);

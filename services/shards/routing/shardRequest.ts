@@ -1,7 +1,7 @@
-/** The request that a shard router carries. */
+/** The type of the requests that a `ShardRouter` routes. */
 import type { ShardObjection } from '../../shardable/shardable.js';
 
-/** `M` is a command or query, and `O` is its outcome. */
+/** A request to route. `M` is the type of its command or query, and `O` that of its outcome. */
 export interface ShardRequest<M, O> {
   readonly kind: 'execute' | 'query' | 'watch';
   readonly message: M;
@@ -12,11 +12,11 @@ export interface ShardRequest<M, O> {
   readonly whenRoom?: ((run: () => void) => void) | undefined;
   /**
    * If set, a redirect calls this function instead of `done`, and the request is not retried. The
-   * caller can then split the request. The argument is absent if the routing table has caused the
-   * redirect.
+   * caller can then split the request. The argument is absent if the router saw in its own routing
+   * table that the shards had moved.
    */
   readonly onRedirect?: ((redirect?: ShardObjection) => void) | undefined;
-  /** Selects the redirects that go to `onRedirect`. The router retries after all others. */
+  /** Decides whether a redirect goes to `onRedirect`. If not, the router retries the request. */
   readonly shouldSplit?: ((redirect: ShardObjection) => boolean) | undefined;
   /** Overrides the router's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
