@@ -13,7 +13,7 @@ export interface PageParts {
   readonly allow?: string;
 }
 
-/** Escapes the sequences that would end a script element early. They occur only in literals. */
+/** Escapes the sequences that would end a script element early. Assumes they are in literals. */
 export function inlineScript(code: string): string {
   return code.replaceAll(/<(?=\/script|!--)/giu, '\\x3c');
 }

@@ -12,7 +12,7 @@ export async function livePage(project: string): Promise<string> {
 <noscript>This page needs JavaScript.</noscript>
 <div id="app"></div>`,
     script: await bundle(path.join(project, 'sim/live/browser/main.tsx'), 'browser'),
-    // The addresses of the peers are known only at run time.
+    // Allow connections to any host, because the peers' addresses are known only at run time.
     allow: 'connect-src http: https:',
   });
 }

@@ -24,7 +24,7 @@ async function handleRequest({ id, sources, search }: MutantSearchRequest) {
   return searchMutant(mutant, { ...search, nowMs: processorMs });
 }
 
-/** Returns the processor time of this process, so that other load cannot change a verdict. */
+/** Returns this process's CPU time in ms. Unlike wall time, it does not depend on other load. */
 function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;

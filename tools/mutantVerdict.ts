@@ -19,7 +19,7 @@ import type { MutantSearchRequest } from './mutantProcess.js';
 
 /** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
-  /** Killed by random search in `caught` out of `seeds` seeds. `runs`, `seconds` are medians. */
+  /** Killed by random search with `caught` of `seeds` seeds. `runs` and `seconds` are medians. */
   | {
       readonly by: 'search';
       readonly laws: readonly string[];
@@ -46,7 +46,7 @@ const distFolder = fileURLToPath(new URL('..', import.meta.url));
 const projectFolder = path.dirname(path.resolve(distFolder));
 /** The time that a search process gets for shrinking, in addition to its search budget. */
 const shrinkTimeMs = 120_000;
-/** Budgets are processor time. On a busy machine, a search may take this many times as long. */
+/** Budgets count CPU time. On a busy machine, wall time may be up to this many times as long. */
 const slowdownMax = 4;
 const testTimeoutMs = 600_000;
 
@@ -77,7 +77,7 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
     : testVerdict(unitTest, mutant);
 }
 
-/** Limits a quick search by runs, so machine load cannot affect it. `msMax` only catches hangs. */
+/** The limits of a quick search. They count runs, not time; `msMax` only catches hangs. */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
 /** A fast `judgeMutant`: uses the pinned schedule or unit test, or else a short search. */

@@ -1,4 +1,4 @@
-/** Writes the README's picture of the playground: a screenshot of the lesson on Figure 8. */
+/** Writes the README's screenshot of the playground: the lesson on Figure 8 of the Raft paper. */
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';

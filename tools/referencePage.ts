@@ -1,6 +1,6 @@
 /** Formats one page of the API reference: an entry point's exports, with their doc comments. */
 
-/** The fields that this file uses of an export or member, as API Extractor describes it. */
+/** The parts of API Extractor's description of an export or member that this file uses. */
 export interface ApiItem {
   readonly kind: string;
   readonly name?: string;
@@ -64,7 +64,7 @@ function excerptOf({ excerptTokens }: ApiItem): string {
   return excerptTokens.map(({ text }) => text).join('');
 }
 
-/** Formats an item's doc comment as in source code. One line of text stays on one line. */
+/** Formats an item's doc comment as in source code. A one-line comment stays on one line. */
 function formatComment({ docComment = '' }: ApiItem): string {
   const lines = docComment
     .split('\n')

@@ -1,4 +1,4 @@
-/** The last step of a build: writes the files of `dist` that a bundler produces. */
+/** Writes the bundled files into `dist`. This is the last step of a build. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -2,18 +2,20 @@
 import type { LockHolder } from '../transactions/lockTable.js';
 import type { BlockedMoves } from './shardStatus.js';
 
-/** How many moves or transactions ended. Only leaders count them, so servers can be summed. */
+/** Counts moves or transactions by outcome. Only leaders count, so servers' counts add up. */
 export interface OutcomeCounts {
   readonly committed: number;
   readonly aborted: number;
 }
 
 export interface ShardActivity {
-  /** The moves whose source is this group. */
+  /** The outcomes of the shard moves whose source is this group. */
   readonly moves: OutcomeCounts;
-  /** The cross-group transactions whose first participant is this group. */
+  /** The outcomes of the cross-group transactions whose first participant is this group. */
   readonly transactions: OutcomeCounts;
   readonly lockHolders: readonly LockHolder[];
-  /** Empty unless this server leads. */
+  /**
+   * The destinations to which moves are blocked for now. Empty unless this server is the leader.
+   */
   readonly blocked: readonly BlockedMoves[];
 }

@@ -26,7 +26,7 @@ export interface ShardCodec<C, R> {
   readAnswer(result: unknown): ShardVerdict | ShardStatus | undefined;
   /** The codec for cross-group transactions. Without it, they are disabled. */
   readonly transactions?: TransactionCodec<C, R> | undefined;
-  /** The codec for validating read-only transactions. Without it, they cannot be validated. */
+  /** The codec for the validation step of read-only transactions. They fail without it. */
   readonly readings?: ReadingsCodec<C, R> | undefined;
 }
 

@@ -14,7 +14,9 @@ export interface ShardConfiguration {
   readonly ranges: readonly ShardRange[];
   /** The group whose log holds the plan. Absent if a standalone controller holds it. */
   readonly planner?: string;
-  /** The previous planner, if it left in this configuration. It broadcasts the handover. */
+  /**
+   * The previous planner, if it left the plan in this configuration. It announces its successor.
+   */
   readonly passedOnBy?: string;
   /** Groups that have left but may still own shards that have not migrated yet. */
   readonly leaving?: ShardGroups;
@@ -33,7 +35,7 @@ export interface ShardConfiguration {
   readonly anew?: {
     readonly number: number;
     readonly ranges: readonly ShardRange[];
-    /** Set if recovered groups took part. `ranges` then names the owner of every shard. */
+    /** The report of a recovery with rolled-back groups. If set, `ranges` covers every shard. */
     readonly reconciled?: Reconciliation;
   };
   /**
@@ -50,9 +52,9 @@ export interface ShardConfiguration {
   readonly moveBytesPerSecond?: number;
   /** The number of the latest configuration that cancelled moves. */
   readonly cancelled?: number;
-  /** The id of each group, and the incarnation to which it belongs (`groupIdentity.ts`). */
+  /** Each group's id, and the incarnation number (`life`) that it belongs to. */
   readonly identities?: Readonly<Record<string, { readonly id: string; readonly life: number }>>;
-  /** A random id of the latest relocation. Absent if the groups have never been relocated. */
+  /** The plan's epoch: a random id that changes when groups are relocated. Absent until then. */
   readonly epoch?: string;
 }
 

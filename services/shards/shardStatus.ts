@@ -19,9 +19,9 @@ export interface ShardStatus {
   readonly fronts: Readonly<Record<ServerId, string>>;
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
-  /** Set once all servers of the group are known to have feature level 4. */
+  /** The group's id and addresses. Set once all its servers are known to have feature level 4. */
   readonly identity?: GroupIdentity | undefined;
-  /** Set from a rollback of the group's log until ownership is reconciled. */
+  /** The state of the recovery after a log rollback. Absent once shard ownership is reconciled. */
   readonly recovery?: GroupRecovery | undefined;
   /**
    * The checksums of the plans from which this group has derived `plan`, newest first. Set only
@@ -41,6 +41,6 @@ export interface ShardStatus {
 
 export interface BlockedMoves {
   readonly to: string;
-  /** The reason, worded as a clause of a message to the operator. */
+  /** Why the moves are blocked, as a clause that fits into a message to the operator. */
   readonly reason: string;
 }

@@ -132,7 +132,9 @@ export class ShardTable {
     return this.#ownedRanges;
   }
 
-  /** The moves to carry out. None during a recovery, as they may have ended in lost entries. */
+  /**
+   * The open moves to carry out. Empty during a recovery, since a lost entry may have ended them.
+   */
   get open(): readonly OpenMove[] {
     return this.#isRecovering ? [] : this.#openMoves;
   }
@@ -209,7 +211,7 @@ export class ShardTable {
     return { verdict: 'recorded' };
   }
 
-  /** Changes the recovery state, if there is one. Without `change`, deletes it. */
+  /** Merges `change` into the recovery state, if any. Without `change`, clears that state. */
   updateRecovery(change?: Partial<GroupRecovery>): void {
     this.#recovery = this.#recovery && change && { ...this.#recovery, ...change };
   }
@@ -286,7 +288,7 @@ export class ShardTable {
   ): void {
     this.#recoveryNumber = number;
     const wasRecovering = this.#recovery !== undefined;
-    // A result from before the rollback says nothing about the shards that this group has now.
+    // Ignore a result from before this group's rollback. It does not describe the current shards.
     if (wasRecovering && this.#recovery!.id !== reconciled?.groups[this.#group]?.id) return;
     const recovered: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
@@ -309,7 +311,7 @@ export class ShardTable {
     if (reconciled !== undefined) this.#fenceOldMoves(reconciled, wasRecovering);
   }
 
-  /** Makes the group ignore delayed commands of the moves that the reconciliation has ended. */
+  /** Fencing: makes the group ignore late commands of moves that the reconciliation ended. */
   #fenceOldMoves({ groups, floors }: Reconciliation, wasRecovering: boolean): void {
     const sources = new Map(this.#arrivals.pack().map((source) => [source.group, source]));
     for (const group of Object.keys(wasRecovering ? { ...groups, ...floors } : groups)) {

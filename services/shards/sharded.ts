@@ -88,7 +88,7 @@ export interface ShardLeaderOptions<C> {
   readonly isLocked: (shards: Shards) => boolean;
 }
 
-/** A new leader checks the plan with another group, since its own group may be declared lost. */
+/** Sends the plan to another group, so that a new leader learns if its group was declared lost. */
 function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;
   exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
@@ -350,7 +350,7 @@ class Sharded<C, R, Q, A> {
     if (hasMoveEnded && this.#leader !== undefined)
       this.#moveOutcomes[command.isTaken ? 'committed' : 'aborted']++;
     this.#onMetadataChanged();
-    // The planner keeps a leaving group for as long as a transaction needs it.
+    // Add the lock holders to a status, so that the planner keeps a leaving group that they need.
     if (result.verdict !== 'followed' || result.status.identity === undefined)
       return this.#codec.answer(result);
     return this.#codec.answer({ ...result, status: this.#withLockHolders(result.status) });
@@ -405,7 +405,9 @@ class Sharded<C, R, Q, A> {
     ) as unknown as A;
   }
 
-  /** Starts a watch on served shards. Locks do not delay it: it reports applied changes. */
+  /**
+   * Starts a watch if the group serves its shards. It sees only applied changes, so ignores locks.
+   */
   #watch(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void {
     const machine = this.#machine;
     const redirect = this.#moveRedirect(machine.shardsOf(query));
@@ -468,8 +470,9 @@ class Sharded<C, R, Q, A> {
     if (redirect?.to !== '' || this.#machine.whenRouting === undefined) {
       return redirect && { ...redirect, shard };
     }
-    // Leaders have no list of groups, so name the group from which this one got its first shards.
-    // That chain ends at the first group, which knows where each shard went.
+    // The owner is unknown, and a leader's router has no list of groups to try. So redirect to the
+    // group that gave this one its first shards. That chain of redirects ends at the first group,
+    // which knows where each shard went.
     return { ...redirect, shard, to: this.#metadata.pack().sources[0]?.group ?? '' };
   }
 

@@ -1,6 +1,6 @@
 /**
- * The client of a sharded state machine: promises and connections around `machineRouter.ts`, which
- * routes commands to groups, follows redirects, and coordinates transactions.
+ * The promise-based client of a sharded state machine. It wraps `machineRouter.ts`, which routes
+ * commands to groups, follows redirects, and coordinates transactions.
  */
 import type { CallOptions, WatchOptions } from '../../actors/client/asyncClient.js';
 import type { RaftError } from '../../actors/raftError.js';
@@ -106,9 +106,9 @@ export class ShardedClient<C, R, Q = never, A = never> {
   }
 
   /**
-   * Runs queries on any groups as of one moment, without locks or log entries, and returns their
-   * results in order. Each query must access shards of a single group. Without `commandFor`, the
-   * call rejects with RAFT_TIMEOUT if the shards change faster than they can be read.
+   * Runs queries on any groups as one consistent read, without locks or log entries, and returns
+   * their results in order. Each query must access shards of a single group. Without `commandFor`,
+   * the call rejects with RAFT_TIMEOUT if the shards change faster than they can be read.
    */
   async read(queries: readonly Q[]): Promise<readonly A[]> {
     if (queries.length === 0) return [];
@@ -148,7 +148,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
       routingTable.learnOwner(shard, shards.to);
   }
 
-  /** Starts a call once the owners are known. */
+  /** Calls `start` once the shards' owners are known, and returns a promise of its outcome. */
   #call<T>(start: (done: (outcome: Settled<T>) => void) => void): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#owners.whenLoaded((isLoaded) => {

@@ -23,7 +23,7 @@ export interface ShardedSlicingOptions<C, R> {
 
 export class ShardedSlicing<C, R> implements Slicing<C, R> {
   readonly #options: ShardedSlicingOptions<C, R>;
-  /** Whether a large transaction may be prepared here. If so, a short entry may do long work. */
+  /** Whether a large transaction may be prepared here. Its short commit entry then takes long. */
   #mayHoldLargeTransaction = false;
 
   constructor(options: ShardedSlicingOptions<C, R>) {
@@ -43,7 +43,7 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
     if (committed !== undefined) return machine.prepare(committed, index, at);
     const steps = machine.prepare(machine.isLongRead(command) ? [] : [command], index, at);
     if (steps === undefined || codec.transactions?.readOrder(command) !== undefined) return steps;
-    // Prepare nothing for a redirected command, which does not even advance the time.
+    // Prepare nothing for a command that will be redirected. It does not even advance log time.
     return isRedirected(command, false) ? undefined : steps;
   }
 
@@ -55,7 +55,7 @@ export class ShardedSlicing<C, R> implements Slicing<C, R> {
     return machine.read(request);
   }
 
-  /** Returns the chunks that a decision would install; none if some are missing. */
+  /** Returns the chunks that a `decide` command would install, or none if any is missing. */
   #chunksOf({ from, move, attempt, pieces, bytes }: ShardOrderOf<'decide'>): readonly Uint8Array[] {
     if (pieces === 1) return [bytes];
     const source = this.#options.arrivals().find(({ group }) => group === from);

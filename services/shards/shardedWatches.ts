@@ -24,7 +24,7 @@ interface PendingWatch<Q, A> {
 export class ShardedWatches<Q, A> {
   readonly #options: ShardedWatchesOptions<Q, A>;
   readonly #pending = new Set<PendingWatch<Q, A>>();
-  /** The answers that the machine has given during the current call of `changeOwnership`. */
+  /** The watch results that are held back until the current call of `changeOwnership` ends. */
   #deferredAnswers: Map<PendingWatch<Q, A>, A> | undefined;
 
   constructor(options: ShardedWatchesOptions<Q, A>) {
@@ -56,7 +56,8 @@ export class ShardedWatches<Q, A> {
 
   /**
    * Runs `change`, which may move shards, and then redirects the watches of shards that are no
-   * longer served. Answers are held until then, since a machine reports a dropped shard as empty.
+   * longer served. Watch results are held back until then, because the machine would report a
+   * dropped shard as empty.
    */
   changeOwnership<T>(change: () => T): T {
     if (this.#pending.size === 0) return change();

@@ -32,7 +32,7 @@ export interface CoordinatorResult<R> {
 
 export interface CoordinatorOptions<C, R> {
   readonly transaction: TransactionRecord<C>;
-  /** Returns the low watermark: the first participant has finished all lower transaction ids. */
+  /** Returns the low watermark: all transactions with lower ids have finished. */
   readonly lowWatermark: () => number;
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
@@ -64,7 +64,7 @@ const sendCommands = ({ self }: { readonly self: object }) =>
 const backOff = ({ self }: { readonly self: object }) =>
   (getActorOwner(self) as CoordinatorEffects).backOff();
 
-/** All coordinators share the chart, since `provide` costs more than a transaction. */
+/** The statechart, shared by all coordinators since `provide` costs more than a transaction. */
 const machine = coordinatorMachine.provide({
   actions: {
     hold: sendCommands,
@@ -82,7 +82,7 @@ export class Coordinator<C, R> {
   #results: ResultsByGroup<R> = {};
   #abortReason: AbortReason<R> | undefined;
   #isCommitted: boolean | undefined;
-  /** Numbers the rounds of requests, so that responses to earlier rounds can be ignored. */
+  /** The number of the current round of requests. Responses to earlier rounds are ignored. */
   #round = 0;
   #backoffCount = 0;
   #cancelBackoff: Cancel | undefined;

@@ -14,7 +14,7 @@ export interface CoordinatorContext {
   readonly mustAbort: boolean;
   /** The last participant's decision; undefined until it is known. */
   readonly isCommitted: boolean | undefined;
-  /** The participants that have yet to commit or abort, without the first and the last. */
+  /** The participants that have yet to commit or abort, except the first and the last. */
   readonly toResolve: readonly string[];
 }
 
@@ -26,7 +26,7 @@ export type CoordinatorEvent =
   | { readonly type: 'ended'; readonly group: string }
   /** The first participant has committed or aborted. */
   | { readonly type: 'closed' }
-  /** A participant reports that the transaction's id is below the low watermark. */
+  /** A participant reports that the transaction has already finished (its id is stale). */
   | { readonly type: 'over' }
   /** The shards are locked by another transaction, or migrating. */
   | { readonly type: 'busy' }
@@ -56,7 +56,9 @@ export const coordinatorMachine = setup({
       toResolve: ({ context, event }) =>
         context.toResolve.filter((group) => event.type !== 'ended' || group !== event.group),
     }),
-    /** Another coordinator has finished. The first participant may know the outcome. */
+    /**
+     * Notes that another coordinator has finished. Only the first participant may know the outcome.
+     */
     noteOver: assign({ toResolve: [], isCommitted: ({ context }) => context.isCommitted ?? false }),
     /** Asks the next participant between the first and the last to lock its shards and vote. */
     hold: () => {},

@@ -29,7 +29,7 @@ export class LivenessProbe<C, R> {
       });
   }
 
-  /** Calls `done` when all groups have responded, or with the name of an unresponsive one. */
+  /** Calls `done` when all groups have responded. If one does not, `done` receives its name. */
   checkResponsive(groups: readonly string[], done: (unresponsiveGroup?: string) => void): void {
     const nowMs = this.#clock.monotonicMs();
     const pendingGroups = new Set(

@@ -7,7 +7,7 @@ import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
   readonly group: string;
-  /** How often this group has left the plan and been drained. Undefined means 0. */
+  /** Returns this group's incarnation: how often it has left the plan. Undefined means 0. */
   incarnation(): number | undefined;
   /** The shards that a command accesses, or `'all'`. */
   shardsOf(command: C): readonly number[] | 'all';

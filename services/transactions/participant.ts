@@ -23,7 +23,10 @@ type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
   { order: T }
 >;
 
-/** A later participant's state: `held` (prepared), `done` (committed) or `undone` (aborted). */
+/**
+ * A transaction's state in any participant but the first: `held` (prepared), `done` (committed) or
+ * `undone` (aborted).
+ */
 type ParticipantRecord<C, R> =
   | { readonly state: 'held'; readonly commands: readonly C[]; readonly at: number }
   | {
@@ -32,9 +35,9 @@ type ParticipantRecord<C, R> =
       readonly why?: AbortReason<R> | undefined;
     };
 
-/** The transactions that this group takes part in and that share one first participant. */
+/** This group's records of the transactions that one other group began as first participant. */
 interface OriginState<C, R> {
-  /** The first participant's incarnation. A later one may be a new group of the same name. */
+  /** The first participant's incarnation number. A higher one may be a new group of that name. */
   readonly life: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;

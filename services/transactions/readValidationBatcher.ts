@@ -1,4 +1,4 @@
-/** Batches read-only transactions' validations into one query per group and event-loop tick. */
+/** Batches the validations of read-only transactions: one query per group and event-loop tick. */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from './shardChanges.js';
 

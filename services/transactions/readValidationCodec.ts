@@ -11,13 +11,16 @@ export interface ReadingsCodec<Q, A> {
   answer(unchanged: readonly boolean[]): A;
   /** Decodes a validation result. Returns undefined for other results, e.g. from older releases. */
   readAnswer(result: unknown): readonly boolean[] | undefined;
-  /** Encodes indexed reads. Clients that see no log indexes need it to read across groups. */
+  /**
+   * The codec for reads that also return a log index. Clients that cannot otherwise see log indexes
+   * need it to read across groups.
+   */
   readonly indexed?: IndexedReadCodec<Q, A> | undefined;
 }
 
 /** The results of several queries, and the log index of the state that they were read from. */
 export interface IndexedAnswers {
-  /** 0 if the server does not know the index yet. */
+  /** The log index of the state that was read, or 0 if the server does not know it yet. */
   readonly index: number;
   readonly answers: readonly unknown[];
 }
@@ -37,7 +40,7 @@ interface ReadingsEnvelope {
   readonly '@read'?: unknown;
 }
 
-/** Each value is wrapped in an object, because JSON turns undefined in an array into null. */
+/** A list of values, each wrapped in an object because JSON turns undefined elements into null. */
 type Wrapped = readonly { readonly value?: unknown }[];
 const wrap = (values: readonly unknown[]): Wrapped => values.map((value) => ({ value }));
 const unwrap = (values: Wrapped) => values.map(({ value }) => value);

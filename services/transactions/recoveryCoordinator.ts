@@ -1,4 +1,6 @@
-/** On the first participant's leader: finishes transactions whose coordinator is dead or slow. */
+/**
+ * Finishes transactions whose coordinator is dead or slow. The first participant's leader runs it.
+ */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../actors/time/clock.js';

@@ -1,4 +1,4 @@
-/** Connects two-phase commit to a state machine: commands, lock conflicts and recovery. */
+/** Connects two-phase commit to a sharded state machine, and checks requests for lock conflicts. */
 import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shardable/shardable.js';
@@ -20,12 +20,12 @@ export interface ShardTransactionsOptions<C, R> {
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly redirectFor: (shard: number) => ShardObjection | undefined;
-  /** How often this group has left the plan and been drained. Undefined means 0. */
+  /** Returns this group's incarnation: how often it has left the plan. Undefined means 0. */
   readonly incarnation: () => number | undefined;
 }
 
 export class ShardTransactions<C, R> {
-  /** The outcomes of this group's own transactions that ended while this server led. */
+  /** Counts the transactions that this group began and that ended while this server was leader. */
   readonly outcomes = { committed: 0, aborted: 0 };
   readonly #options: ShardTransactionsOptions<C, R>;
   #participant: Participant<C, R>;

@@ -67,7 +67,9 @@ export interface TransactOptions<C, R> {
   readonly returnsAtCommit?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly waitsForLocks?: boolean | undefined;
-  /** Called at least once: when all groups have finished, or the transaction must wait. */
+  /**
+   * Called when all groups have finished or the transaction must wait. May be called repeatedly.
+   */
   readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 

@@ -42,13 +42,15 @@ interface BatchQueue<C, R> {
   /** The moving average of the number of transactions per batch. */
   averageLength: number;
   lastDurationMs: number;
-  /** Cancels this queue's wait for other queues, with which it would start its next batch. */
+  /** Cancels the timer that limits how long this queue waits to start together with the others. */
   cancelWait: Cancel | undefined;
 }
 
 export class TransactionBatcher<C, R> {
   readonly #unbatchedMax: number;
-  /** A queue for each combination of participants and of whether callers need results. */
+  /**
+   * The queues. Transactions share one if they have the same participants and `returnsAtCommit`.
+   */
   readonly #queues = new Map<string, BatchQueue<C, R>>();
 
   /**
@@ -138,7 +140,7 @@ function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void)
     for (const member of batch) transactAlone(member);
     return onSettledOrBlocked();
   }
-  /** The batch's commands, by group. `parts` records which belong to each transaction. */
+  /** The batch's commands, by group. `parts` records which commands belong to which transaction. */
   const commands = new Map<string, C[]>();
   const parts = splits.map((split) =>
     split!.map(({ group, commands: ownCommands }) => {

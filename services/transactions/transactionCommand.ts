@@ -14,7 +14,7 @@ export interface TransactionPart<C> {
 export interface TransactionRecord<C> {
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
-  /** How often the first participant has left the plan and been drained. Default: 0. */
+  /** The first participant's incarnation: how often it has left the plan. Default: 0. */
   readonly life?: number | undefined;
   /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;
@@ -24,7 +24,7 @@ export interface TransactionRecord<C> {
 
 /** Identifies a transaction to every participant except the first. */
 interface TransactionIdentity {
-  /** The first participant. */
+  /** The name of the first participant, which holds the transaction record. */
   readonly from: string;
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
@@ -56,7 +56,9 @@ export type TransactionCommand<C, R> =
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
-      /** The other groups' results, which a recovery coordinator stores for the original one. */
+      /**
+       * The other groups' results. A recovery coordinator stores them for the original coordinator.
+       */
       readonly answers?: ResultsByGroup<R> | undefined;
     };
 

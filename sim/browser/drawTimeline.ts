@@ -1,7 +1,7 @@
 /**
  * Draws a space-time diagram on a canvas: one lane for each server, arrows for messages, and one
- * row for each client. The cost of a frame is bounded by the width, because at most one arrow is
- * drawn for each link and few pixels.
+ * row for each client. Each link gets at most one arrow every few pixels, so the cost of a frame is
+ * bounded by the canvas width.
  */
 import type { Size } from './parts.js';
 import { termColourName } from './theme.js';

@@ -4,7 +4,7 @@ import { triggerDescriptions } from '../faults/detectTriggers.js';
 import type { Fault, FaultKind } from '../faults/fault.js';
 import type { Schema } from './schema.js';
 
-/** The schema of a trigger. */
+/** The schema of a trigger, which is the event that a fault waits for before it starts. */
 export const triggerSchema: Schema = {
   description: 'A trigger: a server action that a fault can wait for.',
   enum: Object.keys(triggerDescriptions),

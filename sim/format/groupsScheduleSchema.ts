@@ -1,4 +1,4 @@
-/** The fields that a schedule file has if it runs the key-value service with several groups. */
+/** The extra fields of a schedule file that runs the key-value service with several groups. */
 
 import { sitesOf } from '../groups/groupPlacement.js';
 import type { GroupsSchedule } from '../groups/groupsSchedule.js';
@@ -18,7 +18,7 @@ function listOf(
   return { type: 'array', maxItems: 100_000, description, items };
 }
 
-/** Extends the schema of a single cluster's schedule. */
+/** Adds the multi-group fields to the schema of a single-cluster schedule. */
 export function withGroups(base: Schema): Schema {
   const { founders: _, sessionsMax: __, clients: ___, ...fields } = base.properties!;
   const windowFields = fields.windows!.items!.properties!;
@@ -72,7 +72,7 @@ export function withGroups(base: Schema): Schema {
   return { ...base, title, required: ['servers', 'groups'], properties };
 }
 
-/** Checks that a schedule refers only to its own groups, and assigns each to exactly one site. */
+/** Checks that a schedule names only groups that it defines, and puts each in exactly one site. */
 export function validateGroups(schedule: GroupsSchedule): ValidationError | undefined {
   const { groups } = schedule;
   const expected = groups.map((_, n) => (n === 0 ? 'main' : `main/${n + 1}`));

@@ -35,7 +35,7 @@ export function parseHistory(text: string, model: HistoryModel, source: string):
   });
 }
 
-/** Formats the history of a run of the running sum as a file for the model `sum`. */
+/** Formats the history of the default counter state machine as a file for the model `sum`. */
 export function sumHistoryText(history: readonly RunOperation[]): string {
   const lines = history.map(({ client, kind, input, output, called, returned, outcome }) => {
     const sumInput: SumInput =

@@ -1,4 +1,4 @@
-/** Each model's schema of a history line. `historyFormat.ts` checks what schemas cannot express. */
+/** The schema of a history file's lines, for each model. `historyFormat.ts` adds further checks. */
 import type { Schema } from './schema.js';
 
 /** The models that a history file can be checked against. */

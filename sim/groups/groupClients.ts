@@ -22,8 +22,8 @@ export interface GroupClientOptions {
   /** The groups' codec. Default: JSON. */
   readonly codec?: Codec | undefined;
   /**
-   * The client counts as located at the server with this number in each group. That server's
-   * network faults also affect the client; see {@link ClientPort}.
+   * The client is treated as running on the same machine as the server with this number in each
+   * group. That server's network faults also affect the client; see {@link ClientPort}.
    */
   readonly colocatedWith?: number | undefined;
   /** The request timeout, in ms. */
@@ -32,7 +32,7 @@ export interface GroupClientOptions {
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
 
-/** Sends a user's or a server's requests, through one production session client per group. */
+/** Sends requests for a user or a server. It uses one production session client per group. */
 export class GroupClient {
   readonly #options: GroupClientOptions;
   readonly #sessions = new Map<string, SessionClient>();
@@ -41,7 +41,7 @@ export class GroupClient {
     this.#options = options;
   }
 
-  /** Sends a request, and returns an abort function. `done` also gets the machine's errors. */
+  /** Sends a request, and returns an abort function. `done` also receives state machine errors. */
   send(group: string, kind: 'command' | 'query', request: unknown, done: OutcomeCallback) {
     const session = this.#sessions.get(group) ?? this.#createSession(group);
     this.#sessions.set(group, session);
@@ -79,7 +79,7 @@ export class GroupClient {
 export interface Directions {
   /** Returns the partition that a request accesses. Each partition belongs to one group. */
   partOf(request: unknown): number | string;
-  /** Returns the group to try next, '' for the same group, or undefined if not a redirect. */
+  /** Returns a redirect's target group ('' for the same group), or undefined for other outcomes. */
   whereInstead(outcome: CallOutcome): string | undefined;
 }
 

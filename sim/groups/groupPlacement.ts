@@ -19,7 +19,7 @@ export interface GroupPort {
   close(done?: () => void): void;
 }
 
-/** A process that can reach the groups of other sites. */
+/** A simulated process that can connect to groups that run in other processes. */
 export interface SiteProcess extends RunningProcess {
   /** Connects to the group whose servers have these addresses. Throws if there is none. */
   connect(addresses: readonly string[]): GroupPort;
@@ -58,7 +58,7 @@ export function serverAddresses(
 }
 
 export class Sites {
-  /** The processes of all sites. */
+  /** All simulated processes. Each runs one server of every group that shares it. */
   readonly processes: readonly SharedProcess[];
   readonly #options: SitesOptions;
   readonly #sites: readonly Site[];
@@ -119,10 +119,10 @@ export class Sites {
   }
 }
 
-/** A request that meets a partition fails after this time, in ms. */
+/** A request across a network partition fails after this time, in ms. */
 const partitionTimeoutMs = 200;
 
-/** Adds partitions between sites, and the pauses of the calling process, to a client's port. */
+/** Wraps a client's connection to simulate network partitions and pauses of the calling process. */
 class PartitionedPort implements GroupPort {
   readonly #port: ClientPort;
   readonly #process: RunningProcess;

@@ -20,13 +20,16 @@ export interface AppliedInGroup {
 export interface GroupsWatch {
   appliedIn?(applied: AppliedInGroup): string | undefined;
   /**
-   * A group has lost its majority. If it has a survivor, `appliedIn` resumes with the entry that
-   * makes the survivor the only member. The index of that entry may have been reported before.
+   * Called when a group has permanently lost its majority. If a server survives, `appliedIn`
+   * resumes with the entry that makes it the only member. That entry's index may have been reported
+   * before.
    */
   groupLost?(loss: GroupLoss): void;
-  /** The faults have ended, except those that last forever, and every group could heal. */
+  /** Called once all temporary faults have ended and every group has had time to recover. */
   faultsEnded?(): void;
-  /** Whether the checker still waits for work, which prolongs the fault-free final phase. */
+  /**
+   * Whether the checker still waits for pending work. If so, the fault-free final phase goes on.
+   */
   isWaiting?(): boolean;
   /** Checks liveness after the faults, once every group has had a quorum for long enough. */
   allLeftAlone?(): string | undefined;

@@ -43,13 +43,13 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   /** How far each group's wall clocks are ahead, in ms, in the order of `groups`. Default 0. */
   readonly clockSkewsMs?: readonly number[];
   /**
-   * For a run of whole processes: the sets of groups that share their processes, and therefore the
-   * clock skew of the first group in the set. Default: every process has a server of each group.
+   * The sets of groups that run in the same processes. Each set has the clock skew of its first
+   * group. Applies only if whole processes are simulated. Default: all groups form one set.
    */
   readonly sites?: readonly (readonly string[])[];
-  /** For a run of whole processes: the limit on each buffer of a connection, in bytes. */
+  /** The size limit of each connection buffer, in bytes, if whole processes are simulated. */
   readonly bufferBytes?: number;
-  /** For a run of whole processes: the key count at which the store splits work into slices. */
+  /** The key count from which the store works in time slices, if whole processes are simulated. */
   readonly sliceKeys?: number;
 }
 

@@ -46,7 +46,7 @@ export interface SimulatedGroupsOptions<C> {
   readonly seed?: number | undefined;
   /** Creates the state machine of a server. Required unless the workload launches programs. */
   readonly stateMachine?: ((server: GroupServer) => StateMachine<any, any, any, any>) | undefined;
-  /** How the built-in clients find a group. Required unless there is a `workload`. */
+  /** The routing rules of the built-in clients. Required unless there is a `workload`. */
   readonly directions?: Directions | undefined;
   /** Creates the clients that issue the schedule's requests, in place of the built-in ones. */
   readonly workload?: ((context: WorkloadContext) => Workload<C>) | undefined;
@@ -67,7 +67,7 @@ const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const drainTimeoutMs = 6_000;
 
-/** Virtual time is bounded, so this limit bounds a run. A whole run has some thousand events. */
+/** The most events in one virtual ms. It stops endless loops; a whole run has a few thousand. */
 const eventsPerMsMax = 100_000;
 
 const noLivelockLaw = {
@@ -206,8 +206,8 @@ export class SimulatedGroups<C = any, R = any> {
 
   /**
    * Returns a copy of the run at the current time, by replaying the schedule. Requests and faults
-   * that the schedule does not list are not replayed. A nonzero `future` makes `finish` continue
-   * with different random draws.
+   * that the schedule does not list are not replayed. If `future` is not 0, it seeds different
+   * random draws for the rest of the run.
    */
   fork({ future = 0, onEvent }: ForkOptions = {}): SimulatedGroups<C, R> {
     const fork = new SimulatedGroups<C, R>({ ...this.#options, onEvent });
@@ -396,7 +396,7 @@ export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
   return groups.result();
 }
 
-/** Returns an invariant that is checked only while `isWaived` returns false. */
+/** Wraps an invariant so that it is checked only while `isWaived` returns false. */
 function unless(isWaived: () => boolean, law: Law): Law {
   const get = (watch: Watch, name: keyof Watch): unknown => {
     const member = watch[name];
@@ -406,7 +406,7 @@ function unless(isWaived: () => boolean, law: Law): Law {
   return { ...law, watch: () => new Proxy(law.watch(), { get }) };
 }
 
-/** Returns a pseudo-invariant that calls `onRecovered` on progress after the faults. */
+/** Returns an observer, in the form of an invariant, that reports progress after the faults. */
 function recoveryObserverOf(onRecovered: () => void): Law {
   const leftAlone = (tookMs: number | undefined) => {
     if (tookMs !== undefined) onRecovered();

@@ -25,6 +25,6 @@ export interface WorkloadContext {
   readonly tracer: Tracer;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly processes: () => readonly SharedProcess[];
-  /** Tells the invariants which state machine a server of a launched process runs. */
+  /** Registers a launched server's state machine, so that the invariants can inspect it. */
   readonly onStateMachine: (group: string, server: string, machine: object) => void;
 }

@@ -148,7 +148,7 @@ function partitionsOf<S, I, O>(
 class Partition<S, I, O> {
   readonly #history: readonly Operation<I, O>[];
   readonly #model: Model<S, I, O>;
-  /** The history indexes of this key's operations: the completed ones, then the unknown ones. */
+  /** The history indexes of this key's operations. Those with an unknown outcome come last. */
   readonly #indexes: readonly number[];
   readonly #completedIndexes: readonly number[];
   readonly #unknownIndexes: readonly number[];

@@ -28,7 +28,9 @@ interface PlannedOperation {
   readonly isLost: boolean;
 }
 
-/** This file's own `purpose` for `draw`, which keeps its random numbers independent. */
+/**
+ * The `purpose` argument for `draw`. A unique value keeps this file's random numbers independent.
+ */
 const drawPurpose = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;
@@ -88,7 +90,7 @@ function kvInput(key: string, drawn: number, value: string): KvInput {
   return { type: drawn === 5 && value.charCodeAt(0) % 2 === 0 ? 'put' : 'append', key, value };
 }
 
-/** Returns the first index in the second half of `planned` where the defect would show, or -1. */
+/** Returns the first index in the second half of `planned` where the defect is visible, or -1. */
 function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | undefined): number {
   if (defect === undefined) return -1;
   const revealsDefect = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;

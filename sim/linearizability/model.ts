@@ -24,8 +24,8 @@ export interface Model<S, I, O> {
    */
   footprint?(input: I): readonly unknown[];
   /**
-   * Whether an operation with this result changes nothing that could make another result
-   * impossible. The search places such an operation as early as it fits, and tries no later place.
+   * Whether an operation with this result acts as a read: it cannot invalidate another result. The
+   * search linearizes such an operation as early as possible, and tries no later position.
    */
   isReadOnly?(input: I, output: O): boolean;
   /**

@@ -16,7 +16,7 @@ export type RegisterInput =
       readonly value: RegisterValue;
     };
 
-/** A read returns the value, a compare-and-set returns whether it wrote, and a write nothing. */
+/** An operation's result: the value for a read, success for a compare-and-set, none for a write. */
 export type RegisterOutput = RegisterValue | boolean;
 
 /** The register model. */

@@ -1,7 +1,7 @@
 /** The model of a counter that clients add to, which is the simulator's default state machine. */
 import type { Model } from './model.js';
 
-/** The counter's model. An input is an amount, or undefined for a read. Both return the sum. */
+/** The counter's model. An input is an amount to add, or undefined to read. Both return the sum. */
 export const runningSum: Model<number, number | undefined, number> = {
   initial: 0,
   step(state, amount = 0, output) {

@@ -152,7 +152,7 @@ class StateIds<S, I, O> {
   }
 }
 
-/** How many upcoming results the look-ahead checks one by one, before it starts to skip. */
+/** The look-ahead checks each of this many upcoming results. Beyond them, it only samples. */
 const denseCheckCount = 8;
 /**
  * How many results ahead the look-ahead checks at most. After the first `denseCheckCount` results,
@@ -232,11 +232,11 @@ function shouldCheckResult(ordinal: number): boolean {
 /** A point where the search backtracks, because no remaining operation can be linearized next. */
 export interface DeadEnd<S> {
   readonly state: S;
-  /** The operations whose results are impossible here. The first one suffices as proof. */
+  /** The operations whose results are impossible here. The first alone proves the dead end. */
   readonly stuck: readonly number[];
 }
 
-/** A search's result. Operations are numbered from 0: the completed ones, then the unknown. */
+/** A search's result. Operations are numbered from 0, and those of unknown outcome come last. */
 export type SearchResult<S> =
   | { readonly type: 'order'; readonly order: readonly number[] }
   /**
@@ -253,12 +253,12 @@ export type SearchResult<S> =
 
 const deadEndsMax = 8;
 
-/** The position that means that no alternative is left to try. */
+/** A sentinel position, which means that all alternatives have been tried. */
 const exhausted = -1;
 
 export class LinearizationSearch<S, I, O> {
   readonly #readOnlyOperations = new Set<number>();
-  /** The footprint of each operation, if the model has them. */
+  /** The parts of the state that each operation accesses, if the model defines `footprint`. */
   readonly #footprints: readonly (readonly unknown[])[] | undefined;
   readonly #completedOperations: readonly CompletedOperation<I, O>[];
   readonly #unknownOperations: readonly UnknownOperation<I>[];
@@ -349,7 +349,7 @@ export class LinearizationSearch<S, I, O> {
     return false;
   }
 
-  /** Returns a read-only operation that may come next, if there is one. */
+  /** Returns a read-only operation that may come next and whose result fits the state, if any. */
   #fittingRead(): number | undefined {
     const timeline = this.#timeline;
     if (this.#readOnlyOperations.size === 0) return undefined;
@@ -378,7 +378,7 @@ export class LinearizationSearch<S, I, O> {
       if (!this.#visited.hasUnknown(i)) candidates.push(this.#completedOperations.length + i);
     }
     const urgent = new Set([timeline.operationAt(firstReturn)]);
-    // The loop also visits the operations that it adds.
+    // Iterating over a Set also visits the operations that are added meanwhile.
     for (const operation of urgent) {
       const parts = footprints[operation]!;
       for (const candidate of candidates)

@@ -3,7 +3,9 @@
 /** The history is linearizable. */
 export interface Linearizable {
   readonly verdict: 'linearizable';
-  /** A valid linearization. It has operations of unknown outcome only where a result needs them. */
+  /**
+   * A valid linearization. It includes an operation of unknown outcome only if a result needs it.
+   */
   readonly order: readonly number[];
 }
 

@@ -16,7 +16,7 @@ const fullWord = 0xffffffff;
  * previous entry in the same bucket, and the offset and length of the stored range of `#completed`.
  */
 const headerWords = 6;
-/** The limit on the entries, in words (1 GiB), because growing the array copies all of them. */
+/** The size limit of the entry array, in words (1 GiB). Growing the array copies all entries. */
 const wordsMax = 2 ** 28;
 
 function zobristKey(i: number): number {
@@ -25,7 +25,7 @@ function zobristKey(i: number): number {
 
 export class VisitedConfigurations {
   readonly #limit: number;
-  /** Bitsets of the linearized operations: `#completed`, and `#unknown` for unknown outcomes. */
+  /** A bitset of the linearized operations that completed. `#unknown` has the other ones. */
   readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
@@ -94,7 +94,7 @@ export class VisitedConfigurations {
     return (this.#unknown[operation >>> 5]! & (1 << (operation & 31))) !== 0;
   }
 
-  /** Stores the current configuration, or returns false if visited. `isFull` must be false. */
+  /** Stores the current configuration. Returns false if it was already visited. Needs `!isFull`. */
   add(state: number): boolean {
     const low = (this.#hashLow ^ Math.imul(state + 1, 0x9e3779b1)) >>> 0;
     const high = (this.#hashHigh ^ Math.imul(state + 1, 0x85ebca6b)) >>> 0;

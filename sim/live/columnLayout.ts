@@ -12,7 +12,7 @@ import type { ChartLayout, StateArrow, StateBox } from '../page/chartLayout.js';
 const indent = 10;
 const portSpacing = 15;
 const trackSpacing = 9;
-/** Estimated widths of one character of a state's name, and of an arrow's label. */
+/** Estimated character widths in px, for state names and for arrow labels. */
 const [nameCharWidth, labelCharWidth] = [7.6, 6.2];
 const countWidth = 86;
 const labelLengthMax = 22;
@@ -31,14 +31,14 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
   const arrows: StateArrow[] = [];
   const [exits, entries] = [new Map<OutlineTransition, Port>(), new Map<OutlineTransition, Port>()];
 
-  /** Places the ends of a state's routed arrows, and returns the height that they need. */
+  /** Places the ends of the arrows at a state's right edge. Returns the height that they need. */
   const placePorts = (path: string, x: number, top: number): number => {
     let y = top;
     for (const it of routed) if (it.to === path) entries.set(it, { x, y: (y += portSpacing) });
     for (const it of routed) if (it.from === path) exits.set(it, { x, y: (y += portSpacing) });
     return y - top;
   };
-  /** Places siblings from `top` down, and returns where the last one ends. */
+  /** Lays out sibling states from `top` downwards, and returns the y of the last one's bottom. */
   const place = (siblings: readonly OutlineState[], x: number, top: number): number => {
     let bottom = top;
     for (const [n, { path, states: children }] of siblings.entries()) {
@@ -85,7 +85,7 @@ export function columnLayout(chart: ChartOutline): ChartLayout {
   };
 }
 
-/** Joins the transitions between the same two states, and leaves out those within one state. */
+/** Merges the transitions between the same two states, and omits those within one state. */
 function mergeTransitions(transitions: readonly OutlineTransition[]): OutlineTransition[] {
   const eventsByEnds = new Map<string, Set<string>>();
   for (const { from, to, event } of transitions) {

@@ -1,4 +1,6 @@
-/** The first line of the live view: whether the cluster serves, and what it can lose. */
+/**
+ * Builds the live view's headline: whether the cluster is available, and how many servers may fail.
+ */
 import type { LiveFrame } from '../../services/monitoring/live/liveFrame.js';
 
 export interface Headline {

@@ -1,11 +1,11 @@
-/** What the live view remembers of its frames: roles over time, rates and latencies. */
+/** The live view's history of past frames: server roles, rates and latencies over time. */
 import { bucketBoundsMs } from '../../services/monitoring/histogram.js';
 import type { LiveFrame, LiveGroup } from '../../services/monitoring/live/liveFrame.js';
 
 export const historyMs = 300_000;
-/** Rates and latencies are computed over intervals of at least this length. */
+/** The minimum interval over which rates and latencies are computed, in ms. */
 const sampleIntervalMs = 900;
-/** An interruption of the stream that lasts longer than this is shown as unknown. */
+/** If no frame arrives for longer than this many ms, the period is shown as unknown. */
 const gapMsMin = 1_000;
 
 export interface RoleSpan {
@@ -24,7 +24,7 @@ export interface Sample {
   readonly writesPerSecond: number;
   readonly readsPerSecond: number;
   readonly failuresPerSecond: number;
-  /** The 99th percentiles in ms, as bucket bounds. Undefined if nothing was measured. */
+  /** The 99th percentile of write latency, as a bucket bound in ms. Undefined without writes. */
   readonly writeMs: number | undefined;
   readonly readMs: number | undefined;
   readonly syncMs: number | undefined;
@@ -56,7 +56,7 @@ export class History {
     [this.#base, this.#isContinued] = [frame, true];
   }
 
-  /** Notes that the next frame comes from another process, whose totals are unrelated. */
+  /** Notes that the next frame comes from another process, so its counters are not comparable. */
   interrupt(): void {
     [this.#base, this.#isContinued] = [undefined, false];
   }

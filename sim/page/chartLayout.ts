@@ -12,14 +12,14 @@ export interface StateArrow {
   readonly to: string;
   /** SVG path data. */
   readonly route: string;
-  /** A text, and the middle of its baseline. */
+  /** The arrow's label, with the position of the middle of its baseline. */
   readonly label?: readonly [text: string, x: number, y: number];
 }
 
 export interface ChartLayout {
   readonly width: number;
   readonly height: number;
-  /** Parents come before their children. */
+  /** The boxes of the states. Parents come before their children. */
   readonly states: readonly StateBox[];
   readonly arrows: readonly StateArrow[];
 }

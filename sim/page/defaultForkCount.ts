@@ -1,2 +1,2 @@
-/** The default number of forks ("futures") of a failing run at each point in time. */
+/** How many forks of a failing run are tried at each point in time, by default. */
 export const failureFutures = 5;

@@ -27,7 +27,7 @@ export interface FuturesOptions {
   readonly until: number;
 }
 
-/** Replays each fork from the start. Yields the results so far after each point in time. */
+/** Runs the forks, replaying each from the start. Yields the results after each fork time. */
 export function futuresOf<C, R>(
   options: SimulationOptions<C, R>,
   futuresOptions: FuturesOptions,

@@ -93,7 +93,7 @@ function filmOf(
   return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 
-/** Returns a pseudo-invariant that records the server's state after each step in `frames`. */
+/** Returns an observer, in the form of an invariant, that records each step's state in `frames`. */
 function frameRecorder(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
   const recordFrame: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
     const changes = stateChanges(before?.context, after.context);

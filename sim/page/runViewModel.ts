@@ -95,7 +95,7 @@ export interface PageEvent {
   readonly summary?: string;
   /** Whether the event is a milestone: leadership was won or lost, or a fault started or healed. */
   readonly isMilestone?: true;
-  /** The role after a step. Only `step` events have the fields from `role` to `guards`. */
+  /** The server's role after a step. Only `step` events have the fields from `role` to `guards`. */
   readonly role?: string;
   readonly state?: string;
   readonly term?: number;

@@ -80,7 +80,10 @@ export interface LabelBox {
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
-/** Returns the nearest free x within `shiftMaxPx` to the right, or else the preferred x. */
+/**
+ * Returns an x at which the label crosses no line, at most `shiftMaxPx` right of its preferred x.
+ * Returns the preferred x if there is none.
+ */
 export function freeLabelX(
   lines: readonly LineSegment[],
   { x, width, top, bottom }: LabelBox,
@@ -115,7 +118,7 @@ export interface HeadlineBounds {
 }
 
 const lineHeight = 18;
-/** The line limit for a violation's detail, which may contain user values of any length. */
+/** The most lines of a violation's detail to show. It may contain user values of any length. */
 const detailLinesMax = 2;
 
 /** Summarizes the result of a run. */
@@ -238,7 +241,7 @@ function segmentOf(
 ): LineSegment {
   const direction = to > from ? 1 : -1;
   const y1 = laneY(layout, from) + 5 * direction;
-  // A lost message is a short stub that reaches no lane.
+  // A lost message is drawn as a short stub that reaches no lane.
   const y2 =
     isLost === true
       ? Math.round(y1 + layout.laneHeight * 0.34 * direction)

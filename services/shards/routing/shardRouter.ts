@@ -58,8 +58,8 @@ export interface ShardRouterOptions<M, O> {
   /** Returns the redirect that an outcome holds, if any. */
   readonly redirectOf: (outcome: O) => ShardObjection | undefined;
   /**
-   * Adds to a final outcome which group produced it, and whether a concurrent request for the same
-   * shards may have gone to another group.
+   * Annotates a final outcome with the group that produced it. `wasRedirected` says whether a
+   * concurrent request for the same shards may have gone to another group.
    */
   readonly annotate?: (outcome: O, group: string, wasRedirected: boolean) => O;
   /** Returns the outcome of a request that timed out. Default: the last redirect itself. */
@@ -141,7 +141,7 @@ export class ShardRouter<M, O> {
     send(group, request, (outcome) => this.#onOutcome(routed, group, outcome));
   }
 
-  /** Tries the destination of a migration that just began. Returns whether it did. */
+  /** Sends a request to the destination of a move that just began. Returns false if it cannot. */
   #tryDestination(routed: RoutedRequest<M, O>): boolean {
     const destination = this.#destinationOf(routed.request);
     if (destination === undefined) return false;

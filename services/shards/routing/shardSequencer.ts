@@ -14,14 +14,14 @@ import type { Clock } from '../../../actors/time/clock.js';
 import { pushAll } from '../../../machines/arrays.js';
 import type { ShardRequest } from './shardRequest.js';
 
-/** Limits a batch, because a server applies it without interruption. */
+/** The maximum size of a batch, in bytes. A server applies a whole batch without yielding. */
 const batchBytesMax = 256 * 1024;
 /** Maximum number of commands in a batch. */
 const batchLengthMax = 1000;
-/** A longer command is not batched with other shards, since copying it would outweigh the gain. */
+/** Only commands up to this size share a batch across shards. Longer ones cost too much to copy. */
 const shortCommandBytesMax = 4 * 1024;
 
-/** Describes how several commands become one. Only commands on a single shard are batched. */
+/** Describes how commands are combined into a batch. Each must access only a single shard. */
 export interface Batching<M, O> {
   /** The size of a command, in bytes. */
   sizeOf(command: M): number;
@@ -31,8 +31,9 @@ export interface Batching<M, O> {
   mayMixShards(command: M): boolean;
   join(commands: readonly M[]): M;
   /**
-   * Returns the outcomes of the leading commands that have one. The other commands must have had no
-   * effect, and are sent again. If no command has an outcome, they are sent in smaller batches.
+   * Splits a batch's outcome into those of its leading commands. The remaining commands must have
+   * had no effect, and are sent again. If the result is empty, the commands are retried in smaller
+   * batches.
    */
   split(outcome: O, length: number): readonly O[];
 }
@@ -70,7 +71,7 @@ interface Batch<M, O> {
 
 export class ShardSequencer<M, O> {
   readonly #options: ShardSequencerOptions<M, O>;
-  /** For each shard, the commands in flight followed by those that wait. */
+  /** Each shard's queue: the commands in flight, followed by those that wait. */
   readonly #queues: (QueuedCommand<M, O>[] | undefined)[];
   /** The commands that wait for no earlier command, and are sent at the end of this tick. */
   #readyCommands: QueuedCommand<M, O>[] = [];
@@ -113,7 +114,7 @@ export class ShardSequencer<M, O> {
     this.#options.flush?.();
   };
 
-  /** Sends commands that are first in all their queues. Those behind them may join the batch. */
+  /** Sends commands that head all their queues. Commands queued behind them may join the batch. */
   #sendHeads(heads: readonly QueuedCommand<M, O>[]): void {
     this.#isSending = true;
     const batches = new Map<string | undefined, Batch<M, O>>();
@@ -124,7 +125,7 @@ export class ShardSequencer<M, O> {
       const openBatch = batches.get(group);
       if (bytes !== undefined && openBatch !== undefined && tryAdd(openBatch, commands, bytes))
         continue;
-      // Send the batch that is being filled first, to preserve submission order.
+      // Send the partly filled batch before this command, to preserve submission order.
       if (openBatch !== undefined) this.#sendBatch(openBatch);
       batches.delete(group);
       if (bytes === undefined) this.#send(commands, head.shards);
@@ -196,7 +197,10 @@ export class ShardSequencer<M, O> {
     this.#options.route({ kind: 'execute', message, shards, done, onRedirect });
   }
 
-  /** Dequeues a finished entry's commands. Sends the next, including any from its callbacks. */
+  /**
+   * Removes the completed commands from these shards' queues, and sends the next commands. Those
+   * include any that the completion callbacks have submitted.
+   */
   #advance(shards: readonly number[]): void {
     const nextHeads: QueuedCommand<M, O>[] = [];
     for (const shard of shards) {
@@ -210,7 +214,7 @@ export class ShardSequencer<M, O> {
         if (completedCount === 0 || --queue[0]!.blockedCount === 0) nextHeads.push(queue[0]!);
       }
     }
-    // A long queue of commands that fail synchronously would otherwise overflow the stack.
+    // Defer nested sends, or a long run of synchronous failures would overflow the stack.
     if (this.#isSending) for (const head of nextHeads) this.#sendLater(head);
     else if (nextHeads.length > 0) this.#sendHeads(nextHeads);
   }

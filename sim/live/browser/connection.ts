@@ -1,11 +1,14 @@
-/** Follows one stream of frames. If it ends or goes silent, continues with another process's. */
+/** Receives the live view's frames. Fails over to another process if the stream ends or stalls. */
 import type { LiveFrame } from '../../../services/monitoring/live/liveFrame.js';
 import { History } from '../history.js';
 import { isLoadedDirectly, peerStreamUrls, streamUrl } from './streamUrls.js';
 
-/** The pause after every process has been tried in vain. */
+/** The delay before trying again after all processes have failed to connect, in ms. */
 const retryDelayMs = 1_000;
-/** A stream is silent after this many checks without a frame. A busy page checks less often. */
+/**
+ * A stream has stalled after this many checks without a frame. Counting checks instead of time
+ * avoids false alarms on a busy page.
+ */
 const emptyChecksMax = 4;
 const checkIntervalMs = 400;
 

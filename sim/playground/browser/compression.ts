@@ -1,4 +1,4 @@
-/** Compresses the schedule of a link, and inflates it within a bound. */
+/** Compresses a schedule for a shareable URL, and decompresses it with a size limit. */
 import { linkErrors, scheduleBytesMax } from '../link.js';
 
 export async function deflated(text: string): Promise<string> {
@@ -8,7 +8,7 @@ export async function deflated(text: string): Promise<string> {
   return btoa(binary).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
 
-/** Rejects with a message for the user if the data is damaged or too large. */
+/** Decompresses a schedule. Rejects with a message for the user if it is damaged or too large. */
 export async function inflated(encoded: string): Promise<string> {
   const chunks: Uint8Array<ArrayBuffer>[] = [];
   let length = 0;

@@ -7,7 +7,7 @@ const source = new Blob([document.getElementById('worker')!.textContent], {
 });
 const sourceUrl = URL.createObjectURL(source);
 
-/** A schedule that takes longer than this to run is abandoned, in ms. */
+/** The timeout for running one schedule, in ms. */
 const recordTimeoutMs = 60_000;
 
 export class SimulatorWorker {
