@@ -1,6 +1,6 @@
 /**
- * Edits of a scenario. A tool changes nothing but the schedule, and only from `at` on, so a new run
- * from time 0 repeats every earlier event.
+ * Functions that edit a playground scenario. An edit changes only the schedule, and only from the
+ * time `at` on. So a new run from time 0 repeats every earlier event.
  */
 import type { Fault, FaultWindow } from '../faults/fault.js';
 import type { Deviation, LoadItem, Schedule } from '../schedule.js';
@@ -18,7 +18,7 @@ const extensionMs = 10_000;
 /** The simulator starts no fault before this time, in ms. */
 const firstFaultMs = 10;
 
-/** Returns the time of an edit: the next sixteenth of a ms, which floating point holds exactly. */
+/** Returns the time for an edit: the next multiple of 1/16 ms, which is exact in floating point. */
 export function editTime(cursorMs: number): number {
   return Math.max(firstFaultMs, (Math.floor(cursorMs * 16) + 1) / 16);
 }
@@ -36,7 +36,7 @@ export function withFault(
   return patched(scenario, { windows: [...scenario.schedule.windows, { at, dur, fault }] });
 }
 
-/** Ends faults of the recorded run at the time `at`. */
+/** Returns the scenario with the given faults of the recorded run healed at the time `at`. */
 export function withHealed(
   scenario: Scenario,
   at: number,
@@ -50,14 +50,16 @@ export function withHealed(
   return patched(scenario, { windows });
 }
 
-/** Whether a fault of the run came from this window. A trigger may have delayed its start. */
+/**
+ * Whether a recorded fault came from this schedule window. A trigger may have delayed its start.
+ */
 function isWindowOf({ fault, at, healedAt }: RecordedFault, window: FaultWindow): boolean {
   const hasDuration = healedAt === Number.POSITIVE_INFINITY || at + window.dur === healedAt;
-  // The recording shares its fault objects with its scenario, even after a structured clone.
+  // Comparing by identity works: a structured clone preserves shared references.
   return window.fault === fault && window.at <= at && hasDuration;
 }
 
-/** Drops a message that is in flight, or delays it further. */
+/** Returns the scenario with one in-flight message dropped or delayed. */
 export function withDeviation(
   scenario: Scenario,
   { from, to, number }: RecordedMessage,

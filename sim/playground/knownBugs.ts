@@ -7,7 +7,7 @@ export interface KnownBug {
   readonly hint?: string;
 }
 
-/** The invariant that the challenge asks to violate. */
+/** The name of the invariant that the playground challenges the user to violate. */
 export const lostWriteLaw = 'Nothing Acknowledged Is Lost';
 
 export const knownBugs: readonly KnownBug[] = [

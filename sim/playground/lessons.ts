@@ -1,4 +1,6 @@
-/** The lessons. Each is a schedule, and steps that wait for events of its run. */
+/**
+ * The playground's guided lessons. Each has a schedule, and steps that pause at events of its run.
+ */
 import type { Fault, FaultWindow } from '../faults/fault.js';
 import type { Schedule } from '../schedule.js';
 import { untilHealedMs } from './edits.js';
@@ -7,15 +9,18 @@ import type { Recording, Scenario } from './recording.js';
 export interface LessonStep {
   /** The step ends at the next event whose text starts with `until[0]` and contains `until[1]`. */
   readonly until: readonly [start: string, part: string];
-  /** Virtual ms to continue after that event, so that its messages are visible. */
+  /** How long playback continues after the step's event, in virtual ms, to show its messages. */
   readonly plusMs?: number;
   /** The server whose statechart is shown. */
   readonly focus: number;
   readonly title: string;
-  /** If set, the title is a question, and the text is revealed by an answer. */
+  /**
+   * The choices of a quiz, and the correct one's index. `title` is then the question, and `say` is
+   * shown once the user has answered.
+   */
   readonly ask?: { readonly choices: readonly string[]; readonly answer: number };
   readonly say: string;
-  /** Runs the same schedule with this known bug. */
+  /** The id of a known bug to inject. The step then reruns the same schedule with that bug. */
   readonly bug?: string;
 }
 
@@ -30,7 +35,7 @@ export interface Lesson {
 
 /**
  * Returns the index of the event at which a step ends, or -1. The search starts after the previous
- * step, or at the start of the run if that step has another bug.
+ * step's event, or at the start of the run if the two steps inject different bugs.
  */
 export function eventOfStep(lesson: Lesson, step: number, recording: Recording): number {
   const { until, bug } = lesson.steps[step]!;

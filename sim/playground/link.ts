@@ -1,17 +1,17 @@
 /**
- * The fragment of a link to a run: `v=1&digest=…&at=…&bug=…&schedule=…`. The schedule is a schedule
- * file, compressed with raw deflate and encoded as base64url. The platform does the compression.
+ * Encodes a run as a URL fragment: `v=1&digest=…&at=…&bug=…&schedule=…`. The schedule is a schedule
+ * file, compressed with raw deflate and encoded as base64url. The caller does the compression.
  */
 
 export interface LinkFields {
   readonly digest: string | undefined;
-  /** The cursor, in ms. */
+  /** The position of the playback cursor, in virtual ms. */
   readonly atMs: number;
   readonly bug: string | undefined;
   readonly schedule: string;
 }
 
-/** The longest fragment. Chat programs and proxies cut longer links. */
+/** The maximum length of the URL fragment. Chat programs and proxies truncate longer links. */
 export const fragmentLengthMax = 8_000;
 
 /** The largest schedule that a link or file may hold, in bytes. */
@@ -24,7 +24,7 @@ export function fragmentOf({ digest, atMs, bug, schedule }: LinkFields): string 
     .join('&');
 }
 
-/** @throws RangeError, with a message for the user */
+/** Parses a URL fragment. Throws a RangeError with a message for the user if it is invalid. */
 export function parseFragment(fragment: string): LinkFields {
   if (fragment.length > fragmentLengthMax) {
     throw new RangeError(`it is longer than ${fragmentLengthMax} characters; share a file instead`);

@@ -49,7 +49,7 @@ export type RecordOptions = Pick<SimulationOptions<number, number>, 'stateMachin
 /** A run with more events is rejected, so that no schedule can exhaust the page's memory. */
 export const eventsMax = 50_000;
 
-/** The number of entries that are recorded at the end of each log. */
+/** How many of the last entries of each server's log are recorded. */
 const tailLength = 24;
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -144,7 +144,7 @@ class Recorder {
         ...(operation as Operation<number, number>),
         pointMs: moments.get(index),
       })),
-      // Omit linearizability, and the checks that only count situations: they are not invariants.
+      // Omit linearizability and the coverage counters, because they are not invariants.
       invariants: this.#laws
         .filter(({ name }) => !/^(?:Sightings|Linearizability)/u.test(name))
         .map(({ name, sentence }) => ({ name, sentence })),
@@ -157,7 +157,7 @@ class Recorder {
     };
   }
 
-  /** Returns a copy of the machine that reports its guards and rules. */
+  /** Returns a copy of the statechart that records which guards and actions each step runs. */
   #reporting(machine: typeof serverMachine): typeof serverMachine {
     const actions = Object.entries(implementationsOf(machine).actions).flatMap(([name, action]) => {
       const original = (action as Partial<RuleAction>).rule;
@@ -170,13 +170,15 @@ class Recorder {
     });
     const withRules = machine.provide({ actions: Object.fromEntries(actions) } as never);
     return withGuardOutcomes(withRules as typeof serverMachine, ({ guard, holds }) => {
-      // The stepper evaluates a guard again when it passes a transition on to XState.
+      // Skip duplicates. A guard is evaluated again when a transition is passed on to XState.
       if (this.#guards.some((known) => known.guard === guard && known.holds === holds)) return;
       this.#guards.push({ guard, holds });
     });
   }
 
-  /** Returns a pseudo-invariant that records each step, and ends a run that is too long. */
+  /**
+   * Returns an observer, in the form of an invariant, that records steps and ends overlong runs.
+   */
   #stepRecorder(): Law {
     const step = (id: ServerId, serverStep: ServerStep) => {
       this.#onStep(numberOf(id), serverStep);
@@ -189,7 +191,7 @@ class Recorder {
     };
   }
 
-  /** Returns an invariant that records its first violation, and lets the run continue. */
+  /** Wraps an invariant so that its first violation is recorded, but does not stop the run. */
   #nonFatal(law: Law): Law {
     const { name, sentence } = law;
     let isBroken = false;
@@ -258,7 +260,9 @@ class Recorder {
     });
   }
 
-  /** Records what happens outside of steps: processes end or pause, and timers get a duration. */
+  /**
+   * Records changes between steps: a process has ended or paused, or a timer's deadline is known.
+   */
   #poll(): void {
     if (!this.#isRunning) return;
     const { nowMs, servers, surroundings } = this.#simulation;
@@ -358,7 +362,7 @@ class Recorder {
 
   #onArrival(transit: MessageTransit, isLost: boolean): void {
     const key = `${transit.from} ${transit.to} ${transit.number}`;
-    // A duplicate arrives without having been sent.
+    // A message that the network duplicated has no send event, so record one now.
     if (!this.#inFlight.has(key)) this.#onSend(transit);
     const message = this.#inFlight.get(key)!;
     this.#inFlight.delete(key);
@@ -368,7 +372,7 @@ class Recorder {
   }
 }
 
-/** Whether an invariant was violated. Linearizability is reported separately, as a verdict. */
+/** Whether a violation is of an invariant. Linearizability violations are reported separately. */
 function isOfInvariant({ law }: Violation): boolean {
   return !law.startsWith('Linearizability');
 }

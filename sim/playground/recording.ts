@@ -6,7 +6,7 @@ import type { StateChange } from '../page/stateChanges.js';
 import type { Operation } from '../run.js';
 import type { GuardAnswer } from '../trace.js';
 
-/** A schedule and its seed, with the id of the known bug that the servers have, if any. */
+/** A schedule and its seed, plus the id of the known bug to inject into the servers, if any. */
 export interface Scenario extends Case {
   readonly bug?: string | undefined;
 }
@@ -16,12 +16,12 @@ export interface LogTail {
   readonly lastIndex: number;
   /** The last index that a snapshot has replaced. */
   readonly baseIndex: number;
-  /** The last entries, up to `lastIndex`. A label is `+5`, `no-op` or the like. */
+  /** The last entries, up to `lastIndex`. Each has a short label, such as `+5` or `no-op`. */
   readonly entries: readonly { readonly term: number; readonly label: string }[];
 }
 
 export interface ServerState {
-  /** A `spare` server is not a member. It is hidden until a membership change adds it. */
+  /** The server's status. A `spare` is not a member yet, and stays hidden until it is added. */
   readonly status: 'spare' | 'up' | 'paused' | 'down' | 'removed';
   /** The path of the active state, such as `leader.serving`. */
   readonly state: string;
@@ -57,14 +57,14 @@ export interface RecordedEvent {
   /** Whether the event is a heartbeat, or its response, that changed nothing. */
   readonly isIdle: boolean;
   readonly step?: Step;
-  /** All servers after the event. Unchanged parts are shared between events. */
+  /** The state of every server after the event. Unchanged parts are shared between events. */
   readonly servers: readonly ServerState[];
 }
 
 export interface RecordedMessage {
   readonly from: number;
   readonly to: number;
-  /** The sequence number on its link. */
+  /** The message's sequence number on the link from its sender to its receiver. */
   readonly number: number;
   readonly kind: 'vote' | 'entries' | 'heartbeat';
   readonly isResponse: boolean;
@@ -73,18 +73,20 @@ export interface RecordedMessage {
   readonly sentAt: number;
   /** When the message arrives, or would arrive if it were not lost. */
   readonly dueAt: number;
-  /** The fraction of its way, from 0 to 1, that the message travels before it is lost. */
+  /** The fraction of the distance, from 0 to 1, that the message travels before it is lost. */
   readonly lostAfter?: number;
 }
 
-/** The values of `lostAfter`: a message is lost when it is sent, or else when it should arrive. */
+/**
+ * The values of `lostAfter` for a message that is dropped when sent, and one dropped on arrival.
+ */
 export const [lostAtSender, lostAtReceiver] = [0.5, 0.8];
 
 export interface RecordedFault {
   readonly fault: Fault;
   readonly server: number | undefined;
   readonly at: number;
-  /** Infinity if the fault lasts to the end. */
+  /** When the fault ends, in virtual ms. Infinity if it lasts to the end of the run. */
   readonly healedAt: number;
 }
 
@@ -107,7 +109,7 @@ export interface Recording {
   readonly invariants: readonly { readonly name: string; readonly sentence: string }[];
   /** The first violation of each invariant, in order of time. */
   readonly violations: readonly Violation[];
-  /** The time from which the history is not linearizable, or the checker cannot decide. */
+  /** Set if the history is not linearizable, or the checker cannot decide. `at` says from when. */
   readonly verdict?: { readonly type: 'violated' | 'undecided'; readonly at: number } | undefined;
   /** Whether all faults are within Raft's fault model. */
   readonly isWithinModel: boolean;

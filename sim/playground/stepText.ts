@@ -53,7 +53,7 @@ export function messageLabel(message: Message): string {
   }
 }
 
-/** Fields that would distract: timestamps, and the fields of optimizations. */
+/** The fields that are not shown: timestamps, and those that only optimizations use. */
 const hiddenFields = new Set(['type', 'atMs', 'sentMs', 'wallMs', 'round', 'configurationIndex']);
 
 /** Lists the fields of an event, such as `from S3, term 4, success true`. */
@@ -94,7 +94,7 @@ export function effectTexts(effects: readonly Effect[]): string[] {
   return [...receivers].map(([text, ids]) => withServerNames(text.replace('@', ids.join(', '))));
 }
 
-/** Describes one effect. `@` stands for the receivers; `write` numbers the step's own write. */
+/** Describes one effect, with `@` in place of the receivers. `write` is this step's disk write. */
 function effectText(effect: Effect, write: number | undefined): string {
   switch (effect.type) {
     case 'send': {

@@ -10,7 +10,7 @@ import {
   serverName,
 } from './recording.js';
 
-/** The run at the moment of an edit. */
+/** The state of the run at the time of an edit. */
 export interface Moment {
   readonly scenario: Scenario;
   readonly at: number;
@@ -21,7 +21,7 @@ export interface Moment {
 /** The edited scenario, or the reason why the edit is not possible. */
 export type Edit = Scenario | string;
 
-/** One way to use a tool. `effect` says what to expect. */
+/** One mode of a tool, which the user applies to a target. `effect` describes the result. */
 export type Mode = { readonly name: string; readonly effect: string } & (
   | { readonly target: 'server'; apply(moment: Moment, server: number): Edit }
   | { readonly target: 'link'; apply(moment: Moment, from: number, to: number): Edit }
@@ -33,11 +33,11 @@ export interface Tool {
   readonly name: string;
   /** SVG path data on a 24 × 24 grid. */
   readonly icon: string;
-  /** Empty for the tool that only selects. */
+  /** The ways to use the tool. Empty for the selection tool, which edits nothing. */
   readonly modes: readonly Mode[];
 }
 
-/** Starts `faults[0]`, unless it or an equivalent in `faults` is active: then ends those. */
+/** Toggles a fault: heals the active ones among `faults`, or starts the first if none is active. */
 function toggled({ scenario, at, activeFaults }: Moment, faults: readonly Fault[]): Scenario {
   const texts = new Set(faults.map((fault) => JSON.stringify(fault)));
   const same = activeFaults.filter(({ fault }) => texts.has(JSON.stringify(fault)));

@@ -4,7 +4,7 @@ import type { Recording, Scenario } from './recording.js';
 export type WorkerRequest =
   /** Validates and runs a schedule file. */
   | { readonly type: 'record'; readonly file: string; readonly bug: string | undefined }
-  /** Tries the cases from `first` on, until one loses a write or `count` have been tried. */
+  /** Searches for a lost write. Tries up to `count` generated schedules, from number `first` on. */
   | {
       readonly type: 'search';
       readonly bug: string | undefined;
@@ -15,7 +15,7 @@ export type WorkerRequest =
 export type WorkerResponse =
   | { readonly type: 'recorded'; readonly recording: Recording }
   | { readonly type: 'failed'; readonly reason: string }
-  /** Progress of a search. `tried` counts from case 0. */
+  /** The progress of a search. `tried` includes the schedules of earlier requests. */
   | { readonly type: 'searching' | 'shrinking' | 'notFound'; readonly tried: number }
-  /** `partsBefore` is the number of faults and requests before shrinking. */
+  /** A failing scenario. `partsBefore` is its number of faults and requests before shrinking. */
   | { readonly type: 'found'; readonly scenario: Scenario; readonly partsBefore: number };

@@ -9,10 +9,10 @@ import {
   type ServerState,
 } from '../recording.js';
 
-/** The speeds, as real ms for each virtual ms. */
+/** The playback speeds that the user can choose, in real ms per virtual ms. */
 export const slowdowns = [500, 100, 50, 20, 5, 1] as const;
 
-/** A frame advances by at most this many real ms, so playback slows down on a slow machine. */
+/** The most real time that one animation frame may cover, in ms. Slow machines play slower. */
 const frameMsMax = 100;
 
 export class Player {
@@ -21,14 +21,14 @@ export class Player {
   /** The index of the last event that has happened. Several events can share one time. */
   index = 0;
   slowdown = 20;
-  /** Whether stepping and the timeline leave out the heartbeats that changed nothing. */
+  /** Whether heartbeats that changed nothing are hidden from the timeline and skipped by steps. */
   foldsHeartbeats = true;
   isPlaying = false;
   /** While true, playback waits for a new recording. */
   isWaiting = false;
   /** The part of the run that the timeline shows. */
   range = firstRange();
-  /** Where playback stops, and how fast it gets there. */
+  /** The target of `playTo`: the position at which playback stops, and the speed until then. */
   #goal: { readonly ms: number; readonly index: number; readonly slowdown: number } | undefined;
   #frame = 0;
   readonly #onChange: () => void;
@@ -69,7 +69,7 @@ export class Player {
     this.#onChange();
   }
 
-  /** Pauses at the next or previous event. */
+  /** Moves to the next or previous event, and pauses there. */
   step(direction: 1 | -1): void {
     this.pause();
     const { events } = this.recording;
@@ -131,7 +131,7 @@ export class Player {
     return isIdle && this.foldsHeartbeats;
   }
 
-  /** Shifts a range as little as possible, so that the cursor is well inside it. */
+  /** Shifts the visible range as little as possible to keep the cursor away from its edges. */
   #frameCursor(wantedFromMs: number, spanMs: number): void {
     const framed = Math.min(this.ms - spanMs * 0.1, Math.max(this.ms - spanMs * 0.7, wantedFromMs));
     const fromMs = Math.max(0, Math.min(framed, this.recording.endMs - spanMs * 0.97));

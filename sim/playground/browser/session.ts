@@ -1,4 +1,4 @@
-/** The state of the page, and everything that the user can do to it. Components only read it. */
+/** The playground's state, and the user's actions on it. UI components only read this state. */
 import { editTime, extended, firstScenario, runMsMax, withoutLaterFaults } from '../edits.js';
 import { lostWriteLaw } from '../knownBugs.js';
 import { eventOfStep, type Lesson, lessons } from '../lessons.js';
@@ -16,7 +16,7 @@ import { deflated, inflated } from './compression.js';
 import { firstRange, Player, prefersStillness } from './player.js';
 import { SimulatorWorker } from './simulatorWorker.js';
 
-/** One version of the run. An edit before `seenMs` creates another fork. */
+/** One version of the run. `seenMs` is how far it was played; an earlier edit starts a new fork. */
 interface Fork {
   scenario: Scenario;
   seenMs: number;
@@ -27,14 +27,14 @@ interface Fork {
 interface LessonState {
   readonly lesson: Lesson;
   readonly step: number;
-  /** The choice that the user made at a question. */
+  /** The index of the answer that the user chose, if the step is a question. */
   choice?: number;
 }
 
-/** The number of schedules that one search tries. */
+/** The number of random schedules that one search for a lost write tries. */
 const searchCount = 1_000;
 
-/** The page opens at this time, when a leader has been elected and a write is due. */
+/** The cursor's initial time, in ms. A leader has been elected by then, and a write is due. */
 const arrivalMs = 720;
 
 export function fileOf({ seed, schedule }: Scenario): string {
@@ -47,7 +47,7 @@ export class Session {
   fork!: Fork;
   tool: Tool = tools[0]!;
   mode: Mode | undefined;
-  /** While the user picks a network link: the server that was clicked first. */
+  /** The server that the user clicked first, while selecting a network link. */
   linkStart: number | undefined;
   notice: string | undefined;
   lesson: LessonState | undefined;
@@ -76,7 +76,7 @@ export class Session {
     return (servers[server]?.status ?? 'spare') === 'spare' ? 0 : server;
   }
 
-  /** Changes fields that need no simulation, and renders the page. */
+  /** Updates fields that do not affect the simulation, and renders the page again. */
   update(fields: Partial<Pick<Session, 'notice' | 'linkStart' | 'lesson'>> = {}): void {
     Object.assign(this, fields);
     this.#onChange();
@@ -117,7 +117,7 @@ export class Session {
     if (!prefersStillness()) this.player.play();
   }
 
-  /** Returns the link to this run at the cursor, or undefined if it would be too long. */
+  /** Returns a URL for this run and cursor position, or undefined if it would be too long. */
   async link(): Promise<string | undefined> {
     const { scenario, digest } = this.recording;
     const atMs = Math.ceil(this.player.ms * 16) / 16;
@@ -156,7 +156,7 @@ export class Session {
     if (mode?.target === 'message') this.edit((moment) => mode.apply(moment, message));
   }
 
-  /** Changes the schedule just after the cursor. A change in the past creates a fork. */
+  /** Edits the schedule just after the cursor. Editing a part already played creates a fork. */
   edit(change: (moment: Moment) => Edit, forks = false): void {
     const { player } = this;
     const at = editTime(player.ms);
@@ -188,7 +188,7 @@ export class Session {
     void this.#rerun(this.fork.scenario, this.player.ms);
   }
 
-  /** Runs the same schedule with a known bug, or with the real servers. */
+  /** Reruns the schedule with a known bug injected, or without any if `bug` is undefined. */
   setBug(bug: string | undefined): void {
     this.stopSearch();
     this.lesson = undefined;
@@ -236,7 +236,9 @@ export class Session {
     await this.#updateAddress();
   }
 
-  /** Pauses, if necessary a little later, so that there is a message to pick. */
+  /**
+   * Pauses playback. If no message is in flight, seeks to the next one so that it can be picked.
+   */
   #pauseAtMessage(): void {
     const { player } = this;
     player.pause();
@@ -264,7 +266,7 @@ export class Session {
     this.player.pause();
   }
 
-  /** Gives the current fork another scenario, and runs it. Resolves to whether that worked. */
+  /** Replaces the current fork's scenario, and runs it. Resolves to whether the run succeeded. */
   async #rerun(scenario: Scenario, atMs: number): Promise<boolean> {
     const { fork, player } = this;
     const startMs = player.ms;
