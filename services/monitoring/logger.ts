@@ -17,9 +17,7 @@ export interface LogRecord {
   /** The peer or component that the message concerns. Absent if it concerns the server itself. */
   readonly about?: string | undefined;
   readonly message: string;
-  /**
-   * Whether the message reports a state. Rate limiting then treats other numbers as a new message.
-   */
+  /** Whether the message reports a state. If so, the rate limiter does not ignore its numbers. */
   readonly isState?: boolean | undefined;
 }
 
@@ -33,9 +31,7 @@ export interface LoggerOptions {
   readonly time: () => string;
   /** Receives each line, without a line end. */
   readonly write: (line: string, record: LogRecord) => void;
-  /**
-   * Returns the label for a record's origin in a text line. Default: `server s1 of cluster main`.
-   */
+  /** Returns the text that names a record's origin. Default: `server s1 of cluster main`. */
   readonly sourceOf?: ((record: LogRecord) => string) | undefined;
 }
 

@@ -55,9 +55,7 @@ export interface CommandObservation {
   readonly group: string;
   readonly write: HistogramData;
   readonly read: HistogramData;
-  /**
-   * The numbers of failed commands: those that had no effect, and those with an unknown outcome.
-   */
+  /** Counts the failed commands: those that had no effect, and those with an unknown outcome. */
   readonly failures: { readonly notDone: number; readonly unknown: number };
 }
 

@@ -14,8 +14,6 @@ export interface ShardActivity {
   /** The outcomes of the cross-group transactions whose first participant is this group. */
   readonly transactions: OutcomeCounts;
   readonly lockHolders: readonly LockHolder[];
-  /**
-   * The destinations to which moves are blocked for now. Empty unless this server is the leader.
-   */
+  /** The destinations to which moves are blocked for now. Empty except on the leader. */
   readonly blocked: readonly BlockedMoves[];
 }

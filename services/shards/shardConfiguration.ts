@@ -14,9 +14,7 @@ export interface ShardConfiguration {
   readonly ranges: readonly ShardRange[];
   /** The group whose log holds the plan. Absent if a standalone controller holds it. */
   readonly planner?: string;
-  /**
-   * The previous planner, if it left the plan in this configuration. It announces its successor.
-   */
+  /** The previous planner, if it left in this configuration. That group announces the handover. */
   readonly passedOnBy?: string;
   /** Groups that have left but may still own shards that have not migrated yet. */
   readonly leaving?: ShardGroups;

@@ -132,9 +132,7 @@ export class ShardTable {
     return this.#ownedRanges;
   }
 
-  /**
-   * The open moves to carry out. Empty during a recovery, since a lost entry may have ended them.
-   */
+  /** The open moves to carry out. Empty during a recovery: a lost entry may have ended them. */
   get open(): readonly OpenMove[] {
     return this.#isRecovering ? [] : this.#openMoves;
   }

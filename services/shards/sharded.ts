@@ -405,9 +405,7 @@ class Sharded<C, R, Q, A> {
     ) as unknown as A;
   }
 
-  /**
-   * Starts a watch if the group serves its shards. It sees only applied changes, so ignores locks.
-   */
+  /** Starts a watch if the group serves its shards. Locks do not delay a watch. */
   #watch(query: Q, answer: (answer: A) => void, fail?: (error: Error) => void): () => void {
     const machine = this.#machine;
     const redirect = this.#moveRedirect(machine.shardsOf(query));

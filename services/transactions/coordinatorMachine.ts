@@ -56,9 +56,7 @@ export const coordinatorMachine = setup({
       toResolve: ({ context, event }) =>
         context.toResolve.filter((group) => event.type !== 'ended' || group !== event.group),
     }),
-    /**
-     * Notes that another coordinator has finished. Only the first participant may know the outcome.
-     */
+    /** Notes that another coordinator has finished. The first participant may know the outcome. */
     noteOver: assign({ toResolve: [], isCommitted: ({ context }) => context.isCommitted ?? false }),
     /** Asks the next participant between the first and the last to lock its shards and vote. */
     hold: () => {},

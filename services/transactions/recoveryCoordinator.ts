@@ -1,6 +1,4 @@
-/**
- * Finishes transactions whose coordinator is dead or slow. The first participant's leader runs it.
- */
+/** Runs on the first participant's leader, and takes over from dead or slow coordinators. */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../actors/time/clock.js';

@@ -67,9 +67,7 @@ export interface TransactOptions<C, R> {
   readonly returnsAtCommit?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly waitsForLocks?: boolean | undefined;
-  /**
-   * Called when all groups have finished or the transaction must wait. May be called repeatedly.
-   */
+  /** Called at least once, when all groups have finished or the transaction has to wait. */
   readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 

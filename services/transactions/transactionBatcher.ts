@@ -48,9 +48,7 @@ interface BatchQueue<C, R> {
 
 export class TransactionBatcher<C, R> {
   readonly #unbatchedMax: number;
-  /**
-   * The queues. Transactions share one if they have the same participants and `returnsAtCommit`.
-   */
+  /** The batch queues, keyed by the transactions' participants and `returnsAtCommit`. */
   readonly #queues = new Map<string, BatchQueue<C, R>>();
 
   /**

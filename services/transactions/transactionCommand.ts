@@ -56,9 +56,7 @@ export type TransactionCommand<C, R> =
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
-      /**
-       * The other groups' results. A recovery coordinator stores them for the original coordinator.
-       */
+      /** The other groups' results. A recovery coordinator saves them for the original caller. */
       readonly answers?: ResultsByGroup<R> | undefined;
     };
 

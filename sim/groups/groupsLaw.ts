@@ -27,9 +27,7 @@ export interface GroupsWatch {
   groupLost?(loss: GroupLoss): void;
   /** Called once all temporary faults have ended and every group has had time to recover. */
   faultsEnded?(): void;
-  /**
-   * Whether the checker still waits for pending work. If so, the fault-free final phase goes on.
-   */
+  /** Whether the checker still waits for pending work. If so, the run's final phase continues. */
   isWaiting?(): boolean;
   /** Checks liveness after the faults, once every group has had a quorum for long enough. */
   allLeftAlone?(): string | undefined;

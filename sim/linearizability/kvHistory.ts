@@ -28,9 +28,7 @@ interface PlannedOperation {
   readonly isLost: boolean;
 }
 
-/**
- * The `purpose` argument for `draw`. A unique value keeps this file's random numbers independent.
- */
+/** The `purpose` argument for `draw`. It gives this file an independent random stream. */
 const drawPurpose = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;

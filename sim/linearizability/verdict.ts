@@ -3,9 +3,7 @@
 /** The history is linearizable. */
 export interface Linearizable {
   readonly verdict: 'linearizable';
-  /**
-   * A valid linearization. It includes an operation of unknown outcome only if a result needs it.
-   */
+  /** A valid linearization. Operations of unknown outcome appear only if a result needs them. */
   readonly order: readonly number[];
 }
 

@@ -1,6 +1,4 @@
-/**
- * Builds the live view's headline: whether the cluster is available, and how many servers may fail.
- */
+/** Builds the live view's headline: the cluster's availability, and how many servers may fail. */
 import type { LiveFrame } from '../../services/monitoring/live/liveFrame.js';
 
 export interface Headline {

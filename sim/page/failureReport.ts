@@ -12,9 +12,7 @@ export interface ReportOptions {
   readonly command?: string | undefined;
   /** The results of forking the run, which show when the failure became inevitable. */
   readonly futures?: Futures | undefined;
-  /**
-   * Whether the run used the default counter state machine. Only then is a history file written.
-   */
+  /** Whether the run used the default counter state machine. Only then is its history saved. */
   readonly isSum: boolean;
 }
 

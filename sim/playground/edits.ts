@@ -50,9 +50,7 @@ export function withHealed(
   return patched(scenario, { windows });
 }
 
-/**
- * Whether a recorded fault came from this schedule window. A trigger may have delayed its start.
- */
+/** Whether a recorded fault came from this schedule window. A trigger may have delayed it. */
 function isWindowOf({ fault, at, healedAt }: RecordedFault, window: FaultWindow): boolean {
   const hasDuration = healedAt === Number.POSITIVE_INFINITY || at + window.dur === healedAt;
   // Comparing by identity works: a structured clone preserves shared references.

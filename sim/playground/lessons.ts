@@ -1,6 +1,4 @@
-/**
- * The playground's guided lessons. Each has a schedule, and steps that pause at events of its run.
- */
+/** The playground's lessons. Each has a schedule, and steps that pause at events of its run. */
 import type { Fault, FaultWindow } from '../faults/fault.js';
 import type { Schedule } from '../schedule.js';
 import { untilHealedMs } from './edits.js';

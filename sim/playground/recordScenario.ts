@@ -176,9 +176,7 @@ class Recorder {
     });
   }
 
-  /**
-   * Returns an observer, in the form of an invariant, that records steps and ends overlong runs.
-   */
+  /** Returns an observer, in the form of an invariant, that records steps and limits the run. */
   #stepRecorder(): Law {
     const step = (id: ServerId, serverStep: ServerStep) => {
       this.#onStep(numberOf(id), serverStep);
@@ -260,9 +258,7 @@ class Recorder {
     });
   }
 
-  /**
-   * Records changes between steps: a process has ended or paused, or a timer's deadline is known.
-   */
+  /** Records changes between steps: ended or paused processes, and the deadlines of new timers. */
   #poll(): void {
     if (!this.#isRunning) return;
     const { nowMs, servers, surroundings } = this.#simulation;

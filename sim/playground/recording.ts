@@ -77,9 +77,7 @@ export interface RecordedMessage {
   readonly lostAfter?: number;
 }
 
-/**
- * The values of `lostAfter` for a message that is dropped when sent, and one dropped on arrival.
- */
+/** The values of `lostAfter` for messages that are dropped when sent, and on arrival. */
 export const [lostAtSender, lostAtReceiver] = [0.5, 0.8];
 
 export interface RecordedFault {

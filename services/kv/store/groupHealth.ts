@@ -1,6 +1,4 @@
-/**
- * Encodes the health query, which a group's leader answers locally (`../server/healthQuery.ts`).
- */
+/** Encodes the health query. A group's leader answers it locally (`../server/healthQuery.ts`). */
 import type { ServerId } from '../../../machines/entry.js';
 import type { DestinationReport } from '../../shards/moves/destinations.js';
 import { bulkText, type Reply, replyType } from '../protocol/reply.js';

@@ -1,6 +1,4 @@
-/**
- * Computes a group's health: whether it is available, who is silent, and how many more may fail.
- */
+/** Computes a group's availability, its silent members, and how many more servers may fail. */
 import type { MemberStatus, Status } from '../../../actors/observing/status.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import { hasLostQuorum } from '../../../machines/rules/election.js';
@@ -75,8 +73,7 @@ function describeMember(
   const { silentMs, lagEntries, lagMs, matchIndex, snapshotOffset } = progress;
   if (snapshotOffset !== undefined && silentMs <= timeoutMs)
     return { ...member, lagEntries, lagMs, warning: 'installs a snapshot' };
-  // A follower's lag is unknown until it responds to a new leader. Silence counts from the
-  // election.
+  // A new leader learns a follower's lag from its first response. Silence counts from election.
   const lag = matchIndex > 0 && { lagEntries, lagMs };
   if (silentMs > timeoutMs) return { ...member, ...lag, absence: 'silent', silentMs };
   return lag || own ? { ...member, ...lag } : { ...member, absence: 'unknown' };

@@ -42,9 +42,7 @@ export const missedFramesMax = 120;
 const errorLengthMax = 300;
 
 export interface Viewer {
-  /**
-   * Sends a frame as JSON. Skips it and returns false if the viewer has not read the last frame.
-   */
+  /** Sends a frame as JSON. Skips it and returns false if the previous frame is still unread. */
   offer(json: string): boolean;
   end(reason: 'closed' | 'stalled'): void;
 }
@@ -153,9 +151,7 @@ export class LiveFeed {
     };
   }
 
-  /**
-   * Describes a group. If that needs a leader report, moves it from `unusedReports` to `#reports`.
-   */
+  /** Describes a group. Moves its `LeaderReport`, if used, from `unusedReports` to `#reports`. */
   #group(
     name: string,
     { servers, services }: Observation,

@@ -31,9 +31,7 @@ export interface LiveGroup {
   readonly term: number;
   /** Why the group is unavailable, as far as this process knows. Undefined if it is available. */
   readonly problem: string | undefined;
-  /**
-   * How many more voters may fail before the quorum is lost. Undefined without a leader's report.
-   */
+  /** How many more voters may fail without losing the quorum. Needs the leader's report. */
   readonly canLose: number | undefined;
   readonly commitIndex: number;
   readonly members: readonly LiveMember[];

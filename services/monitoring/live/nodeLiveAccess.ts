@@ -65,9 +65,7 @@ export class LiveAccess {
     return { status: 401, headers: { 'www-authenticate': 'Bearer' }, body };
   }
 
-  /**
-   * Whether a page from `origin` may read the stream. The request must have passed `rejectionOf`.
-   */
+  /** Whether a page from `origin` may read the stream. Check `rejectionOf` before this. */
   allowsOrigin(origin: string, request: WebRequest): boolean {
     if (this.#tokenDigest !== undefined) return true;
     if (!URL.canParse(origin)) return false;

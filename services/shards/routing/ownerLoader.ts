@@ -39,9 +39,7 @@ export class OwnerLoader {
     });
   }
 
-  /**
-   * Calls `done` when the first load has ended, in call order. Passes whether any group replied.
-   */
+  /** Calls `done` after the first load, in call order. It is passed false if no group replied. */
   whenLoaded(done: (isLoaded: boolean) => void): void {
     if (this.#hasStatus && this.#waiters.length === 0) return done(true);
     if (this.#waiters.push(done) === 1) this.reload();

@@ -236,9 +236,7 @@ export class Session {
     await this.#updateAddress();
   }
 
-  /**
-   * Pauses playback. If no message is in flight, seeks to the next one so that it can be picked.
-   */
+  /** Pauses playback. If no message is in flight, seeks to the next one for the user to pick. */
   #pauseAtMessage(): void {
     const { player } = this;
     player.pause();

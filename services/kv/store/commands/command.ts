@@ -65,9 +65,7 @@ export interface CommandContext {
   readonly keyspace: Keyspace;
   /** The version that written keys get. It is 0 in a query. */
   readonly version: number;
-  /**
-   * The reply size limit. A write that would exceed it returns `replyTooLong` and has no effect.
-   */
+  /** The reply size limit. A write that would exceed it only returns `replyTooLong`. */
   readonly replyBytesMax: number;
   /** The number of execution steps that the scripts of this log entry have used so far. */
   scriptSteps: number;

@@ -52,9 +52,7 @@ const scriptStepsMax = 20_000_000;
  * may use this many steps plus `scriptStepsMax`.
  */
 const batchStepsMax = 2_000_000;
-/**
- * The fixed cost of running a script, in steps. Storing one costs `storeSteps` plus compilation.
- */
+/** The fixed cost of running a script, in steps. Storing costs `storeSteps` plus compilation. */
 const runSteps = 200;
 const storeSteps = 2_000;
 /** The steps charged each time that a command pauses, which it does after about 256 elements. */

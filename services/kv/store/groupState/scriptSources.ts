@@ -29,9 +29,7 @@ export class ScriptSources {
   static readonly empty = new ScriptSources(new Map(), new Map(), 0);
 
   private constructor(
-    /**
-     * The scripts that only EVAL has sent, oldest first. `kept` holds the others in the same way.
-     */
+    /** The scripts that only EVAL has sent, oldest first. `kept` holds all others. */
     readonly transient: Scripts,
     readonly kept: Scripts,
     private readonly sourceBytes: number,

@@ -60,9 +60,7 @@ export function parseBounds(
   };
 }
 
-/**
- * The options that a command's name implies, as in ZREVRANGE. `kind` defaults to the arguments'.
- */
+/** The options that a command's name implies. If `kind` is absent, the arguments choose it. */
 export interface RangeForm {
   readonly kind?: RangeKind;
   readonly isReversed?: boolean;

@@ -93,9 +93,7 @@ function listRange(
   return listEntries(new BoundedReply(context), cursor, to - from, entryFormat);
 }
 
-/**
- * The usual number of entries in a node of a Redis stream. Approximate trims remove whole nodes.
- */
+/** The usual number of entries per Redis stream node. Approximate trims remove whole nodes. */
 const entriesPerNode = 100;
 const approximateLimitDefault = 100 * entriesPerNode;
 
