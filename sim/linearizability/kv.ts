@@ -33,9 +33,9 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
 };
 
 /**
- * Whether the operations in `between` can build the string `wanted`, by appending to `state` or to
- * the value of a put. Each append may be used any number of times. This makes the check fast, but
- * lets it accept some unreachable values.
+ * Whether the operations in `between` can build the given string, by appending to `state` or to the
+ * value of a put. Each append may be used any number of times. This makes the check fast, but lets
+ * it accept some unreachable values.
  */
 function isValueReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
   const startOffsets = wanted.startsWith(state) ? [state.length] : [];

@@ -39,7 +39,7 @@ export const operation = {
   getAndExpire: 16, //     key, optionally an expiry in ms; flags of `set`
   clearSlots: 17, //       slot ranges: first, last, first, last, ...
   batch: 18, //            commands that share one log entry
-  trackCreations: 19, // no fields; needs feature level 4
+  trackCreations: 19, //   no fields; needs feature level 4
   get: 128, //             key
   length: 129, //          key
   exists: 130, //          keys
