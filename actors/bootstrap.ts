@@ -69,7 +69,7 @@ export function joinServer(options: JoinOptions): Promise<void> {
 }
 
 interface StoreInitializer {
-  /** Whether an already initialized store matches the request, so that nothing needs writing. */
+  /** Whether an initialized store already has the requested contents, so no write is needed. */
   readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }
@@ -110,8 +110,8 @@ export interface BootstrapSpec {
 /** The term of the first entry. The first leader is elected in a later term. */
 const bootstrapTerm = 1;
 /**
- * Maximum length of a bootstrap fingerprint. A longer one is truncated and gets a checksum, so that
- * it fits in a handshake.
+ * Maximum length of the string that identifies a cluster in handshakes. A longer string is
+ * truncated, and a checksum is appended.
  */
 const fingerprintLengthMax = 500;
 
@@ -154,9 +154,9 @@ export function restoredFingerprint(servers: readonly ServerId[], tag: string): 
 }
 
 /**
- * Returns the bootstrap fingerprint of an opened store, from the first source that has it:
- * 1. The store's identity. It has none if the first release wrote the folder, or if the server
- *    joined later.
+ * Returns the cluster's fingerprint from an opened store. It tries these sources in order:
+ * 1. The store's identity. The fingerprint is missing there if the first release wrote the folder,
+ *    or if the server joined later.
  * 2. The configuration.
  * 3. The list of members, if the membership has never changed.
  */

@@ -163,7 +163,6 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     this.#client = new AsyncClient({ port: this.#port, clock, codec });
   }
 
-  /** Creates a server, and keeps it in `servers` until it is removed. */
   async addServer(id: ServerId, initialMembers?: readonly ServerId[]): Promise<Server<C, R, Q, A>> {
     const server = await this.#createServer(id, initialMembers);
     this.servers.set(id, server);

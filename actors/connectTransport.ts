@@ -18,15 +18,12 @@ export interface ConnectOptions {
   readonly time: ServerTime;
   readonly context: () => ServerContext | undefined;
   readonly post: (event: ServerEvent) => void;
-  /** Called when a handshake reveals a peer's store id. */
   readonly onStoreId: (id: ServerId, storeId: string) => void;
-  /** Called when a peer reports that this server was removed. */
   readonly onRemoved: () => void;
   /** Called if the transport's `send` throws. */
   readonly onError: (error: unknown) => void;
 }
 
-/** Connects the streams in both directions, and returns the subscriptions. */
 export function connectTransport(options: ConnectOptions): readonly Unsubscribable[] {
   const { transport, rpcs, time, context, post } = options;
   const { clock, clusterTime } = time;

@@ -17,7 +17,7 @@ export interface MembersChange {
 /** The cluster's membership according to one server's log, which may be stale. */
 export interface MembersReport {
   readonly cluster: string;
-  /** The bootstrap fingerprint (the initial members). Empty until a joining server learns it. */
+  /** The cluster's fingerprint: its initial members. Empty until a joining server learns it. */
   readonly founding: string;
   /** The leader, if the server knows it. */
   readonly leaderId?: ServerId | undefined;
@@ -30,7 +30,7 @@ export interface MembersReport {
   readonly wanted: readonly ServerId[];
   /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
-  /** Maps the reporting server's id to its Redis address, if any. Absent in release 0.2.0. */
+  /** The reporting server's Redis address, if any, keyed by its id. Absent in release 0.2.0. */
   readonly fronts?: Readonly<Record<ServerId, string>>;
   /**
    * The replication status of each follower. Only a leader reports it, and only if the request
@@ -87,7 +87,6 @@ export function decodeChange(bytes: Uint8Array): MembersChange | string {
   return validateShape(change) ?? (change as MembersChange);
 }
 
-/** Parses JSON. Returns undefined if it is malformed. */
 function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(bytes));

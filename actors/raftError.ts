@@ -48,7 +48,6 @@ export class RaftError extends Error {
   }
 }
 
-/** Converts a thrown value to an `Error`. */
 export function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }

@@ -1,4 +1,4 @@
-/** The public server API with promises. It wraps `serverActor.ts` and `routing/router.ts`. */
+/** The public, promise-based server API. It wraps `serverActor.ts` and `routing/router.ts`. */
 import type { Observable } from 'rxjs';
 import { proposal, type ServerId } from '../machines/entry.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
@@ -168,7 +168,7 @@ export function internalsOf(server: object): ServerInternals {
   return internalsByServer.get(server)!;
 }
 
-/** An operation's state: true on success, a reason or error on failure, undefined if running. */
+/** True if the operation succeeded, a reason or error if it failed, undefined while it runs. */
 type OperationResult = true | string | Error | undefined;
 
 class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
@@ -184,7 +184,6 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly #stateMachine: StateMachine<C, R, Q, A>;
   readonly #timeoutMs: number;
   readonly #clock: Clock;
-  /** Why the server stopped; undefined until then. */
   #stopReason: string | undefined;
   #stopPromise: Promise<void> | undefined;
 
@@ -314,7 +313,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     return this.stop();
   }
 
-  /** Starts an operation and waits for its result. Throws a failure reason as a RaftError. */
+  /** Starts an operation and waits for its result. A failure string is thrown as a RaftError. */
   #awaitOperation(
     code: RaftErrorCode,
     startOperation: () => OperationResult,

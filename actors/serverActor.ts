@@ -245,7 +245,6 @@ export class ServerActor {
     return this.#steps;
   }
 
-  /** Emits each entry after it has been applied locally. */
   get applied$(): Observable<Applied> {
     return this.#applied;
   }
@@ -255,7 +254,6 @@ export class ServerActor {
     return this.#rpcs.rpcs$;
   }
 
-  /** Emits lifecycle and diagnostic events. */
   get events$(): Observable<RaftEvent> {
     return this.#events;
   }
@@ -438,7 +436,7 @@ export class ServerActor {
     return !this.#isStopped && this.#context?.leadership !== undefined;
   }
 
-  /** Returns the time with which entries are stamped, in ms since 1970. This clock never jumps. */
+  /** Returns the time for entry timestamps, in ms since 1970. This clock never jumps. */
   wallMs(): number {
     return this.#time.clock.wallMs();
   }
@@ -453,7 +451,6 @@ export class ServerActor {
     return this.#time.timers.suspend();
   }
 
-  /** Whether the server was stopped, or stopped itself. */
   get isStopped(): boolean {
     return this.#isStopped;
   }
@@ -707,7 +704,7 @@ export class ServerActor {
   }
 }
 
-/** Whether this write can be skipped, because a later one in the step also stores term and vote. */
+/** Whether a write of term and vote is redundant, because a later one in `effects` replaces it. */
 function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;
   return effects.some(

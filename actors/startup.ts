@@ -39,7 +39,7 @@ export class Startup {
     this.#options = options;
   }
 
-  /** The bootstrap fingerprint, which identifies the cluster's initial members in handshakes. */
+  /** The cluster's fingerprint for handshakes. It identifies the initial members. */
   get fingerprint(): string {
     return this.#fingerprint;
   }

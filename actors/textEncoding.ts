@@ -1,6 +1,6 @@
 /** Detects a text file's encoding from its byte order mark (BOM), which Windows tools write. */
 
-/** An encoding that has a BOM, by its `TextDecoder` label. */
+/** The `TextDecoder` label of an encoding that has a byte order mark. */
 export type BomEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
 const byteOrderMarks: readonly (readonly [BomEncoding, readonly number[]])[] = [

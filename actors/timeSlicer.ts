@@ -28,7 +28,6 @@ export class TimeSlicer {
     else this.#chargeBudget(task());
   }
 
-  /** Runs all queued tasks immediately. */
   flush(): void {
     const queuedTasks = this.#queue.slice(this.#queueHead);
     this.#queue = [];

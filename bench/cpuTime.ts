@@ -36,7 +36,6 @@ export function machineCpuSeconds(): number {
   return (user! + nice! + system! + interrupts! + softInterrupts!) / ticksPerSecond;
 }
 
-/** Resident memory of a process, in bytes. */
 export function residentBytes(pid: number): number {
   const match = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
   return Number(match?.[1]) * 1024;

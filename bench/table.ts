@@ -1,7 +1,6 @@
 /** Formats text tables, with text aligned left and numbers aligned right. */
 import { maxOf } from '../machines/arrays.js';
 
-/** Prints one line of output. */
 export type Print = (line: string) => void;
 
 type Row = readonly string[];

@@ -34,7 +34,7 @@ function withCliFlags(message: string): string {
   return Object.entries(flagsByOptionName).reduce(replaceNameWithFlag, message);
 }
 
-/** Rethrows a library error, whose message is meant for users, as a {@link CliError}. */
+/** Rethrows a library error as a {@link CliError}. Its message must be suitable for users. */
 export function throwAsCliError(error: unknown): never {
   const message = error instanceof Error ? error.message : String(error);
   throw new CliError(withCliFlags(message), { cause: error });

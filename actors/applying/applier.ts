@@ -58,9 +58,9 @@ export class Applier {
   #sessions: SessionTable;
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
-  /** Set while the recovered log is replayed. After the entry `last`, the replay calls `end`. */
+  /** Set during the startup replay: the last recovered entry, and a callback for the end. */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
-  /** The remaining steps of `Slicing.prepare` for the next entry, if that work is unfinished. */
+  /** The unfinished steps that precompute the next entry's effect (see `Slicing.prepare`). */
   #preparationSteps: Steps<void> | undefined;
 
   constructor(options: ApplierOptions) {
@@ -68,7 +68,6 @@ export class Applier {
     this.#sessions = new SessionTable([], options.sessionLimits);
   }
 
-  /** Index of the highest log entry that has been applied (Figure 2). */
   get lastApplied(): number {
     return this.#lastApplied.index;
   }
@@ -134,7 +133,7 @@ export class Applier {
     };
   }
 
-  /** Adopts a snapshot's metadata and sessions after the state machine was restored from it. */
+  /** Adopts a snapshot's metadata and sessions. The state machine must already be restored. */
   adoptSnapshot({ base, configuration, sessions }: SnapshotHead): void {
     invariant(
       base.index >= this.#lastApplied.index,
@@ -249,7 +248,7 @@ export class Applier {
     return outcome;
   }
 
-  /** Encodes an outcome for the session table. If encoding fails, that error is the outcome. */
+  /** Encodes an outcome for the session table. If encoding throws, its error is stored instead. */
   #encodeOutcome(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
     const { index, value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
     let error = outcome.type === 'threw' ? outcome.error : undefined;

@@ -12,7 +12,6 @@ export interface BytesStateMachine extends StateMachine<Uint8Array, unknown, Uin
   isMisdirected?(command: Uint8Array): boolean;
 }
 
-/** Wraps a typed state machine so that it accepts encoded commands and queries. */
 export function toBytesStateMachine<C, R, Q, A>(
   machine: ReturnType<MakeStateMachine<C, R, Q, A>>,
   codec: Codec,

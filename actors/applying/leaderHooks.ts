@@ -9,7 +9,6 @@ import { commandKindOf } from './stateMachine.js';
 export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
-  /** Returns the cluster's lowest feature level. See `Office.level`. */
   readonly lowestFeatureLevel: () => number;
   /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;

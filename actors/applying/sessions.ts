@@ -64,7 +64,7 @@ export interface SessionSnapshot {
   readonly answers: ReadonlyMap<number, CachedResult>;
 }
 
-/** How to handle a session's command. Only a `fresh` command is applied. */
+/** What to do with a command that a session sent. Only a `fresh` (not yet seen) one is applied. */
 export type DedupDecision =
   | { readonly type: 'fresh' }
   | { readonly type: 'answered'; readonly answer: CachedResult }
@@ -135,7 +135,6 @@ export class SessionTable {
     if (this.#sessions.size > this.#limits.sessionsMax) this.#evictOldest();
   }
 
-  /** Applies a closeSession entry. An unknown session is ignored. */
   close({ sessionId, stampMs }: Pick<Entry, 'sessionId' | 'stampMs'>): void {
     this.#expireIdleSessions(stampMs);
     const session = this.#sessions.get(sessionId);
@@ -182,7 +181,7 @@ export class SessionTable {
     return sessions.map((session) => ({ ...session, answers: session.answers.all }));
   }
 
-  /** Drops idle sessions. They are at the front of the table, since log time never decreases. */
+  /** Drops the expired sessions. They come first in the table, which is ordered by last use. */
   #expireIdleSessions(nowMs: number): void {
     for (const session of this.#sessions.all.values()) {
       if (nowMs - session.touchedMs <= this.#limits.sessionExpiryMs) return;
@@ -208,7 +207,6 @@ export class SessionTable {
     return session;
   }
 
-  /** Discards acknowledged results. Does nothing unless `firstUnacknowledged` has advanced. */
   #discardAcknowledged(session: MutableSession, firstUnacknowledged: number): void {
     const previousFirstUnacknowledged = session.firstUnacknowledged;
     if (firstUnacknowledged <= previousFirstUnacknowledged) return;

@@ -24,7 +24,7 @@ export interface Slicing<C, R> {
   read(request: C, entry?: { readonly index: number; readonly at: number }): Steps<R> | undefined;
 }
 
-/** Stands in for the result of a logged read-only command. Running `steps` computes the result. */
+/** A command's result that has not been computed yet. Running `steps` computes it. */
 export class DeferredResult {
   readonly steps: Steps<unknown>;
 

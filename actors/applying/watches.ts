@@ -45,7 +45,7 @@ interface PendingWatch {
 export class Watches {
   readonly #options: WatchesOptions;
   readonly #limits: WatchLimits;
-  /** Pending watches by id, in arrival order, which is also deadline order. */
+  /** Pending watches by id. They are in arrival order, so the first one times out first. */
   readonly #pendingWatches = new Map<number, PendingWatch>();
   #lastId = 0;
   #queryByteCount = 0;

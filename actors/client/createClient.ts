@@ -18,7 +18,7 @@ export interface Client<C, R, Q = void, A = unknown>
     'execute' | 'query' | 'watch' | 'stop' | typeof Symbol.asyncDispose
   > {}
 
-/** A state machine's client type: `const client: ClientOf<typeof counter> = createClient(…)`. */
+/** The client type for a state machine, as in `ClientOf<typeof counter>`. */
 export type ClientOf<M> =
   M extends MakeStateMachine<infer C, infer R, infer Q, infer A> ? Client<C, R, Q, A> : never;
 

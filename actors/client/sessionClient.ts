@@ -85,7 +85,7 @@ export class SessionClient {
     return this.#clock.monotonicMs();
   }
 
-  /** Queues an event for the statechart, since ports and callbacks may re-enter this client. */
+  /** Passes an event to the statechart. It is queued first, since callbacks may re-enter here. */
   #dispatch(event: ClientEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;

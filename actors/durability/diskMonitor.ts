@@ -9,20 +9,18 @@ export interface DiskMonitorOptions {
   readonly clock: Clock;
   /** Minimum duration of a write before the disk counts as stalled, in ms. */
   readonly stallMs: number;
-  /** Returns the recent write latency, in ms. */
   readonly recentLatencyMs: () => number;
   /** Receives each measured write latency, in ms. Only some writes are measured. */
   readonly onLatencySample: (ms: number) => void;
-  /** Makes the store check for free space again. */
   readonly checkFreeSpace: () => void;
   readonly onChange: (disk: DiskCondition) => void;
 }
 
 /** Poll interval for free space on a full disk, in ms. */
 const freeSpacePollMs = 1_000;
-/** A write counts as stalled once it takes this many times as long as recent writes. */
+/** A write counts as stalled once it takes this multiple of the recent write latency. */
 const stallLatencyFactor = 4;
-/** Slow recent writes can raise the stall timeout to at most this multiple of `stallMs`. */
+/** The stall timeout grows with recent write latency, up to this multiple of `stallMs`. */
 const stallFactorMax = 5;
 /** Assumed worst-case disk throughput. It is used to extend the stall timeout of large writes. */
 const worstCaseBytesPerMs = 10_000;
@@ -96,7 +94,6 @@ export class DiskMonitor {
     this.#cancelSpacePoll?.();
   }
 
-  /** Checks for a stall, and reschedules itself while writes are pending. */
   #checkForStall(): void {
     this.#cancelCheck = undefined;
     if (this.#lastPendingWrite === 0) return;

@@ -19,7 +19,6 @@ export class DurabilityGate {
     return this.#durableWrite;
   }
 
-  /** Records a write that was passed to the store. */
   onWrite(write: Persist): void {
     this.#pendingWrites.push({ number: write.number, lastIndex: write.lastIndex });
   }
@@ -30,7 +29,7 @@ export class DurabilityGate {
     else this.#heldMessages.push(send);
   }
 
-  /** Marks the writes up to `writeNumber` as durable. Returns the last log index at that write. */
+  /** Marks writes up to `writeNumber` as durable. Returns the log's last index as of that write. */
   onPersisted(writeNumber: number): number {
     this.#durableWrite = Math.max(this.#durableWrite, writeNumber);
     const firstPendingIndex = this.#pendingWrites.findIndex((write) => write.number > writeNumber);
@@ -41,7 +40,6 @@ export class DurabilityGate {
     return completedWrites[completedWrites.length - 1]?.lastIndex ?? 0;
   }
 
-  /** Sends the held messages whose writes are durable. */
   releaseReady(): void {
     if (this.#heldMessages.length === 0) return;
     const heldMessages = this.#heldMessages;

@@ -83,7 +83,7 @@ class PendingChange {
   #termAtResponse = 0;
   /** Index of the change's first configuration entry, once known. */
   #firstEntryIndex: number | undefined;
-  /** Why the request's outcome is unknown. Set only while the outcome is unknown. */
+  /** Why it is unknown whether the leader accepted the request; undefined if it is known. */
   #unknownReason: string | undefined;
   #isFinished = false;
 
@@ -181,7 +181,6 @@ class PendingChange {
   }
 }
 
-/** Returns a view of the log of whichever server has the highest commit index. */
 export function mostAdvancedLog(servers: () => readonly ServerActor[]): MembershipLogView {
   const maxOverServers = (valueOf: (server: ServerActor) => number) =>
     maxOf([0, ...servers().map(valueOf)]);

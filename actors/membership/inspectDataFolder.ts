@@ -25,7 +25,7 @@ export interface FolderSurvey {
   readonly commitIndex: number;
   /** The latest configuration in the log, committed or not. */
   readonly configuration: Configuration;
-  /** The cluster's bootstrap fingerprint. */
+  /** The cluster's fingerprint, which lists its initial members. */
   readonly founding: string;
 }
 
@@ -54,7 +54,6 @@ export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): 
   });
 }
 
-/** Reads and verifies the newest snapshot, if there is one. */
 function readNewestSnapshot(
   disk: Disk,
   { newestSnapshot: newestBase, snapshots }: WalFolder,

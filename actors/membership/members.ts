@@ -58,12 +58,10 @@ export type ChangeStartCallback = (
   isRetryable?: boolean,
 ) => void;
 
-/** The stop reason of a server that was removed. */
 export const removedReason = 'the server was removed from its cluster';
 
 export interface MembershipManagerOptions {
   readonly id: ServerId;
-  /** Name of the cluster. */
   readonly cluster: string;
   /** The address of this process's Redis front end, if any. */
   readonly front?: string | undefined;
@@ -71,7 +69,7 @@ export interface MembershipManagerOptions {
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** Returns the bootstrap fingerprint, which is known once the server has started. */
+  /** Returns the cluster's fingerprint (its initial members). Valid once the server has started. */
   readonly fingerprint: () => string;
   /** Returns the statechart's context; undefined before the server has started. */
   readonly context: () => ServerContext | undefined;
@@ -152,7 +150,7 @@ export class MembershipManager {
     this.#configurationWaiters.rejectAll(reason);
   }
 
-  /** Suppresses reports of configurations that were committed before startup. */
+  /** Keeps `onCommitted` from being called for configurations committed before startup. */
   onRecovered(commitIndex: number): void {
     this.#reportedIndex = commitIndex;
   }
@@ -245,7 +243,7 @@ export class MembershipManager {
     );
   }
 
-  /** Returns the Raft context if this server can start a change. Otherwise it fails `done`. */
+  /** Returns the Raft context if this server can start a change; else tells `done` why not. */
   #requireLeader(done: ChangeStartCallback): ServerContext | undefined {
     const { id, context } = this.#options;
     const currentContext = context();
@@ -282,12 +280,12 @@ export class MembershipManager {
     };
   }
 
-  /** Returns the bootstrap fingerprint. A server that joined later has it only in `config`. */
+  /** Returns the cluster's fingerprint. A server that joined later reads it from `config`. */
   #fingerprintOf(config: Configuration): string {
     return config.founding || this.#options.fingerprint();
   }
 
-  /** Returns an error if a server that stays might be too old to support membership changes. */
+  /** Returns an error if a remaining member might run a release without membership changes. */
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;

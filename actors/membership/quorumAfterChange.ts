@@ -20,8 +20,8 @@ export interface MoveResults {
 
 /**
  * Performs a handshake with each server at its new address, if the transport supports handshakes,
- * and calls `done` once. If a handshake fails, the quorum depends on the other servers. `done` is
- * then delayed by two heartbeats, so that they can show that they are still running.
+ * and calls `done` once. If a handshake fails, the other servers must form the quorum. `done` is
+ * then delayed by two heartbeat intervals, to see which of them still respond.
  */
 export function handshakeWithMoved(
   { transport, clock }: Omit<LearnerHandshakeOptions, 'servers'>,

@@ -32,7 +32,6 @@ export interface LinksOptions {
   readonly onError?: (error: unknown) => void;
 }
 
-/** The links from one server to the others. */
 export class Links {
   readonly #options: LinksOptions;
   readonly #inputs = new Map<ServerId, Subject<Rpc>>();

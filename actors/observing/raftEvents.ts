@@ -45,7 +45,7 @@ export type RaftEvent =
   | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly cause?: 'threadPool' }
   /** The process or its event loop stalled for about `ms` milliseconds. */
   | { readonly type: 'stalled'; readonly ms: number }
-  /** The wall clock jumped by `ms` milliseconds. Log time follows gradually, without a jump. */
+  /** The wall clock jumped by `ms` milliseconds. Entry timestamps adjust to it gradually. */
   | { readonly type: 'clockJumped'; readonly ms: number }
   /** The host's clock is `ms` ahead of the cluster's time. The server uses the cluster's time. */
   | { readonly type: 'clockApart'; readonly ms: number }

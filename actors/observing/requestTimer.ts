@@ -8,7 +8,7 @@ export type TimingListener = (kind: RequestKind, outcome: string, ms: number) =>
 
 type OnOutcome<O> = (outcome: O) => void;
 
-/** Reports request durations. It uses listeners because an observable allocates per request. */
+/** Reports request durations to plain listeners. An observable would allocate for each request. */
 export class RequestTimer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #listeners: readonly TimingListener[] = [];
@@ -17,7 +17,6 @@ export class RequestTimer {
     this.#clock = clock;
   }
 
-  /** Adds a listener, and returns a function that removes it. */
   listen(listener: TimingListener): () => void {
     this.#listeners = [...this.#listeners, listener];
     return () => {

@@ -11,7 +11,6 @@ export interface RoleTrackerOptions {
   readonly onLeadershipGained: () => void;
   readonly onLeadershipLost: () => void;
   readonly emit: (event: RaftEvent) => void;
-  /** Called when the role, leader or term has changed. */
   readonly onChange: () => void;
 }
 

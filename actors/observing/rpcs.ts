@@ -34,7 +34,6 @@ export function toRpc(
   return { type: message.type, direction, from: message.from, to, atMs, message } as Rpc;
 }
 
-/** The RPC streams of one server. */
 export class RpcStreams {
   readonly #id: ServerId;
   readonly #nowMs: () => number;

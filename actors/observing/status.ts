@@ -95,7 +95,6 @@ function withLag(
   }));
 }
 
-/** Derives the membership fields of a status from a configuration. */
 export function membersStatusOf(configuration: Configuration) {
   return {
     members: membersOf(configuration),

@@ -72,7 +72,6 @@ class ValueQueue<T> {
     for (const reader of this.#waitingReaders.splice(0)) reader(endResult);
   }
 
-  /** Discards the buffered values and ends the stream. */
   clear(): void {
     this.#values.length = 0;
     this.#failure = undefined;

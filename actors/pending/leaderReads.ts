@@ -19,7 +19,7 @@ export interface LeaderReadsOptions {
   readonly runGuarded: (run: () => void) => void;
 }
 
-/** Longest single wait for a `tick` entry, in ms. Platform timers are limited to 2^31 ms. */
+/** Longest delay of the timer for a `tick` entry, in ms. Platform timers allow only 2^31 ms. */
 const tickWaitMaxMs = 2 ** 30;
 
 export class LeaderReads {
@@ -66,7 +66,6 @@ export class LeaderReads {
     this.#tickTimer = undefined;
   }
 
-  /** Handles the loss of leadership: fails the reads that can no longer be served. */
   onLeadershipLost(reason: string, commitIndex: number): void {
     this.queue.rejectPending(reason, commitIndex);
     this.#cancelTick();

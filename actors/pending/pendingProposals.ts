@@ -15,7 +15,7 @@ interface PendingProposal {
   readonly term: number;
   readonly settle: SettleCallback;
   readonly deadlineMs: number;
-  /** An earlier term's proposal for the same index. It was truncated here, but may yet commit. */
+  /** A proposal from an earlier term at the same index. Another leader may yet commit it. */
   readonly earlierProposal: PendingProposal | undefined;
 }
 
@@ -49,7 +49,7 @@ export class PendingProposals {
     return this.#proposalsByIndex.all().flatMap(oldestFirst).length;
   }
 
-  /** Settles the proposals for an applied index. Only the one in the entry's term has succeeded. */
+  /** Settles the proposals at this entry's index. Only one made in the entry's term succeeds. */
   onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#proposalsByIndex.take(index);
     for (; pending !== undefined; pending = pending.earlierProposal) {

@@ -71,7 +71,7 @@ export class SequenceMap<T extends object> {
     return values;
   }
 
-  /** Makes room for a new highest key: grows the ring, or moves its oldest entries out. */
+  /** Makes space for a new highest key: grows the ring, or moves old keys to the overflow map. */
   #extendTo(key: number): void {
     while (this.#occupiedSlotCount > 0 && key - this.#first >= this.#slots.length) {
       if (2 * this.#occupiedSlotCount >= this.#slots.length) this.#grow();

@@ -10,7 +10,6 @@ export const pauseMsMax = 2_000;
 
 export class WritePause {
   readonly #clock: Clock;
-  /** The ids of the backups that have paused the log. */
   readonly #backupIds = new Set<string>();
   readonly #queuedCallbacks: (() => void)[] = [];
   #cancelTimeout: Cancel | undefined;

@@ -25,7 +25,7 @@ export type BackupStep =
    * the state, and returns the position of the last entry that the view includes.
    */
   | { readonly type: 'catchUp' | 'freeze'; readonly index: number; readonly ms: number }
-  /** Reads the view in order: `offset` must follow the last read. An empty result ends it. */
+  /** Reads the view from `offset`, where the last read ended. An empty result marks the end. */
   | { readonly type: 'read'; readonly offset: number; readonly bytesMax: number }
   | { readonly type: 'close' };
 
@@ -38,7 +38,7 @@ export function encodeBackupRequest(request: BackupRequest): ForwardRequest {
 /** Idle timeout of a backup's view of the state, in ms. The view is then closed. */
 export const viewIdleMs = 60_000;
 const viewsMax = 8;
-/** Idle time in ms after which a view may be evicted for a new one, if `viewsMax` are open. */
+/** When `viewsMax` views are open, one that has been idle this long (ms) may be evicted. */
 const evictableIdleMs = 5_000;
 const readBytesMax = 1024 * 1024;
 const applyWaitMsMax = 5_000;
@@ -165,7 +165,7 @@ export class BackupRequests {
     return { type: 'done', index: 0, bytes: bytes.subarray(0, length) };
   }
 
-  /** Calls `run`, and returns a thrown error as a response, so that only the backup fails. */
+  /** Calls `run`. If it throws, returns an error response, so that the server keeps running. */
   #runGuarded(id: string, run: () => ForwardAnswer): ForwardAnswer {
     try {
       return run();

@@ -54,7 +54,7 @@ export class QueryEvaluator {
     this.#timeSlicer.flush();
   }
 
-  /** Runs the steps of a slow read over several ticks. The read saw the state as of `index`. */
+  /** Computes a slow read's result over several event-loop ticks, from the state as of `index`. */
   computeInSlices(steps: Steps<unknown>, index: number, respond: Respond): void {
     this.#stepRunner.run(steps, (outcome) => {
       if (outcome.type === 'done')
@@ -94,7 +94,7 @@ export class QueryEvaluator {
       whenRoom(() => {
         const response = this.#runQuery(query);
         if (!('type' in response)) {
-          // If another slow read is running, wait and start over, to recheck backpressure.
+          // Wait for any other slow read to end, and then check for backpressure again.
           if (this.#stepRunner.isBusy)
             this.#stepRunner.whenIdle(() => this.#evaluate(query, whenRoom, respond));
           else this.computeInSlices(response, this.#options.actor.lastApplied, respond);

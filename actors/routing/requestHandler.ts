@@ -93,7 +93,7 @@ export class RequestHandler {
     else this.#propose(kind, request, respond);
   }
 
-  /** Serves a forwarded request. Rejects a request for another term, to keep requests in order. */
+  /** Serves a forwarded request. Rejects one sent in another term, as it may be out of order. */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
     if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);

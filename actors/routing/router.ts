@@ -64,7 +64,6 @@ const deposedLeaderGraceMs = 100;
 const retryDelayMs = 20;
 
 export class Router {
-  /** Measures the duration of the requests that are routed to the leader. */
   readonly timer: RequestTimer;
   readonly #options: RouterOptions;
   readonly #timeoutMs: number;
@@ -150,7 +149,7 @@ export class Router {
     this.#drainQueue();
   }
 
-  /** Sends the queued requests. Requests that a callback makes meanwhile are queued behind them. */
+  /** Sends the queued requests. If a callback makes new requests meanwhile, they are sent last. */
   #drainQueue(): void {
     if (this.#isDrainingQueue) return;
     this.#isDrainingQueue = true;
@@ -300,7 +299,7 @@ export class Router {
     this.#drainQueue();
   }
 
-  /** Returns the expired requests. They are at the front, since deadlines follow request order. */
+  /** Returns the expired requests. They come first, since `requests` is ordered by deadline. */
   #findExpired(requests: Iterable<RoutedRequest>): RoutedRequest[] {
     const expired: RoutedRequest[] = [];
     for (const request of requests) {

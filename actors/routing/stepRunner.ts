@@ -7,7 +7,7 @@ import type { Clock } from '../time/clock.js';
 
 /** The time budget of one event-loop tick, in ms. */
 const sliceMsMax = 4;
-/** Maximum number of steps per tick. Under a virtual clock, the time budget never runs out. */
+/** Maximum steps per event-loop tick. A time limit is not enough, as a virtual clock is frozen. */
 const stepsPerSliceMax = 64;
 
 export type StepsOutcome =
@@ -24,7 +24,7 @@ export class StepRunner {
   readonly #clock: Pick<Clock, 'defer' | 'monotonicMs'>;
   #job: Job | undefined;
   readonly #waiters: (() => void)[] = [];
-  /** What remains of this tick's budget. Undefined until the tick has run a step. */
+  /** The time and steps left in this event-loop tick. Undefined until its first step has run. */
   #tickBudget: { readonly deadlineMs: number; stepsLeft: number } | undefined;
   #isRunning = false;
   #isStopped = false;

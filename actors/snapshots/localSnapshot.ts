@@ -41,7 +41,6 @@ export class LocalSnapshots {
     });
   }
 
-  /** Stops permanently, and abandons the snapshot in progress. */
   stop(): void {
     this.#isStopped = true;
     this.#writer?.abandon();

@@ -15,7 +15,6 @@ export interface RestoreOptions {
   readonly chunkBytes?: number | undefined;
   /** Yields to the event loop between chunks. */
   readonly defer: (run: () => void) => void;
-  /** Whether the caller has cancelled the restore. */
   readonly isCancelled: () => boolean;
 }
 
@@ -26,7 +25,6 @@ export type RestoreCallback = (
 
 export interface RestoredSnapshot {
   readonly head: SnapshotHead;
-  /** Size of the snapshot, in bytes. */
   readonly bytes: number;
 }
 

@@ -47,7 +47,6 @@ export interface SnapshotContent extends SnapshotHead {
   readonly state: Iterable<Uint8Array>;
 }
 
-/** Format constants shared by the encoder and the decoder. */
 export const snapshotFormat = {
   magic: [0x52, 0x53, 0x4e, 0x50], // "RSNP" in ASCII
   version: 1,
@@ -94,7 +93,6 @@ function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
 export class FrameWriter {
   readonly #frame = new Uint8Array(frameHeaderBytes + bodyBytesMax);
   #crc = 0;
-  /** Total size of the output so far, in bytes. */
   bytesWritten = 0;
 
   prologue({ magic, version }: { magic: readonly number[]; version: number }): Uint8Array {

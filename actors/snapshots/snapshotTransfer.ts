@@ -23,7 +23,6 @@ function createVerifier(expected: LogBase, onHead?: (snapshot: Snapshot) => void
 
 export interface SnapshotSenderOptions {
   readonly store: LogStore;
-  /** Maximum size of a chunk, in bytes. */
   readonly chunkBytesMax: number;
   readonly send: (to: ServerId, message: InstallSnapshotRequest) => void;
   /** Called if the snapshot cannot be read. The statechart then requests the chunk again. */
@@ -64,7 +63,7 @@ export class SnapshotSender {
     this.#serveNextRequest(to, transfer);
   }
 
-  /** Closes the file sent to `to`, so that the next chunk reopens it. Does nothing during I/O. */
+  /** Makes the next chunk for follower `to` reopen the snapshot file. Ignored during I/O. */
   reopen(to: ServerId): void {
     if (this.#transfers.get(to)?.isBusy === false) this.end(to);
   }
@@ -74,7 +73,6 @@ export class SnapshotSender {
     return this.#transfers.get(to)?.reader?.length;
   }
 
-  /** Ends the transfer to a follower. */
   end(to: ServerId): void {
     const transfer = this.#transfers.get(to);
     if (transfer === undefined) return;
@@ -83,7 +81,6 @@ export class SnapshotSender {
     if (!transfer.isBusy) transfer.reader?.close();
   }
 
-  /** Ends all transfers. */
   stop(): void {
     for (const to of this.#transfers.keys()) this.end(to);
   }
@@ -237,7 +234,6 @@ export class SnapshotReceiver {
     });
   }
 
-  /** Abandons the current transfer, if any. */
   stop(): void {
     const transfer = this.#transfer;
     if (transfer === undefined) return;

@@ -91,7 +91,7 @@ export class Snapshots {
   #appliedSizeAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /** Last entry of the snapshot that awaits a restore. No entries are applied while this is set. */
+  /** Last entry of a snapshot that is yet to be restored. While set, no entries are applied. */
   #restoreTarget: LogBase | undefined;
   #isStopped = false;
 
@@ -121,7 +121,6 @@ export class Snapshots {
     return this.#restoreTarget !== undefined;
   }
 
-  /** Whether a snapshot is being taken or restored. */
   get isBusy(): boolean {
     return this.#localSnapshots.isInProgress || this.isRestoring;
   }
@@ -165,7 +164,7 @@ export class Snapshots {
 
   #onUnreadable(cause: Error, to: ServerId, base: LogBase): void {
     const { clock, post, emit } = this.#options;
-    // Only the newest snapshot is replaced. The store has usually deleted an older one on purpose.
+    // Replace only the newest snapshot. If an older one is unreadable, it was probably deleted.
     if (base.index < this.#snapshotIndex) {
       return post({ type: 'snapshotFailed', base, to, atMs: clock.monotonicMs() });
     }
@@ -197,7 +196,6 @@ export class Snapshots {
 
   // ---- sending
 
-  /** Sends a snapshot chunk to a follower. */
   send(effect: SendChunk): void {
     const { base, offset } = effect.message;
     // Reopen the file at the start of a transfer. The file may have been deleted while the follower
@@ -228,7 +226,6 @@ export class Snapshots {
 
   // ---- receiving
 
-  /** Writes a snapshot chunk received from the leader. */
   receive(effect: StoreChunk): void {
     this.#receiver.store(effect);
   }
@@ -248,7 +245,6 @@ export class Snapshots {
 
   // ---- restoring
 
-  /** Restores the initial state at startup. */
   restoreAtStartup(
     base: LogBase,
     done: (error: Error | undefined, snapshot?: Snapshot) => void,
@@ -308,7 +304,6 @@ export class Snapshots {
     });
   }
 
-  /** Stops permanently, and abandons all work in progress. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelReplacement?.();

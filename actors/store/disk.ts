@@ -49,7 +49,7 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
-/** Whether preallocation may pause, because `allocatedBytes` is far enough ahead of the writes. */
+/** Whether the zero-filling of a new file may pause, now that `allocatedBytes` are filled. */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**

@@ -44,9 +44,9 @@ export interface Identity {
   /** Random id of this folder. Peers use it to detect a wiped or swapped folder. */
   readonly storeId: string;
   /**
-   * Bootstrap fingerprint: the initial members, as one string. Servers with different values belong
-   * to different clusters, even if the cluster ids match. Absent if none was given when the store
-   * was initialized.
+   * The cluster's fingerprint: its initial members, as one string. Servers with different values
+   * belong to different clusters, even if the cluster ids match. Absent if none was given when the
+   * store was initialized.
    */
   readonly founding?: string | undefined;
   /** Whether the cluster's membership has ever changed; see {@link LogStore.membersChanged}. */
@@ -63,7 +63,7 @@ export interface Recovered {
   readonly votedFor: ServerId | undefined;
   /** Last included entry of the newest durable snapshot; undefined if there is no snapshot. */
   readonly snapshot: LogBase | undefined;
-  /** The entry just before `entries`. Its index starts at 0, and never exceeds the snapshot's. */
+  /** The entry just before `entries`. Its index is initially 0, and at most that of `snapshot`. */
   readonly base: LogBase;
   /** The consecutive entries after `base`. */
   readonly entries: readonly Entry[];

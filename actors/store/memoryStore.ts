@@ -128,7 +128,6 @@ class MemoryStore implements LogStore {
     this.#snapshots.dropAllButNewest();
   }
 
-  /** Always reports free space: a memory store is never full. */
   findRoom(): void {
     this.#defer(() => this.#listener?.room(true));
   }

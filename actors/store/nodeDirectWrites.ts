@@ -13,7 +13,7 @@ const windowBytesMax = 1024 * 1024;
 /** The minimum number of bytes to read from disk when the cached window moves. */
 const readAheadBytes = 256 * 1024;
 
-/** The `statfs` types of ext4 and XFS. On other file systems, direct I/O is slower or differs. */
+/** The `statfs` types of ext4 and XFS. Elsewhere, direct I/O is slower or behaves differently. */
 const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
 /** Constructs resizable ArrayBuffers, which are page-aligned and allocate pages on first use. */
@@ -89,7 +89,7 @@ export class DirectWrites {
         (error, bytesWritten) => {
           if (!error && bytesWritten === length) done(null);
           else if (!error || error.code === 'EINVAL') this.#disable(fallback);
-          // A failed write counts as a failed sync, so it must not be retried through the fallback.
+          // Do not retry with `fallback`: this write also syncs, and a failed sync is final.
           else this.#disable(() => done(error));
         },
       );

@@ -19,7 +19,6 @@ const explanations: Readonly<Record<string, readonly [reason: string, remedy: st
   EIO: ['the disk failed', `replace the disk, and then ${replaceServerRemedy}`],
 };
 
-/** An error with the system's error code. */
 export type NodeDiskError = Error & { readonly code: string };
 
 /**

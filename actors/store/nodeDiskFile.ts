@@ -179,7 +179,7 @@ export function fillWithZeros(
   fillFrom(0);
 }
 
-/** A `GrowingFile` is synced after this many bytes, because large syncs delay the log. */
+/** A `GrowingFile` is synced after this many bytes, since a large sync would delay log writes. */
 const unsyncedBytesMax = 1024 * 1024;
 
 export interface GrowingFileOptions {

@@ -71,7 +71,7 @@ function addLockSocket(path: string, release: Release, done: LockCallback): void
   );
 }
 
-/** The folders that this process has locked. In any other folder, a lock with our PID is stale. */
+/** The folders that this process has locked. A lock file elsewhere that has our PID is stale. */
 const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */

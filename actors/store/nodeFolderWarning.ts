@@ -20,7 +20,6 @@ const sharedFileSystems: ReadonlyMap<number, string> = new Map([
 
 /** Facts about a folder, collected when it was locked. */
 export interface LockedFolder {
-  /** Path of the folder, which is quoted in the warning. */
   readonly path: string;
   /** The file system's type number, from `statfs` on Linux; undefined on other platforms. */
   readonly fileSystem: number | undefined;

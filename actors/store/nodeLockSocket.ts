@@ -42,7 +42,7 @@ export async function createLockSocket(path: string): Promise<RemoveLockSocket |
     await folder.close();
   };
   try {
-    // Listen before renaming: a visible socket that refuses connections would be taken as stale.
+    // Listen under a temporary name first. Otherwise others could mistake the socket for stale.
     await listen(server, shortPath(`${ownName}.new`));
     await fs.rename(join(path, `${ownName}.new`), join(path, ownName));
     isHeld = await contendForLock(path, ownName, (name) => probe(shortPath(name)));

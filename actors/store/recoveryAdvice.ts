@@ -4,7 +4,6 @@
 export const replaceServerRemedy =
   'replace this server by a new one ("raftchart member replace", in programs changeMembers)';
 
-/** Remedy for a damaged data folder or snapshot. */
 export const folderRemedy =
   'Keep a copy of the folder, then restore it from a backup taken after this server sent ' +
   `its last message. Without one, ${replaceServerRemedy}: the others have its data`;

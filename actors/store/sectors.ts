@@ -30,7 +30,6 @@ export function countZeroSectors(
   return count;
 }
 
-/** Whether every byte from `start` up to `end` is zero. */
 export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   return findNonZero(bytes, start, end) === end;
 }

@@ -30,7 +30,7 @@ export class ClusterTime {
 
   /**
    * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called when the host's
-   * clock starts to differ widely from cluster time, with the ms by which the host is ahead.
+   * clock starts to differ widely from cluster time. It receives how far the host is ahead, in ms.
    */
   constructor(clock: SteadyClock, lastStampMs: () => number, onSkew: (aheadMs: number) => void) {
     this.#clock = clock;
@@ -47,7 +47,7 @@ export class ClusterTime {
     if (aheadMs < 0 || aheadMs > entryDelayMsMax) this.#adoptTime(entry.stampMs);
   }
 
-  /** Called when this server becomes leader. From then on, peers' clocks are ignored. */
+  /** Called when this server becomes leader. From then on, the peers' clocks are ignored. */
   onLeadershipGained(): void {
     this.#followsLogTime = true;
   }

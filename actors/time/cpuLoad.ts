@@ -25,7 +25,7 @@ export interface LoadSource {
   read(path: string): string;
 }
 
-/** Minimum interval between samples, in ms. A sample takes 100 µs. */
+/** Minimum interval between CPU load samples, in ms. Taking a sample costs 100 µs. */
 const sampleIntervalMs = 200;
 
 /** Returns a function that reports runnable tasks per processor, or 0 if that is unknown. */

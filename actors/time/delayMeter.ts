@@ -18,7 +18,7 @@ export interface MeasuredDelays {
 const negligibleDelayMs = 10;
 /** Fraction by which a recorded peak delay decays per sample. A new peak takes effect at once. */
 const decayRate = 1 / 8;
-/** A longer pause counts as this many ms, because one long pause does not predict another. */
+/** Process pauses are capped at this many ms, because one long pause does not predict another. */
 const pauseMsMax = 400;
 /** Runnable tasks per processor that are normal when servers and clients share a machine. */
 const normalCpuLoad = 3;
@@ -48,7 +48,6 @@ export class DelayMeter {
     return this.#syncMs;
   }
 
-  /** Records that a write took `ms` to become durable. */
   recordSync(ms: number): void {
     this.#syncMs = Math.max(ms, this.#syncMs * (1 - decayRate));
     if (this.#syncMs >= negligibleDelayMs || this.#lastReported.syncMs > 0) this.#reportIfChanged();

@@ -5,16 +5,16 @@
  */
 import type { Clock } from './clock.js';
 
-/** A difference of up to this many ms from the wall clock, like an NTP step, is fixed at once. */
+/** If this clock is within this many ms of the wall clock, it is set to the wall clock at once. */
 const instantCorrectionMsMax = 20;
 /** A difference from the wall clock of more than this many ms is reported as a jump. */
 export const jumpMinMs = 1_000;
 /**
- * Rate at which this clock catches up with the wall clock when they differ by more than
+ * Gradual clock correction, in ms per elapsed ms. It applies to differences above
  * `instantCorrectionMsMax`. At this rate, correcting a 30-minute difference takes ten hours.
  */
 const slewRate = 0.05;
-/** Cap on the elapsed time, in ms, for which one call of `wallMs` applies `slewRate`. */
+/** One gradual clock correction (see `slewRate`) covers at most this much elapsed time, in ms. */
 const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {

@@ -18,7 +18,7 @@ interface Timer {
   deadlineMs: number;
   /** The duration that the timer was last set to, in ms. */
   periodMs: number;
-  /** When the underlying clock callback runs, possibly before the deadline; Infinity if unset. */
+  /** When the scheduled callback next checks the deadline, in ms; Infinity if none is scheduled. */
   wakeMs: number;
   cancel: Cancel;
 }
@@ -46,7 +46,6 @@ export class Timers {
     election: inactiveTimer(),
     heartbeat: inactiveTimer(),
   };
-  /** When an overdue heartbeat was last reported. */
   #lastOverdueMs = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #isSuspended = false;
@@ -102,7 +101,6 @@ export class Timers {
     };
   }
 
-  /** Stops both timers permanently. */
   stop(): void {
     this.#isStopped = true;
     for (const name of timerNames) {

@@ -52,7 +52,7 @@ export function invalidAddressMessage(label: string, text: string | undefined): 
   return `the address ${label} ${problem}; ${validateAddress(text ?? '') ?? formatAdvice}`;
 }
 
-/** Whether two texts are spellings of one address. Host names ignore case. Does no DNS lookup. */
+/** Whether two strings denote the same address. Ignores case in host names; does no DNS lookup. */
 export function isSameAddress(a: string, b: string): boolean {
   const [first, second] = [parseAddress(a), parseAddress(b)];
   if (first === undefined || second === undefined) return a === b;

@@ -72,7 +72,7 @@ export function encodeForwardRequest(
   if (includesPayload) writer.bytes(request.bytes);
 }
 
-/** Whether an encoded request is a long poll, which would keep its socket buffer in memory. */
+/** Whether an encoded request is a long poll. A pending one keeps its socket buffer in memory. */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }
@@ -99,7 +99,6 @@ export function decodeForwardRequest(body: Uint8Array): ForwardedRequest {
   });
 }
 
-/** Appends the response to request `id`. */
 export function encodeForwardResponse(
   writer: ByteWriter,
   id: number,
@@ -131,7 +130,7 @@ export function decodeForwardResponse(body: Uint8Array): { id: number; answer: F
   });
 }
 
-/** Returns a `done` response that omits the result. The requester computes it at `index`. */
+/** Returns a `done` response without the result, which the requester must compute itself. */
 export function omittedResultAt(index: number): ForwardAnswer {
   return { type: 'done', index, bytes: noBytes, isLeftOut: true };
 }

@@ -23,7 +23,6 @@ import {
 } from './peerIdentity.js';
 import type { Newcomer, TransportNotice, TransportOptions } from './transport.js';
 
-/** The range of wire versions that this release supports. */
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
 
 /**
@@ -38,7 +37,7 @@ export const newerCommandLevel = 2;
  */
 export const creationTrackingLevel = 4;
 
-/** This release's fixed handshake fields. `recoveryEpoch` (manual recoveries) is always 0. */
+/** This release's constant handshake fields. `recoveryEpoch` (manual recoveries) is always 0. */
 export const fixedHandshakeFields = {
   recoveryEpoch: 0,
   featureLevel: creationTrackingLevel,
@@ -68,7 +67,7 @@ export class Handshake {
   readonly #notify: (notify: TransportNotice) => void;
   readonly #isClientAllowed: ClientTokenCheck;
 
-  /** `notify` is called with a peer's new store id, a peer's time, or news of our own removal. */
+  /** `notify` is called when a handshake reveals a store id, a time or this server's removal. */
   constructor(
     options: TransportOptions,
     notify: (notify: TransportNotice) => void,
@@ -210,7 +209,7 @@ export class Handshake {
     );
   }
 
-  /** Whether this server dialed itself. A leader does that to check its own new address. */
+  /** Whether this server connected to itself, which a leader does to test its new address. */
   #isOwnProbe({ kind, serverId, receiverId, storeId }: Hello): boolean {
     const ownOptions = this.#options;
     const isOwnId = serverId === ownOptions.serverId && receiverId === ownOptions.serverId;

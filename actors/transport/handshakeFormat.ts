@@ -15,7 +15,6 @@ export const connectionKinds = [
   'client', // Carries the requests of a native client, and their responses.
 ] as const;
 
-/** One of {@link connectionKinds}. */
 export type ConnectionKind = (typeof connectionKinds)[number];
 
 /** The first frame of a connection, sent by the side that opened it (the dialer). */
@@ -36,8 +35,8 @@ export interface Hello {
   /** The client's secret; empty if there is none. */
   readonly token: string;
   /**
-   * The bootstrap fingerprint, which identifies the cluster's initial members. Empty if the dialer
-   * is a client or does not know it. Older releases do not send this field.
+   * The cluster's fingerprint, which identifies its initial members. Empty if the dialer is a
+   * client or does not know it. Older releases do not send this field.
    */
   readonly founding: string;
   /**
@@ -84,10 +83,9 @@ const magic = 0x54_46_41_52;
 const refusedCode = 0;
 const acceptedCode = 1;
 
-/** This code follows the reason in a rejection if the dialer was removed and must stop. */
+/** A code after the reason in a rejection. It means that the dialer was removed and must stop. */
 const removedCode = 1;
 
-/** Appends a hello as a frame body. */
 export function encodeHello(writer: ByteWriter, hello: Hello): void {
   writer.u32(magic);
   writer.u8(hello.lowestVersion);
@@ -136,7 +134,6 @@ export function decodeHello(body: Uint8Array): Hello {
   });
 }
 
-/** Appends a reply as a frame body. */
 export function encodeReply(writer: ByteWriter, reply: HandshakeReply): void {
   writer.u32(magic);
   if (reply.type === 'refused') {

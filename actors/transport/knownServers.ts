@@ -23,8 +23,8 @@ export interface PeerInfo {
 }
 
 /**
- * Maximum number of unknown servers to admit. It exceeds the size of any cluster, but is low enough
- * that all of them can be dialed.
+ * Maximum number of admitted servers that the local log does not list. It exceeds the size of any
+ * cluster, but is low enough that all of them can be dialed.
  */
 const unknownServersMax = 64;
 
@@ -42,7 +42,7 @@ export class KnownServers {
   #retiredIds: ReadonlySet<ServerId> = new Set();
   #isJoining: boolean;
   readonly #listensAtOwnAddress: boolean;
-  /** The addresses in the log, if every server was started at a different one. Never dialed. */
+  /** The log's old addresses, which are not dialed. Set if all servers started at new addresses. */
   #abandonedAddresses: ReadonlyMap<ServerId, string> | undefined;
 
   constructor(options: TransportOptions) {

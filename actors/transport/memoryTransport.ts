@@ -101,7 +101,6 @@ function linkName(from: ServerId, to: ServerId): string {
   return JSON.stringify([from, to]);
 }
 
-/** The result of a handshake with another transport. */
 interface Peer {
   readonly to: MemoryTransport;
   readonly isAccepted: boolean;
@@ -228,7 +227,7 @@ class MemoryTransport implements Transport {
       if (stream.isBetween(this.serverId, serverId)) stream.close();
   }
 
-  /** Returns the transport for `to`, shaking hands if necessary; undefined if it is unreachable. */
+  /** Returns the transport of `to`, after a handshake if needed; undefined if it is unreachable. */
   #resolvePeer(to: ServerId): MemoryTransport | undefined {
     if (!this.isOpen || this.#network.isCut(this.serverId, to)) return undefined;
     let link = this.#peers.get(to);
@@ -290,7 +289,7 @@ interface Receiver {
 /** Delivers all links' messages and tasks asynchronously and in order, one batch per tick. */
 class DeliveryQueue {
   readonly #defer: Clock['defer'];
-  /** Messages and receivers are in parallel arrays, to avoid an allocation per message. */
+  /** The receiver of each queued message. A parallel array avoids an allocation per message. */
   #receivers: Receiver[] = [];
   #messages: Message[] = [];
   #tasks: (() => void)[] = [];

@@ -6,7 +6,6 @@ export const peerRejectionPrefix = 'it refuses us: ';
 const reasonsPerPeerMax = 8;
 const peersMax = 256;
 
-/** Reports each distinct error once per peer. */
 export class PeerErrorReporter {
   readonly #report: (peer: string, reason: string) => void;
   readonly #reportedReasons = new Map<string, Set<string>>();

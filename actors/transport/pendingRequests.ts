@@ -17,7 +17,6 @@ export const transportResponses = {
   streamEnded: { type: 'unknown', reason: 'the connection ended before the answer' },
 } as const satisfies Record<string, ForwardAnswer>;
 
-/** Receives the response to a request. */
 export type ResponseCallback = (response: ForwardAnswer) => void;
 
 /** The callbacks of pending requests, by request id. */

@@ -41,7 +41,6 @@ export function checkFeatureLevels(
   return undefined;
 }
 
-/** Returns the error message for a request that `server` is too old to support. */
 export function olderReleaseMessage(server: string): string {
   return `${server} runs an older release, which does not know this command; upgrade it first`;
 }

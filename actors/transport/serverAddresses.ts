@@ -12,7 +12,7 @@ import type { Address } from './address.js';
 
 export class ServerAddresses {
   readonly #seeds: readonly Address[];
-  /** A random starting point in [0, 1) for the address lists, to spread clients over servers. */
+  /** Where to start in each address list, as a random fraction. This spreads the clients' load. */
   readonly #startFraction: number;
   #advertisedAddresses: readonly Address[] = [];
   #isMemberListVerified = false;
@@ -48,7 +48,6 @@ export class ServerAddresses {
     return !this.#isMemberListVerified && !includesAddress(this.#seeds, address);
   }
 
-  /** Records that a server responded at `address`. */
   markResponsive(address: Address): void {
     this.#triedAddresses.clear();
     this.#triedAddresses.add(formatAddress(address));

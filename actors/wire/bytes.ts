@@ -8,9 +8,9 @@ const twoTo21 = 2 ** 21;
 /** From this length on, `Uint8Array.set` copies faster than a loop. */
 const bulkCopyBytesMin = 16;
 /**
- * Size to which a writer's buffer shrinks after `smallUsesMax` consecutive uses that needed no
- * more. A single large write thus does not hold memory forever. Repeated large writes still reuse
- * the buffer, which avoids slow allocations.
+ * A writer's buffer shrinks to this size once `smallUsesMax` uses in a row have fit in it. A single
+ * large write thus does not hold memory forever. Repeated large writes still reuse the buffer,
+ * which avoids slow allocations.
  */
 const retainedBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
@@ -152,7 +152,6 @@ export class ByteReader {
     this.#end = end;
   }
 
-  /** Offset of the next read. */
   get offset(): number {
     return this.#offset;
   }

@@ -32,7 +32,6 @@ export type NativeCrc32 = (bytes: Uint8Array, seed: number) => number;
 const nativeBytesMin = 1_024;
 let nativeCrc32: NativeCrc32 | undefined;
 
-/** Registers a native implementation for long inputs. */
 export function useNativeCrc32(implementation: NativeCrc32): void {
   nativeCrc32 = implementation;
 }

@@ -48,7 +48,6 @@ export function endFrame(writer: ByteWriter, start: number): number {
   return bodyBytes;
 }
 
-/** Returns a frame header as a 32-bit word. */
 export function encodeFrameHeader(bodyBytes: number, part: FramePart): number {
   return bodyBytes + frameParts.indexOf(part) * 2 ** lengthBits;
 }

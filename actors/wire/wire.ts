@@ -33,7 +33,7 @@ export const typeCodes: Readonly<Record<MessageType, number>> = {
   TimeoutNowRequest: 9,
 };
 
-/** Size of an AppendEntries with one empty entry. Only entries and snapshot chunks reach it. */
+/** Minimum size of a message with an entry. Only snapshot chunks can also be this large. */
 export const entryMessageBytesMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
 
 /** Whether `body` is long enough to contain an entry. */

@@ -41,7 +41,6 @@ export interface LoadResult {
 /** A run fails if the server sends nothing for this long. */
 const responseTimeoutMs = 20_000;
 
-/** Runs a load once, and closes it. */
 export function runAndClose(load: Load, stop: StopCondition): Promise<LoadResult> {
   return load.run(stop).finally(() => load.close());
 }

@@ -64,7 +64,7 @@ function connectionPreface(): Uint8Array {
   ]);
 }
 
-/** Encodes the headers of a connection's first call, adding four to the HPACK dynamic table. */
+/** Encodes the headers of a connection's first call. Four of them enter HPACK's dynamic table. */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,

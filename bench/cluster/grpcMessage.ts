@@ -9,7 +9,7 @@ export function putRequest(key: string, value: string): Uint8Array {
   return grpcMessage(putFields(key, value));
 }
 
-/** Encodes an etcd TxnRequest that writes all `keys`: one PutRequest per repeated field 2. */
+/** Encodes an etcd TxnRequest that writes all `keys`. Its field 2 repeats once for each write. */
 export function putAllRequest(keys: readonly string[], value: string): Uint8Array {
   const puts = keys.map((key) => messageField(2, messageField(2, putFields(key, value))));
   return grpcMessage(concatenate(puts));

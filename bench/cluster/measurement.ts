@@ -72,7 +72,6 @@ const roundCount = 5;
 const warmUpMs = 1000;
 const measureMs = 3000;
 
-/** The operation to send, and its concurrency. */
 export interface Workload {
   readonly kind: OperationKind;
   /** TCP connections to the leader. */
@@ -99,7 +98,7 @@ export interface Measurement {
   /** Average number of cores that the kernel and all other processes used. */
   readonly otherCores: number;
   readonly operationsPerServerSecond: number;
-  /** CPU time of the generator per operation. */
+  /** CPU time that the load generator used per operation. */
   readonly generatorMicroseconds: number;
 }
 
@@ -199,7 +198,7 @@ export async function measureAlternately(
   return measurements.map(medianOf);
 }
 
-/** The table's header. CPU is in average cores; `other CPU` is the kernel and other processes. */
+/** The table's header. CPU is the average number of cores used; `other CPU` is all other work. */
 const tableHeader = [
   '',
   'operations/s',

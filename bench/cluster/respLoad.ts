@@ -108,7 +108,6 @@ export function encodeRespCommand(...args: readonly string[]): Uint8Array {
   return concatenate([encoder.encode(`*${args.length}\r\n`), ...parts]);
 }
 
-/** Length of the reply to a write. */
 export const okReplyBytes = '+OK\r\n'.length;
 /** Length of a bulk reply with the benchmark's value. */
 export const valueReplyBytes = `$${valueBytes}\r\n`.length + valueBytes + 2;

@@ -20,7 +20,7 @@ const lineBytesMax = 64 * 1024;
 export class ReplyScanner {
   #partialReply = new Uint8Array(0);
 
-  /** Reports each complete reply. `chunk` may be overwritten afterwards. Throws on RESP3 types. */
+  /** Calls `onReply` for each complete reply. Keeps no view of `chunk`. Throws on RESP3 types. */
   scan(chunk: Uint8Array, onReply: (bytes: Uint8Array, start: number, end: number) => void): void {
     const bytes =
       this.#partialReply.length === 0 ? chunk : concatenate([this.#partialReply, chunk]);

@@ -32,7 +32,7 @@ function isWithin(inner: Interval, outer: Interval): boolean {
   return inner.startMs >= outer.startMs - toleranceMs && inner.endMs <= outer.endMs + toleranceMs;
 }
 
-/** Number of `Date.now()` ticks to sample. One is too few: preemption can delay seeing it. */
+/** How many changes of `Date.now()` to observe. One is too few, since it may be noticed late. */
 const clockSampleCount = 10;
 
 /**

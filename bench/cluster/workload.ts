@@ -46,5 +46,5 @@ export class RequestBlock {
   }
 }
 
-/** The step between key indexes. It is coprime to every key count, so each key is visited. */
+/** The step from one key index to the next. As a large prime, it makes the walk visit every key. */
 const keyStride = 7919;

@@ -13,7 +13,6 @@ const callTimeoutMs = 5000;
 export interface EtcdOptions {
   /** A command, such as strace with its arguments, under which etcd is run. */
   readonly wrapperCommand?: readonly string[];
-  /** Additional arguments for etcd. */
   readonly extraArgs?: readonly string[];
 }
 

@@ -55,7 +55,6 @@ export abstract class ProcessCluster {
     return this.members.map((server) => this.clientPorts[server]!);
   }
 
-  /** Returns all members except `server`. */
   otherMembers(server: ServerIndex): ServerIndex[] {
     return this.members.filter((other) => other !== server);
   }
@@ -66,7 +65,6 @@ export abstract class ProcessCluster {
     await this.waitUntilCaughtUp();
   }
 
-  /** Starts a server that is not running. */
   start(server: ServerIndex, bootstrap = false): void {
     this.#processes.set(server, this.spawn(server, bootstrap));
   }
@@ -82,7 +80,6 @@ export abstract class ProcessCluster {
     await Promise.all([...this.#processes.keys()].map((server) => this.kill(server)));
   }
 
-  /** Kills a server and starts it again at once. */
   async restart(server: ServerIndex): Promise<void> {
     await this.kill(server);
     this.start(server);
@@ -107,7 +104,6 @@ export abstract class ProcessCluster {
     return this.#poller.leader();
   }
 
-  /** Waits for a leader, and returns its client port. */
   async leaderPort(): Promise<number> {
     return this.clientPorts[serverIndexOf((await this.leader()).id)]!;
   }

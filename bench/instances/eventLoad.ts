@@ -46,7 +46,7 @@ export async function runConcurrentLoops(
   return { events, ms: performance.now() - startMs };
 }
 
-/** Returns a function that yields the next of the benchmark's instances on each call. */
+/** Returns a function that cycles through the benchmark's instances, one per call. */
 export function roundRobin<T>(create: (key: string) => T): () => T {
   const items = Array.from({ length: instanceCount }, (_, index) => create(`gate${index}`));
   let position = 0;

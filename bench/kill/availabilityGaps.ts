@@ -28,7 +28,7 @@ export function gapsWithin(
   return gaps;
 }
 
-/** Returns the longest gap that ends in (fromMs, toMs], or an empty gap if there is none. */
+/** Returns the longest gap between acknowledgements that ends in (fromMs, toMs]; empty if none. */
 export function longestGap(acknowledgedMs: readonly number[], fromMs: number, toMs: number): Gap {
   return gapsWithin(acknowledgedMs, fromMs, toMs).reduce(
     (longest, gap) => (gapMs(gap) > gapMs(longest) ? gap : longest),

@@ -59,7 +59,7 @@ export class AppendHistory {
     return this.#lastAcknowledgedMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Counts the outcomes of the workers with this name prefix. Pending appends are `unknown`. */
+  /** Counts outcomes for workers whose name starts with `prefix`. Pending appends are `unknown`. */
   countOutcomes(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;

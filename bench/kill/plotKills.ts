@@ -46,18 +46,16 @@ export function killRows(acknowledgedMs: readonly number[], gaps: readonly Round
   );
 }
 
-/** Serializes the rows as JSON Lines. */
 export function serializeRows(rows: readonly KillRow[]): string {
   return rows.map((row) => `${JSON.stringify(row)}\n`).join('');
 }
 
-/** Parses the output of {@link serializeRows}. */
 export function parseRows(text: string): readonly KillRow[] {
   const lines = text.split('\n').filter((line) => line !== '');
   return lines.map((line) => JSON.parse(line) as KillRow);
 }
 
-/** Returns the number of histogram bins in a row. It is lower if the next round starts early. */
+/** Returns the number of histogram bins for one kill. There are fewer if its round ends early. */
 function binCount(endedMs: number): number {
   return Math.floor((beforeMs + Math.min(endedMs, afterMs)) / binMs);
 }

@@ -204,7 +204,7 @@ function leaderLabel({ id, term }: ServerStatus): string {
 
 const stallSampleMs = 5;
 
-/** Measures this process's event-loop stalls, during which the workers cannot send or receive. */
+/** Measures this process's event-loop stalls, which keep the workers from sending or receiving. */
 export class StallMonitor {
   readonly #timer: NodeJS.Timeout;
   #lastTickMs = performance.now();

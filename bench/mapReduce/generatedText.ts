@@ -42,7 +42,6 @@ export class GeneratedText {
     return Array.from({ length }, randomLetter).join('');
   }
 
-  /** Returns a pseudo-random number in [0, 1). */
   #nextRandom(): number {
     this.#randomState = (Math.imul(this.#randomState, 1_103_515_245) + 12_345) >>> 0;
     return this.#randomState / 2 ** 32;

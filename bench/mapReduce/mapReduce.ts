@@ -56,7 +56,7 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   );
 }
 
-/** Returns each contender's fastest of several runs. Throws if their word counts differ. */
+/** Returns the fastest run of each program compared. Throws if their word counts differ. */
 function fastestRuns(contenders: readonly (() => TimedRun)[]): TimedRun[] {
   const results = Array.from({ length: roundCount }, () => contenders.map((run) => run()));
   const [{ counts }] = results[0] as [TimedRun];

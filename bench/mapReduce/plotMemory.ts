@@ -2,7 +2,6 @@
 import { type PlotTheme, themes } from '../plotTheme.js';
 
 export interface MemoryPoint {
-  /** The size of the job's input, in MB. */
   readonly megabytes: number;
   /** The highest peak memory of any worker, in MB. */
   readonly workerMb: number;

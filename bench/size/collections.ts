@@ -26,7 +26,7 @@ const countedFractionMin = 0.9;
 interface Workload {
   readonly name: string;
   readonly add: (n: number) => string;
-  /** Returns the commands for the `n`th update, of `element`. They keep the collection's size. */
+  /** Returns the commands for update number `n`. They leave the collection's size unchanged. */
   readonly update: (n: number, element: number, size: number) => readonly string[];
 }
 
@@ -138,7 +138,7 @@ function createFilledMachine({ add }: Workload, size: number): Machine {
   return machine;
 }
 
-/** Returns the CPU time of one command, in µs. The updates are spread over the collection. */
+/** Returns the CPU time per update command, in µs, averaged over many different elements. */
 function updateMicros(machine: Machine, { update }: Workload, size: number): number {
   const commands: Uint8Array[] = [];
   for (let n = 0; commands.length < updateCount; n++)

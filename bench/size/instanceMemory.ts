@@ -17,7 +17,7 @@ const defaultInstances = 100_000;
 const serverCount = 3;
 const outstanding = 256;
 const instanceBytesMax = 1_200;
-/** Maximum ratio of the time per event with all instances to that with only 1 % of them. */
+/** How much slower an event may be with all instances than with only 1 % of them, as a ratio. */
 const slowdownMax = 1.5;
 /**
  * Limit for the memory that an open copy-on-write snapshot holds after 1 % of the instances have

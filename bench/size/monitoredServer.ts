@@ -36,7 +36,6 @@ export class MonitoredServer {
     return this.options.redisPort;
   }
 
-  /** Initializes the server's empty folder. */
   async bootstrap(): Promise<void> {
     await promisify(foundKvServer)(this.options);
   }
@@ -68,7 +67,7 @@ export class MonitoredServer {
     return this.waitForReport(description, (reports) => firstMatchingReportMs(reports, matches));
   }
 
-  /** Returns a server with this id and these ports, but the given folder and settings. */
+  /** Returns a copy of this server, with the same id and ports but another folder and settings. */
   withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
     return new MonitoredServer({ ...this.options, folder, settings });
   }
@@ -97,7 +96,6 @@ export class MonitoredServer {
     return maxOf([0, ...names.map((name) => statSync(join(folder, name)).size)]);
   }
 
-  /** Suspends or resumes the process. */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#process!.signal(signal);
   }

@@ -26,7 +26,6 @@ export interface ServerReport {
 
 type Reports = readonly ServerReport[];
 
-/** Serializes a report as one line. */
 export function reportLine(report: ServerReport): string {
   return `${JSON.stringify(report)}\n`;
 }

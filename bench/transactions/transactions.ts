@@ -70,7 +70,7 @@ export async function run(print: Print): Promise<boolean> {
   });
 }
 
-/** Alternates the two loads, adds a table row, and returns the ratio of their median rates. */
+/** Measures two loads in turns, adds a table row, and returns the ratio of their median rates. */
 async function compareRates(
   comparison: WorkloadComparison,
   ports: { readonly raftchart: number; readonly etcd: number },
@@ -206,7 +206,7 @@ const singleGroupExec: WorkloadComparison = {
   openBaseline: ({ raftchart }) => respLoadOf(respOperations.set)(raftchart),
 };
 
-/** Returns the key `distance` positions later, or a string above all keys if there is none. */
+/** Returns the key `distance` positions later. Past the last key, returns an upper bound. */
 function keyAfter(key: string, distance: number): string {
   return benchKeys[benchKeys.indexOf(key) + distance] ?? key.replace('key:0', 'key:1');
 }

@@ -78,7 +78,7 @@ function assertFolderOwner(
   if (ownerError !== undefined) throw new CliError(ownerError);
 }
 
-/** Rejects if the folder has more servers than requested. Running fewer hurts fault tolerance. */
+/** Rejects if the folder has more servers than requested, since some members would stay down. */
 async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<void> {
   const nextId = `s${servers.length + 1}`;
   const content = await readFolderContent(join(folder, nextId));

@@ -41,8 +41,8 @@ export class ClusterPoller {
 
   /** Waits until no server has more than `lagMax` committed entries left to apply. */
   caughtUp(lagMax = 0): Promise<ServerStatus> {
-    // Compare with the leader's status from before the fetch. Against its latest status, the
-    // servers might never catch up while writes continue.
+    // Compare with the status that the leader had before this fetch. Its latest status keeps
+    // advancing under load, so the servers might never catch up with that.
     return this.#waitFor('all servers to catch up', async (leader) =>
       areCaughtUp(await this.#fetchStatuses(), leader, lagMax),
     );

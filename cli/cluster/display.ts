@@ -5,7 +5,6 @@ import { ThrottledLines } from '../terminal/throttledLines.js';
 import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 
 export interface Display {
-  /** Updates the displayed state of the servers. */
   update(rows: readonly ServerRow[]): void;
   /** Prints a line that stays visible when the display is updated. */
   printLine(line: string): void;

@@ -36,14 +36,13 @@ export interface PlanOptions {
   readonly data: string;
   /** The first server's Redis port. */
   readonly port: number;
-  /** Number of servers. */
   readonly servers: number;
 }
 
 /** `raftchart start` listens on loopback only, because every client has full access. */
 export const loopback = '127.0.0.1';
 
-/** Plans servers s1, s2... on consecutive ports. */
+/** Returns the layout of a cluster with servers s1, s2... on consecutive ports. */
 export function clusterPlan({
   cluster,
   data: dataFolder,

@@ -63,7 +63,6 @@ export interface ResolvedServeOptions
   readonly maxmemory?: number;
   /** How long shutdown waits for requests in flight. */
   readonly drainMs: number;
-  /** The minimum election timeout. */
   readonly electionTimeoutMs?: number;
   /** Whether to initialize the data folder first. */
   readonly bootstrap?: boolean;
@@ -104,7 +103,7 @@ export async function serve(options: ServeOptions): Promise<void> {
       const record = { level, server: id, group, isProcessWide: true, message, ...details };
       supervisor.report({ type: 'log', record });
     },
-    // There is nothing to shut down yet. Exit explicitly, because PID 1 ignores signals.
+    // Nothing needs shutting down yet. Exit explicitly, as PID 1 ignores unhandled signals.
     onStopRequest: () => process.exit(0),
   };
   supervisor.onStopRequest((mode) => processContext.onStopRequest(mode));

@@ -18,7 +18,6 @@ export function addServerCommand(parent: Command, name: string, description: str
     );
 }
 
-/** Adds the required option `--servers`. */
 export function requireServersOption(command: Command): Command {
   const helpText = 'all servers and their addresses: s1=host:port,s2=...';
   return command.requiredOption('--servers <list>', helpText, serversValue);

@@ -25,10 +25,8 @@ const stderrCharsMax = 8_192;
  */
 const drainMs = 2_000;
 
-/** Settings that all servers share. */
 export interface ServerSettings {
   readonly liveView?: LiveViewFlags;
-  /** The password for Redis clients, if any. */
   readonly password: string | undefined;
   /** The command-line arguments that configure users and TLS on the Redis port. */
   readonly protection?: readonly string[];
@@ -38,9 +36,7 @@ export interface ServerSettings {
   readonly maxmemory: number;
 }
 
-/** Receives the events of a server process. */
 export interface ServerListener {
-  /** Called when the server's state or status changes. */
   onChange(server: ServerProcess): void;
   onLog(record: LogRecord): void;
 }
@@ -68,7 +64,6 @@ export class ServerProcess {
   readonly #ended: Promise<void>;
   readonly #listener: ServerListener;
 
-  /** Spawns the process. */
   constructor(
     plan: ClusterPlan,
     planned: PlannedServer,
@@ -132,7 +127,6 @@ export class ServerProcess {
     this.#listener.onChange(this);
   }
 
-  /** Whether the server has stopped, was removed from the cluster or is down. */
   get isFinished(): boolean {
     return ['stopped', 'removed', 'down'].includes(this.state);
   }

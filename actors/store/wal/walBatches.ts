@@ -20,9 +20,8 @@ import {
 /** Records that share one write and one sync. The buffer starts with space for the header. */
 export interface Batch {
   readonly writer: ByteWriter;
-  /** Number of records in the batch. */
   recordCount: number;
-  /** Sequence number of the last write whose final record is in this batch; 0 if there is none. */
+  /** Sequence number of the last write that this batch completes; 0 if it completes none. */
   lastWriteNumber: number;
   /** Highest index of an entry or a log reset in the batch; 0 if there is none. */
   indexMax: number;
@@ -68,8 +67,8 @@ export class WalBatches {
   #reusableBatch: Batch | undefined;
 
   /**
-   * Limits batches so that one fits in a segment with a checkpoint. Only an oversized record can
-   * exceed that limit.
+   * Sizes batches so that a batch and a checkpoint fit in one segment. Only a batch with a single
+   * oversized record can be larger.
    */
   constructor({ segmentBytes, segmentRecordsMax }: WalLimits, group = 0) {
     this.#group = group;
@@ -178,12 +177,11 @@ export class WalBatches {
     this.#reusableBatch = batch;
   }
 
-  /** Drops all queued batches. */
   clear(): void {
     this.#queue = [emptyBatch()];
   }
 
-  /** Returns a batch with space for a record of up to `length` bytes, and counts that record. */
+  /** Returns a batch with space for `length` more bytes, and increments its record count. */
   #batchForRecord(length: number): Batch {
     let batch = this.#queue.at(-1)!;
     if (!isEmpty(batch) && this.#isFull(batch, length)) {
@@ -201,7 +199,6 @@ export class WalBatches {
     return recordCount >= this.#recordsMax || writer.length + length > bytesMax;
   }
 
-  /** Stores the log's new last index and term, and updates the batch's highest index. */
   #setLastEntry(batch: Batch, index: number, term: number): void {
     this.state.lastIndex = index;
     this.state.lastTerm = term;

@@ -62,7 +62,7 @@ export class WalCompaction {
   #onRemoved(error: Error | undefined): void {
     this.#isRemoving = false;
     if (this.#isStopped) return this.#onIdle?.();
-    // Some file systems need free space even to delete a file. The next compaction retries.
+    // Ignore a full disk: some file systems need space to delete. The next compaction retries.
     if (error !== undefined && isOutOfSpace(error)) return;
     if (error !== undefined) return this.#fail(error);
     this.#segments.retrySpareCreation();

@@ -16,7 +16,6 @@ import { type RecoveredLog, recoverLog, type SegmentContents } from './walRecove
 import { type Segment, writeDurably } from './walSegments.js';
 import { isNewerSnapshot, isSnapshotPart, parseSnapshotFileName } from './walSnapshotName.js';
 
-/** The contents of a data folder. */
 export interface WalFolder {
   readonly identity: Identity;
   readonly log: RecoveredLog;

@@ -38,7 +38,6 @@ const batchMagicFirstByte = batchMagic & 0xff;
 const segmentCrcOffset = segmentHeaderBytes - 4;
 const batchCrcOffset = batchHeaderBytes - 4;
 
-/** The fields of a segment header. */
 export interface SegmentHeader {
   readonly number: number;
   readonly clusterId: string;
@@ -90,7 +89,6 @@ export function segmentNumber(name: string): number | undefined {
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** Returns the seed for the batch header checksums of a store. */
 export function checksumSeed(clusterId: string, storeId: string): number {
   return crc32(new TextEncoder().encode(JSON.stringify([clusterId, storeId])));
 }
@@ -169,7 +167,7 @@ export function readBatchHeader(
   };
 }
 
-/** Finds the next intact batch header, from `startOffset` on, whose number is >= `numberMin`. */
+/** Finds the next intact header at or after `startOffset` with a batch number >= `numberMin`. */
 export function findBatch(
   bytes: Uint8Array,
   startOffset: number,

@@ -19,7 +19,7 @@ const formatVersions = { first: 1, membersChanged: 2 } as const;
 export const identityRemedy =
   'Restore the file from a backup of this folder, or ' + replaceServerRemedy;
 
-/** Encodes the identity file. Older releases ignore `founding`, the bootstrap fingerprint. */
+/** Encodes the identity file. Older releases ignore `founding`, the cluster's fingerprint. */
 export function encodeIdentity(identity: Identity): Uint8Array {
   const { clusterId, serverId, storeId, founding, membersChanged } = identity;
   const formatVersion = formatVersions[membersChanged === true ? 'membersChanged' : 'first'];
@@ -50,7 +50,7 @@ function checksum(line: string): string {
   return crc32(new TextEncoder().encode(line)).toString(16).padStart(8, '0');
 }
 
-/** The identity file of an open folder. Its only update is setting `membersChanged`. */
+/** The identity file of an open folder. The only field that ever changes is `membersChanged`. */
 export class IdentityFile {
   readonly #disk: Disk;
   readonly #fail: (error: Error) => void;

@@ -131,7 +131,7 @@ export class WalLog {
     });
   }
 
-  /** Finalizes a batch for appending to a segment. A segment's first batch gets a checkpoint. */
+  /** Fills in a batch's header. The first batch of a segment also gets a checkpoint. */
   #seal(batch: Batch, { number: segment, offset }: Segment): Uint8Array {
     const { writer } = batch;
     if (offset === segmentHeaderBytes)

@@ -23,7 +23,7 @@ export const recordKinds = { vote: 1, entry: 2, knownStore: 3, base: 4, checkpoi
 export const smallRecordBytesMax = 512;
 const recordHeaderBytes = 5;
 
-/** A summary of the log's state. Each new segment starts with one, so old ones can be deleted. */
+/** A summary of the log's state. It opens each segment, so that older segments can be deleted. */
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;
@@ -67,7 +67,6 @@ export function writeEntryRecord(writer: ByteWriter, group: number, entry: Entry
   writeEntry(writer, entry);
 }
 
-/** Returns the number of bytes that {@link writeEntryRecord} writes. */
 export function entryRecordBytes(entry: Entry): number {
   return recordHeaderBytes + entryHeaderBytes + entry.bytes.length;
 }

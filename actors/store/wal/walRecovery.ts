@@ -35,7 +35,6 @@ import {
 import { type ReconciledLog, reconcileWithSnapshot, WalReplay } from './walReplay.js';
 import { snapshotFileName } from './walSnapshotName.js';
 
-/** The contents of a segment file. */
 export interface SegmentContents {
   readonly number: number;
   readonly bytes: Uint8Array;

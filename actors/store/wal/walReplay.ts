@@ -24,7 +24,7 @@ export class WalReplay {
   /** Number of records replayed since the last call of {@link takeSegmentStats}. */
   #recordCount = 0;
   #indexMax = 0;
-  /** The log's last entry according to the first checkpoint. Entries up to it may be deleted. */
+  /** The last log entry when the first checkpoint was written. Entries up to it may be missing. */
   #checkpointEntry = { index: 0, term: 0 };
   /** The group number that every record must have. */
   readonly group: number;
@@ -44,7 +44,6 @@ export class WalReplay {
     return this.entries.at(-1)?.index ?? this.base?.index ?? this.#checkpointEntry.index;
   }
 
-  /** Term of the entry at `lastIndex`. */
   get lastTerm(): number {
     return this.entries.at(-1)?.term ?? this.base?.term ?? this.#checkpointEntry.term;
   }
@@ -96,7 +95,7 @@ export class WalReplay {
     else throw new RangeError(`unknown record code ${kind}`);
   }
 
-  /** Adds an entry, after dropping all entries from its index on (Figure 2, AppendEntries 3). */
+  /** Adds an entry, replacing all entries from its index on (Figure 2, AppendEntries step 3). */
   #applyEntry(entry: Entry): void {
     const { entries, lastIndex } = this;
     const { index } = entry;

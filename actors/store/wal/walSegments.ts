@@ -36,7 +36,6 @@ export interface SegmentListener {
 export interface WalSegmentsOptions {
   readonly disk: Disk;
   readonly limits: WalLimits;
-  /** Encodes the header of the segment with the given number. */
   readonly encodeHeader: (number: number) => Uint8Array;
   readonly fullSegments: readonly UsedSegment[];
   readonly current: Segment;
@@ -46,7 +45,7 @@ export interface WalSegmentsOptions {
 
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
-/** Preallocation may pause once it has this many times the bytes used in the current segment. */
+/** Filling the spare segment may pause at this multiple of the current segment's used bytes. */
 const spareHeadStartFactor = 1.5;
 
 export class WalSegments {
@@ -168,7 +167,6 @@ export class WalSegments {
       : undefined;
   }
 
-  /** Forgets the oldest segment after its file was deleted. */
   forgetOldest(): void {
     this.#fullSegments.shift();
   }
@@ -226,7 +224,6 @@ export function createSegment(
   disk.create(name, segmentBytes, onCreated, hasTime);
 }
 
-/** Writes `bytes` and then syncs the file. */
 export function writeDurably(
   file: DiskFile,
   offset: number,

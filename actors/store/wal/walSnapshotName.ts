@@ -26,7 +26,6 @@ export function parseSnapshotFileName(name: string, group = 0): LogBase | undefi
   return snapshotFileName(base, group) === name ? base : undefined;
 }
 
-/** Whether `name` is the temporary file of an uncommitted snapshot. */
 export function isSnapshotPart(name: string): boolean {
   return partPattern.test(name);
 }

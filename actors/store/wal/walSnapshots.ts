@@ -5,7 +5,7 @@ import type { Disk, Done, GrowingFile, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
 import { isNewerSnapshot, snapshotFileName, snapshotPartName } from './walSnapshotName.js';
 
-/** A reader, a writer or an unfinished `open` call, which must be ended when the store closes. */
+/** A snapshot reader, writer or unfinished `open` call. Closing the store must end each one. */
 interface OpenHandle {
   end(done: () => void): void;
 }
@@ -37,7 +37,6 @@ export class SnapshotFiles {
     return this.#committedSnapshots[1];
   }
 
-  /** See `LogStore.createSnapshot`. */
   create(base: LogBase, done: Done<SnapshotWriter>): void {
     if (this.#isClosed) return done(this.#closedError(), noWriter);
     const tempName = snapshotPartName(base, ++this.#writerCount, this.#group);
@@ -60,7 +59,6 @@ export class SnapshotFiles {
     });
   }
 
-  /** See `LogStore.openSnapshot`. */
   open(requestedBase: LogBase, done: Done<SnapshotReader>): void {
     const base = this.#committedSnapshots.find((snapshot) => isSameBase(snapshot, requestedBase));
     const name = snapshotFileName(base ?? requestedBase, this.#group);
@@ -86,7 +84,7 @@ export class SnapshotFiles {
     const position = this.#committedSnapshots.indexOf(base);
     this.#committedSnapshots.splice(position, 1);
     this.#disk.remove(snapshotFileName(base, this.#group), (error) => {
-      // ENOENT is harmless: a duplicate of this obsolete snapshot was already deleted.
+      // Ignore ENOENT: this snapshot was committed twice, and its file is already deleted.
       if (error === undefined || (error as { code?: unknown }).code === 'ENOENT')
         return done(undefined);
       this.#addCommitted(base);

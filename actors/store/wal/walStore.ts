@@ -261,7 +261,7 @@ class WalStore implements LogStore {
     this.#writeNextBatch();
   }
 
-  /** Starts writing the next batch, unless one is in flight or no segment can take it yet. */
+  /** Starts writing the next batch, unless a write is in flight or no segment has space yet. */
   #writeNextBatch(): void {
     const log = this.#log;
     const nextBatch = this.#batches.next;
@@ -280,7 +280,7 @@ class WalStore implements LogStore {
     this.#writeAndReport();
   }
 
-  /** Starts the next batch, and then reports durable writes. This order keeps the disk busy. */
+  /** Starts the next batch write before reporting durable writes, to keep the disk busy. */
   #writeAndReport(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#writeNextBatch();

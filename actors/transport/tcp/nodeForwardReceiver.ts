@@ -144,7 +144,7 @@ export class TcpForwardReceiver implements ConnectionHandler {
     return isOverLimit ? tooManyWatches(limits) : undefined;
   }
 
-  /** Pauses reading while too many bytes of responses are unsent or of requests are pending. */
+  /** Pauses reading while unsent responses or pending requests exceed their size limit. */
   #applyBackpressure(): void {
     const connection = this.#connection;
     if (connection.isEnded) return;

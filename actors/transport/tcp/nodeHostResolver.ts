@@ -27,7 +27,7 @@ export interface NameServices {
   probe(host: string, done: () => void): void;
 }
 
-/** A lookup that takes longer than this many ms is late: callers then get the cached result. */
+/** If a DNS lookup takes longer than this many ms, its callers get the cached result instead. */
 export const slowLookupMs = 200;
 
 /** The lookup state and the last result of one host name. */
@@ -124,7 +124,6 @@ const systemServices: NameServices = {
   },
 };
 
-/** The resolver that all servers and clients in this process share. */
 export const hostResolver = new HostResolver(systemServices);
 
 /** Adapts {@link hostResolver} to the `lookup` option of `net.connect` and `tls.connect`. */

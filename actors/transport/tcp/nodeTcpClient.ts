@@ -282,7 +282,7 @@ class TcpClient implements TcpClientPort {
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 
-  /** Disconnects from a silent server, since a machine that loses power closes no socket. */
+  /** Disconnects if the server has been silent too long. A power failure closes no socket. */
   #checkSilence(): void {
     this.#silenceTimer = undefined;
     const stream = this.#stream;
@@ -305,7 +305,7 @@ class TcpClient implements TcpClientPort {
   }
 }
 
-/** Returns the voters' addresses from a members report. Omits those that need TLS if it is off. */
+/** Returns the voters' addresses from a report. Without TLS, omits those that require it. */
 export function advertisedAddresses(report: Uint8Array, options: TcpClientOptions): Address[] {
   return parseMembers(report).flatMap(({ address, role }) => {
     const parsed = role === 'voter' ? parseAddress(address) : undefined;

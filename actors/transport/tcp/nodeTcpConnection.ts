@@ -22,7 +22,6 @@ import { WireError } from '../../wire/wireError.js';
 import { handshakeBytesMax } from '../handshakeFormat.js';
 import { describeSocketError } from './nodeTcpError.js';
 
-/** Receives the events of a connection. */
 export interface ConnectionHandler {
   /** A complete message arrived. Throwing a WireError closes the connection. */
   onMessage(body: Uint8Array): void;
@@ -42,7 +41,6 @@ const socketBytesMax = 512 * 1024;
 /** Limit on queued bytes written per event-loop tick, so that other connections get served. */
 const tickBytesMax = 512 * 1024;
 
-/** A socket that carries frames. */
 export class TcpConnection {
   /** The current event handler. Replaced once the handshake is done. */
   handler: ConnectionHandler = { onMessage: () => {}, onEnd: () => {} };
@@ -84,7 +82,6 @@ export class TcpConnection {
     return this.#socket.remoteAddress ?? 'an unknown address';
   }
 
-  /** Whether the connection has ended. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
@@ -99,7 +96,7 @@ export class TcpConnection {
     return this.#writer.length + this.#socket.writableLength;
   }
 
-  /** The tag that `beginFrame` was given for the oldest queued frame; Infinity if there is none. */
+  /** The `tag` of the oldest queued frame (see `beginFrame`); Infinity if none is queued. */
   get oldestQueuedTag(): number {
     return this.#queue.oldestTag;
   }
@@ -187,7 +184,6 @@ export class TcpConnection {
     this.#end(reason, false);
   }
 
-  /** Closes the connection because the peer violated the protocol. */
   closeWithProtocolError(reason: string): void {
     this.#end(reason, true);
   }
@@ -270,7 +266,7 @@ export class TcpConnection {
     } else this.handler.onMessage(assembler.end(body));
   };
 
-  /** Queues a long frame from `#writer` for fragmentation, or drops it if over the size limit. */
+  /** Moves an oversized frame to the queue, to be fragmented. Drops it if it exceeds the limit. */
   #extractLongFrame(bodyBytes: number): void {
     const buffered = this.#writer.finish();
     this.#writer = new ByteWriter();

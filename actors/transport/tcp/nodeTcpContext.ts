@@ -10,7 +10,6 @@ import { dial, type OutgoingConnection } from './nodeTcpDial.js';
 import type { TcpLimits } from './nodeTcpOptions.js';
 import type { TlsCredentials } from './nodeTls.js';
 
-/** The dependencies of a {@link TcpContext}. */
 export interface TcpContextOptions {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;
@@ -60,7 +59,6 @@ export class TcpContext implements TcpContextOptions {
     return [...this.#sockets.values()].flatMap((connection) => connection?.peer ?? []);
   }
 
-  /** Closes all connections with `peer`. */
   disconnect(peer: ServerId): void {
     for (const connection of this.#sockets.values())
       if (connection?.peer === peer) connection.close('it does not belong to the cluster');

@@ -1,7 +1,7 @@
 /** Detects two processes with one server id, which keep replacing each other's connection. */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** If a peer's connection is replaced this many times in `windowMs`, its id is a duplicate. */
+/** This many reconnects by one peer within `windowMs` mean that two processes share its id. */
 const replacementsMax = 4;
 const windowMs = 30_000;
 

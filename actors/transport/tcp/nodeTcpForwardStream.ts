@@ -18,15 +18,12 @@ export const unopenedStream: ForwardStream = {
   close: () => {},
 };
 
-/** Receives the events of a stream. */
 export interface StreamListener {
-  /** Called whenever a response arrives on the stream. */
   onResponse?(): void;
   /** The stream ended, and all of its pending requests were failed. */
   onEnd?(reason: string): void;
 }
 
-/** The limits of a request stream. */
 export interface StreamLimits extends ConnectionLimits {
   readonly requestsMax: number;
   readonly watchesMax: number;
@@ -56,7 +53,7 @@ export class TcpForwardStream implements ForwardStream {
   #isEstablished = false;
   #isEnded = false;
 
-  /** Requests are addressed to the leader of `term` (0: any), and buffered until the handshake. */
+  /** Requests go to the leader of `term`, or any leader if 0. They wait for the handshake. */
   constructor(
     outgoing: OutgoingConnection,
     handshake: DialerHandshake,
@@ -84,7 +81,6 @@ export class TcpForwardStream implements ForwardStream {
     return this.#pending.size - this.#watchCount - this.#backgroundCount;
   }
 
-  /** Number of pending watches. */
   get watchCount(): number {
     return this.#watchCount;
   }
@@ -189,7 +185,6 @@ function notConnectedResponse(reason: string): ForwardAnswer {
   return { type: 'notDone', reason: `${transportResponses.notConnected.reason}: ${reason}` };
 }
 
-/** Delivers a response asynchronously. */
 export function respondAsync(onResponse: ResponseCallback, response: ForwardAnswer): void {
   queueMicrotask(() => onResponse(response));
 }

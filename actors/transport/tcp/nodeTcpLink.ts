@@ -14,7 +14,7 @@ import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
-/** If nothing is sent for this fraction of `silenceMs`, the timeout for a reply starts over. */
+/** A pause in sending of this fraction of `silenceMs` restarts the timeout for a peer's reply. */
 const sendPauseFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
@@ -45,7 +45,6 @@ export class TcpLink {
     this.#dial();
   }
 
-  /** The address currently in use. */
   get address(): Address {
     return this.#addresses[this.#addressIndex]!;
   }
@@ -103,7 +102,6 @@ export class TcpLink {
     this.#dial();
   }
 
-  /** Closes the connection and stops redialing. */
   close(): void {
     clearTimeout(this.#retryTimer);
     this.#retryTimer = undefined;

@@ -157,7 +157,7 @@ export class TcpListener {
     this.#acceptors[kind](connection, serverId);
   }
 
-  /** Limits connections by kind. Raft connections replace each other, so they need no limit. */
+  /** Returns an error if too many connections of this kind are open. Kind `raft` has no limit. */
   #checkCapacity({ kind }: Hello): string | undefined {
     if (kind === 'raft') return undefined;
     const { connectionsMax } = this.#context.limits[kind];

@@ -93,12 +93,10 @@ export interface TcpLimits extends ConnectionLimits {
   };
 }
 
-/** Default limit on pending watches per connection. */
 export const watchesMaxDefault = 4_096;
 
 const mebibyte = 1024 * 1024;
 
-/** Applies the defaults to `options`. */
 export function tcpLimits(options: TcpOptions): TcpLimits {
   const { forward = {}, client = {} } = options;
   return {

@@ -35,7 +35,7 @@ export interface TlsRules {
   readonly defectsOf: (material: TlsMaterial) => ReadonlyMap<string, string>;
 }
 
-/** Periodically reloads certificates from their source. Unusable new ones are ignored. */
+/** Periodically reloads certificates from their source. Keeps the old ones if the new are bad. */
 export class ReloadingTls {
   readonly #source: TlsParts | (() => TlsParts);
   readonly #onError: (message: string) => void;
@@ -162,7 +162,7 @@ export class TlsCredentials extends ReloadingTls {
     super(source, onError, nativePortRules);
   }
 
-  /** The listener's options. Peers without a valid certificate may attempt the handshake. */
+  /** Returns the options for listening. They let peers without a valid certificate connect. */
   listenOptions() {
     const { ca = '', clientCa } = this.material.options;
     return {

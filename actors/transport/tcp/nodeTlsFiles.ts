@@ -25,7 +25,7 @@ export interface ListenerTlsOptions {
 
 type TlsPart = keyof TlsOptions;
 
-/** The certificates and key of any kind of listener. `ca` is needed only if it also dials. */
+/** The certificates and key of a listener. `ca` is needed only if it also opens connections. */
 export type TlsParts = { readonly [Part in TlsPart]?: string | undefined };
 
 /** Maps loaded options to the paths of their files, so that error messages can name the files. */

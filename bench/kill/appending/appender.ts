@@ -31,7 +31,6 @@ export interface Appender {
 const connectTimeoutMs = 200;
 const retryDelayMs = 10;
 
-/** An open connection to one server. */
 export interface AppendConnection {
   /** Appends `text` to the value of `key`. Never rejects. */
   append(key: string, text: string): Promise<AppendOutcome>;
@@ -91,7 +90,7 @@ export class FailoverAppender implements Appender {
   }
 }
 
-/** Overwrites keys, because etcd has no append. The test uses only its response times. */
+/** An etcd client that overwrites keys, as etcd has no append. Only its timing is measured. */
 export class EtcdAppender extends FailoverAppender {
   constructor(options: FailoverOptions) {
     super(connectEtcd, options);

@@ -52,7 +52,7 @@ export interface BackgroundLoad {
 const bigValueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
-/** GETs per slow reader. Together, their responses exceed a server's buffer for one client. */
+/** The number of GETs that a slow reader sends. Their responses overflow its server-side buffer. */
 const getsPerSlowReader = 8;
 /** How long a slow reader stays connected before a new one replaces it. */
 const slowReaderLifetimeMs = 5_000;
@@ -206,7 +206,7 @@ export const killCases = {
       `${clockJumpIntervalMs} ms, by up to two hours`,
     preload: new URL(`jumpingClock.js?ms=${clockJumpIntervalMs}`, import.meta.url),
     startBackground: writeExpiringKeys,
-    // Clock jumps should not affect raftchart, so comparing with an undisturbed etcd is fair.
+    // The comparison is still fair, because clock jumps should not affect raftchart at all.
     etcd: () => ({ unsupportedReason: 'changing its clock requires root' }),
   },
   'busy-loops': {

@@ -129,8 +129,8 @@ const etcdClient: SystemClient = {
 };
 
 /**
- * Maximum ratio of raftchart's downtime to etcd's. Both systems pick random election timeouts in
- * [t, 2t], so over a few kills their downtimes can differ by a factor of two purely by chance.
+ * Maximum ratio of raftchart's downtime to etcd's. Both systems pick election timeouts at random,
+ * up to twice the minimum. Over a few kills, downtimes can thus differ twofold by chance.
  */
 const gapRatioMax = 2;
 

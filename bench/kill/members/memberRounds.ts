@@ -76,7 +76,7 @@ export interface MemberRound {
  */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
-/** Allowance for machine noise, as a multiple of the longest response gap before any change. */
+/** Tolerance for machine noise, as a multiple of the longest pause in an undisturbed cluster. */
 const noiseFactor = 3;
 
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {

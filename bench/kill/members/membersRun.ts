@@ -24,7 +24,7 @@ import {
   verifyMemberGaps,
 } from './memberRounds.js';
 
-/** Duration of the warm-up, in ms. The baseline is measured next, before any membership change. */
+/** How long the load runs before the undisturbed cluster is measured as a baseline, in ms. */
 const warmUpMs = 2_000;
 const baselineMs = 5_000;
 

@@ -33,7 +33,6 @@ export const counterKeys: readonly string[] = (() => {
 })();
 
 export class SlotCounters {
-  /** The values that INCR returned, by slot. */
   readonly #returnedValues: Set<number>[] = counterKeys.map(() => new Set());
   readonly #unknownCounts = new Uint32Array(slotCount);
   /** A description of each case in which INCR returned the same value twice for one counter. */

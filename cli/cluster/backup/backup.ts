@@ -23,7 +23,7 @@ const readTimeoutMs = 15_000;
 /** Maximum number of times that an interrupted backup starts over. */
 const restartsMax = 3;
 
-/** The process that serves the backup lost its connection to a server during the download. */
+/** The error for a download that broke off because the process serving it lost a server. */
 class BackupInterrupted extends CliError {}
 
 /**
@@ -41,7 +41,7 @@ export async function backUp(file: string, options: BackupCommandOptions): Promi
   else console.log(summary);
 }
 
-/** Tries the `--connect` addresses in turn, until a backup succeeds or none can start a backup. */
+/** Tries each `--connect` address in turn until a backup succeeds or all of them have failed. */
 async function downloadFromAny(
   file: string,
   isPiped: boolean,

@@ -53,7 +53,6 @@ interface ScannedKey {
 }
 
 const scanCount = 1_000;
-/** The number of collections that are copied at once. */
 const concurrency = 16;
 const attemptsMax = 5;
 const examplesMax = 5;

@@ -29,7 +29,7 @@ export function exportKeys(file: string, options: ExportOptions): Promise<void> 
     };
     const source = { connection, access: options, database: 0, match: options.match, signal };
     const copier = new KeyCopier(source, sink);
-    // With a generator, copying starts only once the output is open, and an error aborts it.
+    // A generator delays the copying until the output is open, and stops it on an output error.
     async function* chunks(): AsyncGenerator<Uint8Array> {
       copier.run().then(
         () => output.end(),

@@ -106,7 +106,7 @@ class ClusterSink implements KeySink {
   readonly #options: ServersOptions;
   readonly #signal: AbortSignal;
   #defaultConnectionPromise: Promise<RedisConnection>;
-  /** The connections to the processes that MOVED redirects have named. */
+  /** For each slot, the connection to the process that a MOVED redirect has named for it. */
   readonly #connectionsBySlot = new Map<number, RedisConnection>();
   readonly #connectionsByAddress = new Map<string, RedisConnection>();
 

@@ -115,7 +115,7 @@ export function toSkipError(reply: RedisReply): KeySkipped {
   );
 }
 
-/** Returns commands that write the elements, each command of about {@link batchBytes}. */
+/** Returns the commands that write the elements. Each command has about {@link batchBytes}. */
 function buildWriteCommands(
   name: string,
   key: Uint8Array,

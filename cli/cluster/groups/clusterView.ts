@@ -23,7 +23,6 @@ import {
 export interface ProcessResult extends ReportResult {
   /** The membership of the process's first group. Undefined for release 0.1.0. */
   readonly members: MembersReport | undefined;
-  /** Whether the process was given with `--connect`. */
   readonly isFromConnectOption: boolean;
 }
 
@@ -135,7 +134,7 @@ export async function completeView(
         process: findProcess(processes, name, id, front),
       }),
     );
-    // Add the servers that the directory lacks: those still joining, or in an unplanned group.
+    // Add unlisted servers: those still joining, or in a group that the shard plan lacks.
     const unlistedServers = processes
       .filter((process) => hostedGroups(process).includes(name))
       .filter((process) => !members.some((member) => member.process === process))
@@ -204,7 +203,7 @@ function findProcess(
   );
 }
 
-/** Marks a process of another cluster as unreachable. It may reuse a stopped server's port. */
+/** Treats a process of another cluster as unreachable. It may be on a stopped server's port. */
 function markIfOtherCluster(
   process: ProcessResult,
   { groups, left: removedGroups }: GroupDirectory,

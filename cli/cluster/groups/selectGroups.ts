@@ -47,7 +47,7 @@ export async function selectGroups<T extends GroupOptions>(
   );
 }
 
-/** Whether a group is the first group of its processes. Such a group runs until they exit. */
+/** Whether this is the first group that its processes host. It runs until they exit. */
 function isFirstHostedGroup({ name, servers }: GroupView): boolean {
   return servers.some(({ process }) => process !== undefined && hostedGroups(process)[0] === name);
 }

@@ -60,7 +60,7 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
 
 /**
  * Fetches the membership of the additional groups that run in the first group's processes. Uses the
- * newest shard plan that any of the groups has, because a removed first group has an outdated one.
+ * newest shard plan of any group, since the first group's is outdated if that group was removed.
  */
 async function fetchColocatedGroups(
   options: JoinClusterOptions,

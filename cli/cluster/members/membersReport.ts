@@ -42,7 +42,6 @@ function learnerText(id: ServerId, follower: MembersView['followers'][string] | 
   return `${id} is receiving a snapshot: ${(snapshotOffset / 1e6).toFixed(1)} MB so far`;
 }
 
-/** Returns the JSON form of the membership. */
 export function membersDocument(view: MembersView): object {
   const { from: _from, fronts: _fronts, followers, ...report } = view;
   const members = report.members.map((member) => {

@@ -39,7 +39,7 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
   throw (results.find((result) => result.status === 'rejected') as PromiseRejectedResult).reason;
 }
 
-/** Counts the followers whose progress a report includes. Only the leader's report includes any. */
+/** The number of followers in a report. It is 0 unless the report comes from the leader. */
 const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
 /** Returns the argument that selects a group, if one is given. Older releases do not accept it. */

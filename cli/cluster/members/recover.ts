@@ -26,7 +26,6 @@ export interface RecoverOptions {
   readonly data: string;
   /** Whether the user accepts the possible data loss. If not, the command is a dry run. */
   readonly acceptLoss?: boolean;
-  /** Prints one JSON document instead of text. */
   readonly json?: boolean;
 }
 

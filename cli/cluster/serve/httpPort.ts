@@ -13,7 +13,7 @@ const requestTimeoutMs = 10_000;
 export class HttpPort {
   /** Serves the requests once the server exists. */
   handler: MonitoringHandler | undefined;
-  /** Describes what the process is doing while `handler` is not set yet. */
+  /** Describes what the process is doing, for responses that are sent before `handler` is set. */
   activity = 'is starting';
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();

@@ -11,7 +11,7 @@ import { throwAsCliError } from '../../cliError.js';
 import { readFolderContent } from '../bootstrapCluster.js';
 
 const pollIntervalMs = 200;
-/** Maximum number of polls to wait for `init` to unlock the folder once the identity exists. */
+/** How many times to check that `init` has unlocked the folder, once the identity file exists. */
 const lockPollsMax = 50;
 
 /** Resolves with the server id stored in `folder`. Calls `onWaiting` if there is none yet. */
