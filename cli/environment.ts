@@ -30,8 +30,9 @@ export function bindEnvironment(command: Command): void {
     if (isBound === undefined)
       command.error(`error: ${variable} is "${text}", but must be true or false`);
     if (!isBound) continue;
-    // Commander emits this event if the option is not on the command line. Commander has no
-    // listener of its own here, because `env()` is called after the option was added.
+    // Commander emits this event if the option is not on the command line. Ours is the only
+    // listener, because Commander adds its own only if `env()` is called before the option is
+    // added.
     command.on(`optionEnv:${option.env(variable).name()}`, () => {
       const value = isSwitch ? !option.negate : parseValue(command, option, text);
       command.setOptionValueWithSource(option.attributeName(), value, 'env');

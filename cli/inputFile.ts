@@ -5,7 +5,6 @@ import { BadInput } from '../sim/format/parseJson.js';
 import { CliError } from './cliError.js';
 import { verdictExitCodes } from './simulator/simulationReport.js';
 
-/** The default size limit: 16 MiB. */
 const defaultBytesMax = 16 * 1_024 * 1_024;
 const chunkBytes = 1_048_576;
 /** Delay before a read from an empty non-blocking pipe is retried. */

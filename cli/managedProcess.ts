@@ -34,7 +34,6 @@ export class ManagedProcess {
   stderr = '';
   /** The exit code or the terminating signal; undefined while the process runs. */
   exitStatus: number | NodeJS.Signals | undefined;
-  /** Set if the process could not be spawned. */
   spawnError: Error | undefined;
   /** Resolves with {@link exitStatus} once all output has been collected. Never rejects. */
   readonly ended: Promise<number | NodeJS.Signals>;
@@ -82,7 +81,6 @@ export class ManagedProcess {
     return readFileSync(this.#logPath, 'utf8');
   }
 
-  /** Returns the last `count` lines of {@link output}. */
   lastLines(count: number): string {
     return this.output().trimEnd().split('\n').slice(-count).join('\n');
   }

@@ -14,7 +14,7 @@ import { faultRules } from '../sim/faults/faults.js';
 export const serversMax = 9;
 /** The maximum number of Raft groups per process. It is low because the groups share one thread. */
 export const hostedGroupsMax = 8;
-/** Under `raftchart start`, a server's Raft port is its Redis port plus this offset. */
+/** In a cluster run by `raftchart start`, a server's Raft port is its Redis port plus this. */
 export const raftPortOffset = 100;
 
 const serverIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u;
@@ -77,7 +77,7 @@ export function folderValue(text: string): string {
   throw new InvalidArgumentError('Name a folder.');
 }
 
-/** Parses `--port` of `raftchart start`. It must leave room for every server's ports above it. */
+/** Parses the base port of `raftchart start`. All ports derived from it must stay below 65,536. */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
   return parseInteger(text, 1, portMax);
@@ -103,7 +103,6 @@ export function drainMsValue(text: string): number {
   return parseInteger(text, 0, 600_000);
 }
 
-/** Parses the minimum election timeout. */
 export function electionTimeoutMsValue(text: string): number {
   return parseInteger(text, 40, 60_000);
 }
@@ -113,7 +112,6 @@ export function countValue(text: string): number {
   return parseInteger(text, 1, 999_999_999);
 }
 
-/** Parses the number of worker processes. */
 export function workersValue(text: string): number {
   return parseInteger(text, 1, workersMax);
 }
@@ -126,7 +124,6 @@ export function nonNegativeValue(text: string): number {
 /** The number of possible seeds. A seed has at most nine digits. */
 const seedCount = 1_000_000_000;
 
-/** Parses a random seed. */
 export function seedValue(text: string): number {
   return parseInteger(text, 0, seedCount - 1);
 }
@@ -185,7 +182,7 @@ function faultKindsNamed(name: string): readonly FaultKind[] {
   throw new InvalidArgumentError(`"${name}" is no kind of fault. The kinds are ${validKinds}.`);
 }
 
-/** Parses `i/n`: part i of n, counted from 0. */
+/** Parses `i/n`, which selects part i (counted from 0) of a batch that is split into n parts. */
 export function shardValue(text: string): { readonly index: number; readonly of: number } {
   const [, index = '', of = ''] = /^(\d{1,6})\/(\d{1,6})$/u.exec(text) ?? [];
   if (of !== '' && Number(index) < Number(of)) return { index: Number(index), of: Number(of) };

@@ -34,7 +34,7 @@ export async function waitFor<T>(
   throw new Error(`timed out after ${timeoutMs} ms waiting for ${text}`);
 }
 
-/** Calls `run` with 0, 1, 2... until `signal` aborts, and sleeps `intervalMs` after each call. */
+/** Calls `run(0)`, `run(1)` and so on until `signal` aborts, sleeping `intervalMs` in between. */
 export async function repeatUntilAborted(
   intervalMs: number,
   signal: AbortSignal,

@@ -88,7 +88,7 @@ export function program(version: string, actions: Actions): Command {
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
   return raftchart.hook('preSubcommand', ({ args }, command) => {
-    // Ignore environment variables in a server that `start` spawned, since it inherits them.
+    // A server that `start` spawned ignores environment variables, since it only inherited them.
     if (['serve', 'init'].includes(command.name()) && !args.includes('--supervised'))
       bindEnvironment(command);
   });

@@ -67,8 +67,8 @@ export interface ChartTransition {
   /** The ids of the target states. Several targets lie in different parallel regions. */
   readonly targets: readonly string[];
   /**
-   * Whether no state is exited or entered. This is so if the transition has no target, or targets
-   * its own state without `reenter`.
+   * Whether the transition exits and enters no state. That is the case if it has no target, or
+   * targets its own state without `reenter`.
    */
   readonly isInternal: boolean;
   /** Whether the transition does nothing, and only keeps ancestors from handling the event. */
@@ -105,7 +105,7 @@ export interface ChartState {
   readonly meta: string | undefined;
   /** The output of a final state or the whole machine: JSON, or the name of a function. */
   readonly output: string | undefined;
-  /** The names of the entry and exit actions. */
+  /** The names of the actions that run when the state is entered. */
   readonly entry: readonly string[];
   readonly exit: readonly string[];
   /** The actors that run while the state is active. */
@@ -143,8 +143,8 @@ export function statesOf(state: ChartState): readonly ChartState[] {
 }
 
 /**
- * Converts a state node. `invokers` lists the machines that enclose it. If `invokers` is undefined,
- * invoked machines are left out.
+ * Converts a state node. `invokers` lists the machines that enclose the node, and is undefined if
+ * invoked machines should be left out.
  */
 function stateOf(node: AnyStateNode, invokers: readonly AnyStateMachine[] | undefined): ChartState {
   return {
@@ -194,8 +194,8 @@ function invokedCharts(
 }
 
 /**
- * Prefixes an invoked chart's state ids and transition names, to make them unique. The transition
- * names then match those in generated tests.
+ * Prefixes the state ids and transition names of an invoked chart, to make them unique. Generated
+ * tests use the same prefixed transition names.
  */
 function withPrefixes(state: ChartState, idPrefix: string, linePrefix: string): ChartState {
   const retarget = <T extends ChartBeginning>(transition: T): T => ({

@@ -82,7 +82,7 @@ export function stateLines(state: ChartState): readonly string[] {
 
 /**
  * Formats transitions as `event [guard] / actions (notes)`. Transitions that differ only by event
- * are merged. A result spans several lines only if its description does.
+ * are merged. Each text is one line, unless the transition has a multi-line description.
  */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();
@@ -128,7 +128,6 @@ export function takenCountText(taken: number | true): string {
   return `${Math.round(taken / 1e3 ** unitIndex)}${units[unitIndex]}`;
 }
 
-/** The maximum length of a formatted transition count, in characters. */
 export const takenTextLengthMax = 6;
 
 function longTakenCountText(taken: number | true): string {

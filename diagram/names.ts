@@ -20,7 +20,7 @@ export function triggerOf(type: string): Trigger {
   return parseBuiltInEvent(type)?.kind ?? 'event';
 }
 
-/** Returns the display name of an event type in `stateId`. `actorName` names an actor by id. */
+/** Returns the display name of an event in state `stateId`. `actorName` maps actor ids to names. */
 export function eventName(
   type: string,
   stateId: string,
@@ -75,7 +75,7 @@ function operandText(part: GuardCondition): string {
 /** The placeholder for a value that is known only at run time. */
 const computedPlaceholder = '(computed)';
 
-/** The names that JavaScript infers for anonymous functions from their property key. Not shown. */
+/** Function names to hide: JavaScript derives them from the property key of an inline function. */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',
@@ -188,7 +188,6 @@ function delayText(delay: unknown): string {
   return typeof delay === 'string' ? delay : computedPlaceholder;
 }
 
-/** Formats the input of an actor, if it has one. */
 function formatInput(input: unknown): readonly string[] {
   return input === undefined ? [] : ['with', formatValue(input)];
 }
@@ -217,7 +216,6 @@ function formatDelayAndId({ delay, id }: BuiltInFunction): readonly string[] {
   return delay === undefined ? idWords : ['after', delayText(delay), ...idWords];
 }
 
-/** Formats the target of an action. */
 function formatTarget(value: unknown): string {
   if (value === '#_parent') return 'parent';
   return typeof value === 'string' ? value : computedPlaceholder;

@@ -1,4 +1,4 @@
-/** Cuts a large chart down: to its upper levels, or to one state and its descendants. */
+/** Reduces a large chart to its upper levels, or to one state and its descendants. */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from './chart.js';
 import { asFinalState } from './topLevelState.js';
 import { findState } from './withActive.js';

@@ -35,7 +35,7 @@ export const candidate = raft.createStateConfig({
       { guard: 'isStale', actions: 'rejectSnapshot' },
       { target: 'follower', actions: 'readAgain' },
     ],
-    RequestVoteRequest: [updateTerm, { actions: 'refuseVote' }], // already voted for itself
+    RequestVoteRequest: [updateTerm, { actions: 'refuseVote' }], // a candidate voted for itself
     PreVoteRequest: [
       { guard: 'mayGrantPreVote', actions: 'grantPreVote' },
       { actions: 'refusePreVote' },
@@ -43,6 +43,6 @@ export const candidate = raft.createStateConfig({
     PreVoteResponse: [updateTerm, { actions: 'ignore' }],
     AppendEntriesResponse: [updateTerm, dropStale],
     InstallSnapshotResponse: [updateTerm, dropStale],
-    TimeoutNowRequest: [updateTerm, { actions: 'ignore' }], // already campaigning
+    TimeoutNowRequest: [updateTerm, { actions: 'ignore' }], // an election is already running
   },
 });

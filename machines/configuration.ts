@@ -18,7 +18,7 @@ export interface Member {
 
 /** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
-  /** The ids of the voters that the change in progress aims for. A new leader resumes from this. */
+  /** The target voter ids of the membership change in progress, so a new leader can resume it. */
   readonly wanted: readonly ServerId[];
   /** The ids of removed servers. Ids are never reused, so a new server inherits no old votes. */
   readonly retired: readonly ServerId[];

@@ -70,7 +70,7 @@ export interface ServerContext {
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
 
-  /** Write sequence numbers: of the latest disk write, and of the latest write of term or vote. */
+  /** The sequence number of the latest disk write. The last term or vote write is `voteNumber`. */
   readonly writeNumber: number;
   readonly voteNumber: number;
   /** The highest index up to which the current log is durable on the local disk. */
@@ -84,7 +84,7 @@ export interface ServerContext {
   /** The servers that granted or rejected their vote in this election or pre-vote. */
   readonly votesGranted: readonly ServerId[];
   readonly votesRefused: readonly ServerId[];
-  /** Elections started since this server last heard from a leader or voted for another server. */
+  /** The number of elections started since this server heard from a leader or voted for another. */
   readonly campaigns: number;
   /** The start time of the pre-vote in progress, if any, in ms on the monotonic clock. */
   readonly askingSinceMs: number | undefined;
@@ -124,14 +124,14 @@ export type ServerEvent =
   | { readonly type: 'timer.heartbeat'; readonly atMs: number }
   /** The process was paused, and has not yet read the messages that arrived meanwhile. */
   | { readonly type: 'heartbeatOverdue'; readonly atMs: number }
-  /** All writes up to `number` are durable; `lastIndex` is the log's end after that write. */
+  /** All writes up to sequence number `number` are durable. They end the log at `lastIndex`. */
   | {
       readonly type: 'persisted';
       readonly number: number;
       readonly lastIndex: number;
       readonly atMs: number;
     }
-  /** Asks the leader to append proposals, stamped with `wallMs` (raft.tla ClientRequest). */
+  /** Asks the leader to append proposals with the timestamp `wallMs` (raft.tla ClientRequest). */
   | {
       readonly type: 'ClientRequest';
       readonly proposals: readonly ProposedEntry[];
@@ -173,8 +173,8 @@ export type ServerEvent =
   | { readonly type: 'snapshotStored'; readonly snapshot: Snapshot; readonly atMs: number }
   /**
    * A snapshot transfer failed. If `to` is absent, this server was the receiver, and either its
-   * disk is full or the data is corrupt. If `to` is set, this server cannot read the snapshot that
-   * it was sending to the follower `to`, and a newer snapshot exists.
+   * disk is full or the data is corrupt. If `to` is set, this server was sending a snapshot to that
+   * follower but can no longer read it, and a newer snapshot exists.
    */
   | {
       readonly type: 'snapshotFailed';
@@ -204,7 +204,7 @@ export interface RuleResult {
   readonly effects: readonly Effect[];
 }
 
-/** Builds a starting server's context. Only term, vote and log survive (raft.tla Restart). */
+/** Builds a server's initial context. Term, vote and log survive a restart (raft.tla Restart). */
 export function initialContext({ input }: { input: ServerInput }): ServerContext {
   const log = Log.empty(input.base).append(input.entries);
   return {

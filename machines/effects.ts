@@ -6,7 +6,7 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 /** The two timers of a server. */
 export type TimerName = 'election' | 'heartbeat';
 
-/** Sends `message` once disk write number `awaits` is durable, or immediately if `awaits` is 0. */
+/** Sends `message` once the disk write with the number `awaits` is durable. 0 means at once. */
 export interface Send {
   readonly type: 'send';
   readonly to: ServerId;

@@ -12,14 +12,14 @@ export const follower = raft.createStateConfig({
       updateTerm,
       { guard: 'isStale', actions: 'rejectAppend' }, //       (Figure 2, AppendEntries 1)
       { guard: 'hasNoRoom', actions: 'hearLeaderOnly' }, //   disk full: do not respond
-      { guard: 'logOk', actions: 'acceptEntries' }, //        (steps 3 to 5; responds once durable)
-      { actions: 'askForEarlierEntries' }, //                 (step 2, with a conflict hint, §5.3)
+      { guard: 'logOk', actions: 'acceptEntries' }, //        (Figure 2, AppendEntries 3 to 5)
+      { actions: 'askForEarlierEntries' }, //                 log mismatch (AppendEntries 2, §5.3)
     ],
     RequestVoteRequest: [
       { guard: 'isDisturbing', actions: 'ignore' }, //        the leader is alive (thesis §4.2.3)
       updateTerm,
-      { guard: 'mayGrantVote', actions: 'grantVote' }, //     (RequestVote 2, §5.4.1; once durable)
-      { actions: 'refuseVote' }, //                           (RequestVote 1)
+      { guard: 'mayGrantVote', actions: 'grantVote' }, //     (Figure 2, RequestVote 2; §5.4.1)
+      { actions: 'refuseVote' }, //                           (Figure 2, RequestVote 1)
     ],
     PreVoteRequest: [
       { guard: 'hearsFromLeader', actions: 'refusePreVote' }, // (thesis §9.6)
@@ -28,10 +28,10 @@ export const follower = raft.createStateConfig({
     ],
     InstallSnapshotRequest: [
       updateTerm,
-      { guard: 'isStale', actions: 'rejectSnapshot' }, //     (Figure 13, 1)
-      { guard: 'isCovered', actions: 'acknowledgeSnapshot' }, // already committed here
-      { guard: 'isWantedChunk', actions: 'takeChunk' }, //    (steps 2 to 4; responds once written)
-      { actions: 'askForChunk' }, //                          not the chunk that is expected
+      { guard: 'isStale', actions: 'rejectSnapshot' }, //     (Figure 13, step 1)
+      { guard: 'isCovered', actions: 'acknowledgeSnapshot' }, // its entries are already committed
+      { guard: 'isWantedChunk', actions: 'takeChunk' }, //    (Figure 13, steps 2 to 4)
+      { actions: 'askForChunk' }, //                          wrong chunk: ask for the right one
     ],
     TimeoutNowRequest: [
       updateTerm,

@@ -33,7 +33,7 @@ export const leader = raft.createStateConfig({
       entry: 'startTransfer', //                              (thesis §3.10)
       exit: 'endTransfer',
       on: {
-        ClientRequest: { actions: 'ignore' }, //              so that the target can catch up
+        ClientRequest: { actions: 'ignore' }, //              let the transfer target catch up
         'timer.heartbeat': [
           checkQuorum,
           { guard: 'isTransferOverdue', target: 'serving', actions: 'sendHeartbeats' },
@@ -48,7 +48,7 @@ export const leader = raft.createStateConfig({
       { actions: 'startReadRound' }, //                       (§8, thesis §6.4)
     ],
     'timer.heartbeat': [checkQuorum, { actions: 'sendHeartbeats' }],
-    heartbeatOverdue: { actions: 'showLife' }, //             paused process: skip the quorum check
+    heartbeatOverdue: { actions: 'showLife' }, //             after a pause, skip the quorum check
     persisted: { guard: 'isOfThisTerm', actions: 'recordOwnMatch' },
     AppendEntriesResponse: [
       updateTerm,

@@ -22,7 +22,7 @@ export interface Leadership {
   readonly noOpIndex: number;
   /** The sequence number of the disk write that holds the no-op. */
   readonly noOpWrite: number;
-  /** The last index durable on the leader's disk: the leader's own `matchIndex`. */
+  /** The last index that is durable on the leader's disk. It acts as the leader's `matchIndex`. */
   readonly durableIndex: number;
   /** Replication progress of every other server, including `nextIndex` and `matchIndex`. */
   readonly progress: Readonly<Record<ServerId, Progress>>;
@@ -33,7 +33,7 @@ export interface Leadership {
   readonly beatMs: number;
   /** Whether the next heartbeat is scheduled early to announce a new commit index. */
   readonly isNoticeDue: boolean;
-  /** The followers that get their entries late and in batches, because of the `thrifty` setting. */
+  /** The followers that receive entries in delayed batches, since the quorum did not need them. */
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;
@@ -41,7 +41,6 @@ export interface Leadership {
   readonly hasToldTimeoutNow: boolean;
 }
 
-/** A leadership transfer in progress. */
 export interface Transfer {
   readonly to: ServerId;
   /** When the transfer began, in ms on the monotonic clock. */

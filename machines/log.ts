@@ -162,7 +162,7 @@ export class Log {
     return first;
   }
 
-  /** Returns the last index ≤ `index` whose term is ≤ `term`. Two logs may match there (§5.3). */
+  /** Returns the last index ≤ `index` whose term is ≤ `term`: a possible match point (§5.3). */
   lastIndexUpToTerm(index: number, term: number): number {
     let last = Math.min(index, this.lastIndex);
     while (last > this.base.index && this.termAt(last)! > term) last--;

@@ -70,14 +70,14 @@ export interface AppendEntriesResponse extends Envelope {
   readonly conflictTerm: number;
   /** On rejection: the first index of `conflictTerm`, or the follower's last index plus one. */
   readonly conflictIndex: number;
-  /** `round` and `sentMs` are echoed from the request. */
+  /** The `round` of the request. The request's `sentMs` is echoed in the same way. */
   readonly round: number;
   readonly sentMs: number;
   /** Index of the responder's latest configuration. */
   readonly configurationIndex: number;
 }
 
-/** A snapshot chunk, sent if the entries that a follower needs are compacted (§7, Figure 13). */
+/** One chunk of a snapshot, for a follower that needs compacted entries (§7, Figure 13). */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;

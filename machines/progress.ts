@@ -20,7 +20,6 @@ interface InFlightRequest {
   readonly bytes: number;
 }
 
-/** A snapshot being sent. */
 interface SnapshotTransfer {
   /** The last entry that the snapshot covers. */
   readonly base: LogBase;
@@ -52,7 +51,7 @@ export interface Progress {
   readonly round: number;
   /** When the follower last responded, in ms on the leader's monotonic clock. */
   readonly contactMs: number;
-  /** The send time of the latest request that the follower acknowledged. Leases count from it. */
+  /** When the leader sent the latest request that the follower acknowledged; used for leases. */
   readonly answeredSentMs: number;
 }
 

@@ -22,7 +22,7 @@ export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): bool
   return !isQuorum(halves, (id) => !refuses(id));
 }
 
-/** Returns the largest value that a quorum has reached. For `matchIndex`, that may be committed. */
+/** Returns the largest value that a quorum has reached, such as a majority's `matchIndex`. */
 export function quorumValue(halves: Halves, valueOfVoter: (id: ServerId) => number): number {
   let lowest = Number.POSITIVE_INFINITY;
   for (const voters of halves) {

@@ -99,7 +99,7 @@ export const raft = setup({
     hasCommittedNoOp: ({ context }) => context.commitIndex >= context.leadership!.noOpIndex,
   },
   actions: {
-    /** A no-op whose parameters carry effects. `createStepper` overrides it to collect them. */
+    /** A placeholder action that carries effects. `createStepper` overrides it to collect them. */
     perform: (_args, _params: { effects: readonly Effect[] }) => {},
     /** Raises the event again, so that the target state handles it. */
     readAgain: raise(({ event }: GuardArguments) => event),

@@ -14,7 +14,7 @@ type Peer = 's2' | 's3';
 
 /** An input to the server. Messages without `from` come from `s2`. */
 export type RoleModelEvent =
-  /** Time passes without a message, until the server's role reacts. */
+  /** No message arrives for so long that the timer of the server's role fires. */
   | { type: 'electionTimeout' }
   | { type: 'ClientRequest' }
   /** Asks whether the server would vote in the next term. */
@@ -22,12 +22,14 @@ export type RoleModelEvent =
   | { type: 'PreVoteResponse'; isRefused?: boolean }
   | { type: 'RequestVoteRequest'; from?: Peer; term?: RelativeTerm; isLogBehind?: boolean }
   | { type: 'RequestVoteResponse'; term?: RelativeTerm; isRefused?: boolean }
-  /** `carries` is the content: a new entry, a commit of the whole log, or entries past a gap. */
+  /**
+   * `carries` picks the content: a new entry, a commit of the whole log, or non-contiguous entries.
+   */
   | { type: 'AppendEntriesRequest'; term?: RelativeTerm; carries?: 'entry' | 'commit' | 'gap' }
   /** Unless `isRefused` is set, the response acknowledges the leader's whole log. */
   | { type: 'AppendEntriesResponse'; term?: RelativeTerm; isRefused?: boolean };
 
-/** The server's state, and what the latest event did to it. */
+/** The server's modelled state, and the outcome of the latest event. */
 export interface RoleModelContext {
   readonly votedFor: 's1' | Peer | null;
   readonly leaderId: 's1' | 's2' | null;
@@ -50,7 +52,6 @@ export interface RoleModel {
   readonly events: (snapshot: { readonly value: unknown }) => RoleModelEvent[];
 }
 
-/** The fields of all event types combined. */
 interface EventFields {
   readonly type: RoleModelEvent['type'];
   readonly from?: Peer;

@@ -26,7 +26,6 @@ export interface RuleAction {
   readonly rule: (context: ServerContext, event: ServerEvent) => RuleResult;
 }
 
-/** The part of a machine snapshot that a rule needs. */
 interface Snapshot<C> {
   readonly context: C;
 }

@@ -19,7 +19,7 @@ export interface Settings {
   readonly entriesPerMessageMax: number;
   /** Maximum payload bytes in one request. A larger entry is sent alone. */
   readonly bytesPerMessageMax: number;
-  /** Maximum number of unacknowledged requests that carry entries, per follower. */
+  /** The maximum number of unacknowledged AppendEntries requests with entries, per follower. */
   readonly messagesInFlightMax: number;
   /** Maximum unacknowledged payload bytes, per follower. */
   readonly bytesInFlightMax: number;

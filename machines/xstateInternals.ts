@@ -177,15 +177,15 @@ export const builtInActionTypes = {
 
 /** The parameters that built-in actions are executed with. Each action uses a subset. */
 export interface BuiltInActionParams {
-  /** Used by `raise` and `emit`. */
+  /** The event of a `raise` or `emit` action. */
   readonly event: EventObject;
-  /** Used by `raise` and `spawnChild`. */
+  /** The id that a `raise` action gives its timer, or that `spawnChild` gives the child. */
   readonly id?: string;
   /** The delay of a `raise`, in ms. Without a delay, the event is handled in the same macrostep. */
   readonly delay?: number;
-  /** Used by `cancel`. */
+  /** The id of the delayed event that a `cancel` action cancels. */
   readonly sendId: string;
-  /** Used by `spawnChild`. */
+  /** The name of the actor logic that a `spawnChild` action starts. */
   readonly src: string;
   readonly input: unknown;
 }
@@ -277,7 +277,7 @@ export function isPromiseLogic(logic: unknown): boolean {
   }
 }
 
-/** Returns an actor's observers. If one lacks an error handler, XState throws errors globally. */
+/** Returns an actor's observers. XState rethrows errors globally if one has no error handler. */
 export function observersOf(actor: object): Iterable<{ error?: (error: unknown) => void }> {
   return (actor as { readonly observers?: ReturnType<typeof observersOf> }).observers ?? [];
 }

@@ -42,8 +42,8 @@ export function fetchReports(
 }
 
 /**
- * Fetches the status report of a process, or of its server in `group`. Rejects with a {@link
- * CliError} on failure.
+ * Fetches the status report of a process. If `group` is set, the report is for that Raft group.
+ * Rejects with a {@link CliError} on failure.
  */
 export async function fetchReport(
   address: Address,
@@ -60,7 +60,7 @@ export async function fetchReport(
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
-/** Returns the report of the highest-term leader. A deposed leader may still claim to lead. */
+/** Returns the report of the leader with the highest term, since a deposed one may still lead. */
 export function leaderReport(
   results: readonly Pick<ReportResult, 'report'>[],
 ): KvReport | undefined {
@@ -68,7 +68,6 @@ export function leaderReport(
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
-/** Returns the error of the first server that failed. */
 export function firstError(results: readonly ReportResult[]): CliError | undefined {
   return results.find(({ error }) => error !== undefined)?.error;
 }

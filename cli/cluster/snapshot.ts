@@ -37,9 +37,9 @@ export async function takeSnapshots(options: GroupOptions): Promise<void> {
 }
 
 /**
- * Yields the servers to snapshot in each group. These are the servers that `--connect` names or, if
- * it names none of the group, all that respond. Throws a {@link CliError} if no server of a group
- * responds.
+ * Yields the servers that should take a snapshot. In each group, these are the servers that
+ * `--connect` names. If it names none of a group's servers, all that respond are used. Throws a
+ * {@link CliError} if no server of a group responds.
  */
 function* snapshotTargets(
   view: ClusterView,

@@ -50,7 +50,6 @@ export interface StartOptions
     RedisProtectionOptions {
   /** The HTTP address of the first server, for live view, metrics and probes. Default: none. */
   readonly http?: Address;
-  /** The password for Redis clients, if any. */
   readonly password?: string;
   /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster?: boolean;
@@ -60,7 +59,7 @@ export interface StartOptions
   readonly groups?: number;
 }
 
-/** A log message about a server is delayed this long, and dropped if that server is then down. */
+/** Log messages are delayed this long, and dropped if the server they concern has gone down. */
 const noticeDelayMs = 1_000;
 
 /**
@@ -116,13 +115,13 @@ function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroupCount: number)
   throw new CliError(`${absentId} has no data here: replace it before adding groups`);
 }
 
-/** Exits the process if a hung disk blocks the bootstrap after a stop signal. */
+/** Exits the process. Called if the bootstrap is still blocked on the disk after a stop signal. */
 function abortBootstrap(): void {
   console.error('raftchart: the disk did not respond in time; the bootstrap is incomplete');
   process.exit(1);
 }
 
-/** Returns example commands. They work at once, because servers queue requests during elections. */
+/** Returns example commands for the user to try. They work even before a leader is elected. */
 function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
   const firstPort = servers[0]!.redisPort;
   const lastPort = servers.at(-1)!.redisPort;
@@ -314,7 +313,6 @@ async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefin
   };
 }
 
-/** Returns the data folders of a cluster's servers, by server id. */
 async function findServerFolders(data: string, cluster: string) {
   const entries = await readdir(data, { withFileTypes: true }).catch(() => []);
   const folders = new Map<string, { folder: string; membersChanged?: boolean }>();

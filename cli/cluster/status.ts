@@ -99,7 +99,7 @@ function formatStatus({ json }: StatusOptions, view: ClusterView): string[] {
 
 type Cell = string | number | null | undefined;
 
-/** A table column. `cellOf` gets a server's own report, and the leader's data on that server. */
+/** A table column. `cellOf` receives a server's report, and the leader's progress data for it. */
 interface StatusColumn extends Column {
   cellOf(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
 }
@@ -136,7 +136,7 @@ function groupsTable({ seedProcesses: named, groups }: ClusterView): string[] {
   const rows = groups.flatMap(({ name, servers }) => {
     const leader = leaderReport(servers);
     return servers.map(({ id, process, report }) => {
-      // Its group lists this server, but its address is unknown. It was not queried, and may be up.
+      // A group member whose address is unknown was not queried, so it may well be up.
       const isNotQueried = process === undefined && id !== undefined;
       const cells = cellsOf(report, leader, id, isNotQueried ? 'unknown' : 'down');
       return [name, process === undefined ? '-' : addressText(process.address), ...cells];
@@ -165,7 +165,7 @@ function cellsOf(
   );
 }
 
-/** Returns the status as JSON: that of the `--connect` processes, and of all groups, if any. */
+/** Returns the JSON status of the `--connect` processes, plus that of each Raft group, if any. */
 function clusterDocument({ seedProcesses: named, groups }: ClusterView): object {
   if (groups.length === 0) return statusDocument(named);
   const [firstGroup] = named.flatMap(hostedGroups);

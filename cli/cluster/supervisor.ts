@@ -19,7 +19,6 @@ export interface Supervisor {
   report(report: ServerMessage): void;
   /** Calls `stop` when the server should stop, possibly more than once. */
   onStopRequest(stop: (mode: StopMode) => void): void;
-  /** Called after the server has stopped. */
   close(): void;
 }
 

@@ -57,7 +57,7 @@ export async function transferLeadership(givenOptions: TransferOptions): Promise
   console.log(line);
 }
 
-/** Returns the options with the name of the selected group, and the addresses of its servers. */
+/** Returns a copy of the options with the selected group's name and server addresses filled in. */
 async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
   const view = await fetchClusterView(options, replyTimeoutMs);
   const [firstGroup] = view.seedProcesses.flatMap(hostedGroups);
@@ -66,7 +66,6 @@ async function locateGroup(options: TransferOptions): Promise<TransferOptions> {
   return { ...others, group, connect: addressesOfGroup(respondingGroup(view, group)) };
 }
 
-/** Fetches each server's report for the selected group. */
 function fetchGroupReports(options: TransferOptions): Promise<readonly ReportResult[]> {
   return fetchReports(options, replyTimeoutMs, options.group);
 }

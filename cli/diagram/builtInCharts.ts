@@ -19,7 +19,6 @@ import { shards } from '../../services/shards/planning/shardController.js';
 import { coordinatorMachine } from '../../services/transactions/coordinatorMachine.js';
 import type { BuiltInChartName } from './diagramNames.js';
 
-/** A chart that ships with the project. */
 export interface BuiltInChart {
   readonly chart: Chart;
   /** The title of the picture, for screen readers. */

@@ -73,7 +73,6 @@ const writers: Readonly<Record<DiagramFormat, FormatWriter>> = {
   plantuml: toPlantUml,
 };
 
-/** The format for each file extension. */
 const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
   '.svg': 'svg',
   '.html': 'html',
@@ -209,7 +208,6 @@ function assertCountsMatch(chart: Chart, counts: Coverage, fileName: string): vo
   );
 }
 
-/** Whether the text looks like the output of `simulate --json`. */
 function isSimulationResult(text: string): boolean {
   try {
     return typeof JSON.parse(text).transitions === 'object';

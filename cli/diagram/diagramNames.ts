@@ -1,4 +1,4 @@
-/** The names of formats and built-in charts. The CLI shows them without loading diagram code. */
+/** The names of formats and built-in charts, kept apart so that help loads no diagram code. */
 
 export const diagramFormats = [
   'svg',

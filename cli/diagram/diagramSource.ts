@@ -16,7 +16,6 @@ import { verdictExitCodes } from '../simulator/simulationReport.js';
 import { builtInCharts } from './builtInCharts.js';
 import { type BuiltInChartName, builtInChartNames } from './diagramNames.js';
 
-/** A chart to draw, and its metadata. */
 export interface DiagramSource {
   readonly chart: Chart;
   readonly title?: string | undefined;
@@ -56,7 +55,6 @@ function unknownNameError(source: string): CliError {
   return badInput(`${source}: there is no such machine here, and no such file; ${hint}`);
 }
 
-/** Imports a module, and returns its exports. */
 async function loadExports(file: string): Promise<Readonly<Record<string, unknown>>> {
   if (!existsSync(file))
     throw badInput(`${file}: there is no such file; name a file that can be read`);

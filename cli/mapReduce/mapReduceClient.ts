@@ -9,7 +9,7 @@ import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
 import { addressText } from '../optionValues.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';
 
-/** Returns the options of `connectTo`. Throws a `CliError` if the token file is unreadable. */
+/** Builds the options for `connectTo`. Throws a `CliError` if the token file is unreadable. */
 export function connectionOptionsOf(options: JobClusterOptions): Entrance {
   return {
     servers: options.cluster.map(addressText),

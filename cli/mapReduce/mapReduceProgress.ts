@@ -20,7 +20,6 @@ const mebibyte = 1024 * kibibyte;
 /** If no task has started after this many ms, the display suggests starting workers. */
 const noWorkerHintMs = 5_000;
 
-/** Formats a size with a suitable unit. */
 function sizeText(bytes: number): string {
   if (bytes < kibibyte) return `${Math.round(bytes)} bytes`;
   return bytes < mebibyte
@@ -28,7 +27,6 @@ function sizeText(bytes: number): string {
     : `${(bytes / mebibyte).toFixed(1)} MiB`;
 }
 
-/** Formats a rate in bytes per second. */
 function rateText(bytes: number, seconds: number): string {
   return `${sizeText(seconds > 0 ? bytes / seconds : 0)}/s`;
 }
@@ -62,7 +60,7 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
 }
 
-/** Estimates the time left as if all tasks took equally long. Empty once the job has ended. */
+/** Estimates the time left, assuming that all tasks take equally long. Empty for an ended job. */
 function timeLeftLines({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);
@@ -96,7 +94,6 @@ export function noWorkerLine(
   return `no task has started yet: if there are no workers, start some with "${remedy}"`;
 }
 
-/** Displays a job's progress. */
 export interface ProgressDisplay {
   show(progress: JobProgress): void;
   /** Prints a line that stays visible when the display is redrawn. */

@@ -47,7 +47,7 @@ export async function mapReduceServe(options: MapReduceServeOptions): Promise<vo
   await server.stop();
 }
 
-/** Creates the server's TCP transport, which reads its TLS files only when it opens. */
+/** Creates the server's TCP transport. The TLS files are not read until the transport is opened. */
 function transportOf(options: MapReduceServeOptions) {
   const { listen } = options;
   const token = readTokenFile(options.clientTokenFile);

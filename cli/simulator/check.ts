@@ -20,7 +20,7 @@ import { verdictExitCodes } from './simulationReport.js';
 
 const transactionLengthMax = 100;
 
-/** For each kind of dependency in a cycle of transactions, formats the text that explains it. */
+/** Formatters that explain each kind of dependency in a cycle of transactions. */
 const dependencyTexts: Readonly<Record<DependencyKind, (key: string) => string>> = {
   'written over': (key) => `the next one appended to ${key} after it`,
   read: (key) => `the next one saw what it appended to ${key}`,

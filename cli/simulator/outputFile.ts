@@ -4,7 +4,7 @@ import { CliError } from '../cliError.js';
 
 const badUsageCode = 2;
 
-/** @throws CliError if the file cannot be written */
+/** Writes a text file. Throws a `CliError` if the file cannot be written. */
 export function writeOutputFile(file: string, text: string): void {
   try {
     writeFileSync(file, text);

@@ -56,8 +56,8 @@ export interface PageFilesOptions {
   /** The path of the SVG diagram. */
   readonly svg?: string;
   /**
-   * For the HTML page: how many alternative continuations of the run to simulate from each of 60
-   * points in time.
+   * The number of forks (alternative continuations of the run) that the HTML page shows for each of
+   * 60 points in time.
    */
   readonly futures?: number;
   /** Stops at this virtual time, in ms. */

@@ -55,12 +55,12 @@ export interface SimulateOptions {
   readonly out: string;
   /**
    * The number of forks (alternative continuations) of a failing run to simulate from each of 60
-   * points in time. 0 disables forks. Default: none for the key-value service, whose runs are slow.
+   * points in time. 0 disables forks, which is the default for the slower key-value service.
    */
   readonly futures?: number;
 }
 
-/** How often the simulation yields to the event loop, and prints progress without a terminal. */
+/** How often to yield to the event loop, and to print progress if there is no terminal. */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
 

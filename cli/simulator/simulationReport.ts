@@ -18,7 +18,7 @@ type Situations = Run['sometimes'];
 const uncheckedCountOf = (sometimes: Situations) =>
   sometimes['a history was too hard to check'] ?? 0;
 
-/** A batch of runs is undecided if the checker gave up on more than this fraction of them. */
+/** A batch's result is "undecided" if the checker gave up on more than this fraction of runs. */
 const uncheckedShareMax = 0.05;
 
 /** Returns the command's exit code, given the names of the violated invariants. */
@@ -178,7 +178,7 @@ function formatNumber(value: number, digits = 0): string {
   });
 }
 
-/** Lists the transitions that no run took. For known unreachable ones, it adds the reason. */
+/** Lists the transitions that no run took, with the reason for those known to be unreachable. */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
   const unexplainedTransitions = untaken.filter(
@@ -198,7 +198,7 @@ export function transitionLines({ taken, total, untaken }: Campaign['transitions
   ];
 }
 
-/** Formats transition names as one line per chart, such as `  leader: Ask 1 3`. */
+/** Formats transitions as one line per chart. `leader: Ask 1 3` means Ask's cases 1 and 3. */
 function groupByChart(transitionNames: readonly string[]): string[] {
   const charts = new Map<string, Map<string, string[]>>();
   for (const transitionName of transitionNames) {

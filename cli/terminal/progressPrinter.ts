@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { LinesInPlace } from './redrawLines.js';
 
-/** Returns a progress printer. Without a terminal, it skips lines that differ only in numbers. */
+/** Returns a progress printer. If stdout is not a terminal, only new stages are printed. */
 export function createProgressPrinter(): (text: string) => void {
   const { stdout } = process;
   const liveLines = stdout.isTTY ? new LinesInPlace(stdout) : undefined;

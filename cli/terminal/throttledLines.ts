@@ -14,7 +14,6 @@ export class ThrottledLines {
     this.#render = render;
   }
 
-  /** Schedules a redraw. */
   scheduleRedraw(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;

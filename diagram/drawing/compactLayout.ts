@@ -40,9 +40,9 @@ import { type TextLine, widthOf, wrap } from './textLayout.js';
 const labelLengthMax = 26;
 /** The preferred ratio of width to height, and the range of acceptable ratios. */
 const aspectRatios = { best: 1.3, min: 0.55, max: 1.9 } as const;
-/** With more children than this, a layered layout takes too long and is too narrow. */
+/** A state with more children is never laid out in layers, which would be slow and too narrow. */
 const layeredChildrenMax = 60;
-/** A state needs at least this many children before rows are tried in place of narrow layers. */
+/** A layout in rows is tried only for a state with at least this many children. */
 const gridChildrenMin = 4;
 
 type ElkOptions = Readonly<Record<string, string>>;
@@ -81,7 +81,7 @@ export async function compactLayout(chart: Chart): Promise<Drawing> {
 
 class CompactLayout {
   readonly #chart: Chart;
-  /** Each state's ancestors, from the root down to the state itself. */
+  /** For each state id, the path of states from the root down to that state. */
   readonly #paths = new Map<string, readonly ChartState[]>();
   readonly #edgesByParent = new Map<string, EdgeToPlace[]>();
 
@@ -155,7 +155,7 @@ class CompactLayout {
     return path.includes(parent) ? path[path.indexOf(parent) + 1]?.id : undefined;
   }
 
-  /** Returns the label `from X` or `to X`, if an edge is drawn to an ancestor of its endpoint X. */
+  /** Returns the label `from X` or `to X` for an edge that is drawn to an ancestor of its end X. */
   #endLabel(word: string, drawnId: string | undefined, id: string): readonly TextLine[] {
     if (drawnId === undefined || drawnId === id) return [];
     return [[{ text: `${word} ${this.#nameOf(id)}`, tone: 'target' }]];
@@ -228,7 +228,7 @@ async function arrangeInLayers(
   });
 }
 
-/** Arranges the parts in rows, once for each of several row widths. */
+/** Returns several arrangements of the shapes in rows, each with a different row width. */
 function arrangeInGrids(parts: Parts, edges: readonly EdgeToPlace[]): readonly Shape[] {
   const area = [...parts.values()].reduce((sum, { width, height }) => sum + width * height, 0);
   return [0.8, 1, 1.2, 1.5, 1.8, 2.2, 2.7, 3.3, 4, 5].map((factor) =>
@@ -283,7 +283,7 @@ function connectorShape(owner: ChartState): Shape {
   return { ...emptyShape, ...box, states: [{ state, kind: 'connector', box, card }] };
 }
 
-/** Returns up to three distinct combinations of child shapes: all best, all wide and all tall. */
+/** Returns up to three ways to pick one shape per child: its best, wide or tall variant. */
 function childChoices(options: readonly (readonly Shape[])[]): readonly (readonly Shape[])[] {
   const choices = [0, 1, 2].map((kind) => options.map((shapes) => shapes[kind] ?? shapes[0]!));
   return choices.filter(

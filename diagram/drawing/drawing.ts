@@ -60,7 +60,7 @@ export interface PlacedEdge {
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly TextLine[];
-  /** Whether the edge is emphasized as part of the main path, which links consecutive siblings. */
+  /** Whether the edge is emphasized. Such edges lead from a state to its next sibling. */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;

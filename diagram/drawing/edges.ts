@@ -26,7 +26,7 @@ export function edgesOf(chart: Chart): readonly Edge[] {
   return mergeEdges(unmergedEdges);
 }
 
-/** Returns the edges between top-level states, without those of the root state. */
+/** Returns the edges between top-level states. The root state's own transitions are left out. */
 export function topLevelEdgesOf(chart: Chart): readonly Edge[] {
   const topLevelIdById = new Map(
     chart.states.flatMap((outer) => statesOf(outer).map(({ id }) => [id, outer.id] as const)),
@@ -110,7 +110,6 @@ function mergeEdges(edges: readonly Edge[]): readonly Edge[] {
   }));
 }
 
-/** Groups items by key, in the order of each key's first occurrence. */
 function groupBy<T>(items: readonly T[], keyOf: (item: T) => unknown): readonly (readonly T[])[] {
   const groups = new Map<unknown, T[]>();
   for (const item of items) {

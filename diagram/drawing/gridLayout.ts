@@ -20,14 +20,14 @@ const arrowY = 16;
 type Size = Pick<Box, 'width' | 'height'>;
 
 export interface Grid extends Size {
-  /** The placed boxes, by id. A box is widened if its arrows and their labels need the space. */
+  /** The placed boxes, by id. A box may have been widened to fit its arrows and their labels. */
   readonly boxes: ReadonlyMap<string, Box>;
   readonly edges: readonly PlacedEdge[];
 }
 
 /**
- * A vertical line from the bottom of a box to the horizontal track of its edge. `slot` is the width
- * that the line and its label take up along the box.
+ * A vertical line from the bottom of a box down to the horizontal part of its edge. `slot` is the
+ * width that the line and its label take up along the box.
  */
 interface Stub {
   readonly id: string;
@@ -103,7 +103,7 @@ export function gridLayout(
   return { boxes, edges: placedEdges, width: sideX + margin, height };
 }
 
-/** The gap below a row. It holds the edge labels, then a horizontal track for each edge group. */
+/** The gap below a row of boxes. It holds edge labels, and the horizontal parts of the edges. */
 interface Channel {
   readonly labelsY: number;
   readonly tracks: ReadonlyMap<Bus, number>;
@@ -152,7 +152,7 @@ function placeRows(
   return { boxes, channels, width: width + trackGap, height: y };
 }
 
-/** Groups edges by a shared endpoint. Each edge is grouped by the endpoint that has more edges. */
+/** Groups edges that share an endpoint. Each edge joins the group of its busier endpoint. */
 function busesOf(edges: readonly EdgeToPlace[]): readonly Bus[] {
   const edgeCounts = new Map<string, number>();
   const keysOf = ({ from, to }: EdgeToPlace) => [`from ${from}`, `to ${to}`] as const;

@@ -26,8 +26,8 @@ export const dotSize = 10;
 const dotIdPrefix = 'start of ';
 export const margin = 14;
 /**
- * Added to the sort position of a state that is not on the main path (the emphasized edges), so
- * that the state sorts after the siblings that are. It exceeds the number of states in any chart.
+ * A sort offset that puts states off the main path (the emphasized edges) after their siblings on
+ * that path. It must exceed the number of states in any chart.
  */
 const offPathOffset = 1e6;
 
@@ -82,7 +82,7 @@ export async function computeLayout(chart: Chart): Promise<readonly [string, Pac
   return [layoutKey(graph), await runElk(graph)];
 }
 
-/** The layout engine. Creating it takes longer than a small layout, so it is shared. */
+/** The layout engine. It is reused, because creating it takes longer than a small layout. */
 let elk: ELK | undefined;
 
 export async function runElk(graph: ElkNode): Promise<PackedLayout> {
@@ -238,7 +238,7 @@ export function initialDotId(id: string): string {
   return dotIdPrefix + id;
 }
 
-/** Returns all edges in the source order of their targets. The layout keeps this order. */
+/** Returns all edges, sorted like their target states in the source. ELK keeps this order. */
 function edgesToPlace(
   chart: Chart,
   linesOf: (edge: Edge) => readonly TextLine[],

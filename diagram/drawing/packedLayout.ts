@@ -8,7 +8,6 @@ import type { Box, Point } from './drawing.js';
 /** A layout in tenths of a pixel: x, y, width and height of each node, then each edge's points. */
 export type PackedLayout = readonly number[];
 
-/** The positions of everything in a graph. */
 export interface Layout {
   /** The boxes of the graph and of every node, by id. */
   readonly boxes: ReadonlyMap<string, Box>;

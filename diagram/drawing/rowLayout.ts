@@ -198,8 +198,8 @@ function rowBottom(row: readonly PlacedState[]): number {
 
 /**
  * Returns a function that computes the x position where an edge below the row attaches to a state.
- * Edges that run to the left attach on the state's left, and the others on its right. The lowest
- * edges attach in the middle.
+ * Edges that run to the left attach on the state's left, and the others on its right. The further
+ * below the row an edge runs, the closer to the middle it attaches.
  */
 function attachmentFinder(lanes: readonly Lane[], row: readonly PlacedState[]) {
   return (lane: Lane, side: 'left' | 'right'): number => {

@@ -39,7 +39,6 @@ const cellLengthMax = 40;
 /** The width of the table column that shows how often each transition was taken. */
 const countColumnWidth = charactersWidth(takenTextLengthMax, textFontSize);
 
-/** One transition in the table. */
 interface TransitionRow {
   /** The row's cells: coverage count, event, guard, actions and target. A cell may wrap. */
   readonly cells: readonly (readonly TextLine[])[];
@@ -77,7 +76,7 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   return { width, height, texts: allTexts, rulers: [...rulers, ...bottomRuler], neverTaken };
 }
 
-/** Lays out a history state: a letter that the SVG writer circles, and the name beside it. */
+/** Lays out a history state: the letter H, around which a circle is drawn later, and the name. */
 function historyCardOf(state: ChartState, isDeep: boolean): Card {
   const lines: readonly TextLine[] = [
     [{ text: state.name, tone: 'hint' }],
@@ -217,7 +216,6 @@ function wrapCell(line: TextLine): readonly TextLine[] {
   return wrap(line, cellLengthMax);
 }
 
-/** Returns one span per name, separated by commas. */
 function commaSeparated(names: readonly string[], tone: Tone): readonly TextSpan[] {
   return names.map((name, i) => ({ text: i < names.length - 1 ? `${name},` : name, tone }));
 }

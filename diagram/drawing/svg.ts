@@ -127,7 +127,7 @@ function svgOfState(placed: PlacedState, index: number | undefined): readonly st
     : [frame, ...svgOfHistory(placed), ...svgOfTable(box, card), ...svgOfTexts(box, card)];
 }
 
-/** Draws the circle of Ⓗ and Ⓗ*, because many fonts lack that character. */
+/** Draws the circle around a history state's H, because many fonts lack the character Ⓗ. */
 function svgOfHistory({ state: { history }, kind, box }: PlacedState): readonly string[] {
   if (history === undefined || kind !== 'end') return [];
   const circle = numericAttributes({
@@ -216,7 +216,6 @@ function halfDistance(a: Point, b: Point): number {
   return Math.hypot(b.x - a.x, b.y - a.y) / 2;
 }
 
-/** Returns the point at `distance` from `from`, in the direction of `to`. */
 function pointTowards(from: Point, to: Point, distance: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const fraction = length === 0 ? 0 : distance / length;

@@ -41,7 +41,6 @@ export function widthOf(line: TextLine, fontSize: number): number {
   return line.reduce((width, span) => width + widthOfSpan(span, fontSize), spaces);
 }
 
-/** Returns the width of the widest line, or 0 if there is none. */
 export function maxLineWidth(lines: readonly TextLine[], fontSize: number): number {
   return maxOf([0, ...lines.map((line) => widthOf(line, fontSize))]);
 }

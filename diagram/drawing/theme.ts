@@ -10,7 +10,7 @@ export type Theme = 'light' | 'dark' | 'auto';
 
 /** The colours of one theme. */
 export interface ChartPalette {
-  /** The background. */
+  /** The colour of the picture's background. */
   readonly background: string;
   /** The fill colours of leaf states, compound states, final states and overview states. */
   readonly state: string;

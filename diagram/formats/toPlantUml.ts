@@ -14,14 +14,12 @@ const reservedWords = [
   ['remove', 'restore'],
 ].flat();
 
-/** A labelled arrow between two state ids. */
 interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly text: string;
 }
 
-/** Lookup tables for writing one chart. */
 interface WriteContext {
   readonly names: ReadonlyMap<string, string>;
   readonly displayNames: ReadonlyMap<string, string>;
@@ -126,7 +124,9 @@ function arrowLines(region: string | undefined, context: WriteContext): readonly
     });
 }
 
-/** Describes each arrow from `state` that crosses a region's border. PlantUML cannot draw it. */
+/**
+ * Lists as text the arrows from `state` that cross a region's border, which PlantUML can't draw.
+ */
 function undrawnArrowTexts(state: ChartState, context: WriteContext): readonly string[] {
   return context.arrows
     .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, context))

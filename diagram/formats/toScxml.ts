@@ -11,7 +11,6 @@ import { type GuardCondition, parseCancel, parseRaise } from '../names.js';
 
 type Attributes = Readonly<Record<string, string | undefined>>;
 
-/** A chart and the SCXML ids of its states. */
 interface WriteContext {
   readonly chart: Chart;
   readonly ids: ReadonlyMap<string, string>;
@@ -163,7 +162,7 @@ function delaysOf(state: ChartState, { ids }: WriteContext) {
   }));
 }
 
-/** Returns the attributes for a delay. Like a guard, a named delay becomes a variable. */
+/** Returns the attributes for a delay. A named delay becomes a variable of the data model. */
 function delayAttributes(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }
@@ -212,10 +211,8 @@ function element(
   return [`${openingTag}>`, ...childLines.map((line) => `  ${line}`), `</${tag}>`];
 }
 
-/** Matches characters that an XML id may not contain. */
 const invalidIdCharacters = /[^\p{L}\p{N}._-]/gu;
 
-/** Maps the id of each chart state to its SCXML id. */
 function scxmlIds(chart: Chart): ReadonlyMap<string, string> {
   return safeIdentifiers(chart, [], invalidIdCharacters);
 }

@@ -17,7 +17,7 @@ export type CallResponse =
   | { readonly type: 'threw'; readonly message: string }
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
-/** A request's final outcome. A `notDone` request never takes effect; an `unknown` one may. */
+/** A request's final outcome. `notDone` means it never takes effect; `unknown` means it may. */
 export type CallOutcome =
   | Extract<CallResponse, { type: 'done' | 'threw' }>
   | {

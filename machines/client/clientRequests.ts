@@ -202,7 +202,7 @@ export function withoutRequests(
   };
 }
 
-/** Removes one in-flight request. This is a fast path of `withoutRequests`, run per response. */
+/** Removes one in-flight request. It runs for every response, so it avoids `withoutRequests`. */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

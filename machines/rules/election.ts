@@ -72,7 +72,7 @@ export function startElection(
   };
 }
 
-/** Estimates the round-trip time from the pre-vote's duration. A cap keeps outages out of it. */
+/** Estimates the round-trip time from the pre-vote's duration, capped to exclude outages. */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
   return Math.min(nowMs - askingSinceMs, settings.electionTimeoutMinMs);
@@ -176,8 +176,8 @@ export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequ
 /**
  * Whether to delay this server's own campaign in favour of a pre-candidate. If an election takes
  * longer than the random delay between candidates, votes would split repeatedly. A server that is
- * not campaigning therefore waits for the result. The server waits only once. Otherwise a
- * pre-candidate that cannot win could block all other servers.
+ * not campaigning therefore waits for the result. It does so only once, so that a pre-candidate
+ * that cannot win does not block all other servers.
  */
 function shouldYield(context: ServerContext): boolean {
   const { leadership, askingSinceMs, hasYielded, settings } = context;

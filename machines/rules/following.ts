@@ -73,7 +73,6 @@ export function acceptEntries(context: ServerContext, event: AppendRequest): Rul
   return { patch, effects };
 }
 
-/** A mutable context patch, built up in several steps. */
 type ContextPatch = { -readonly [K in keyof ServerContext]?: ServerContext[K] };
 
 /** Appends new entries, truncating any conflicting suffix first. */
@@ -123,7 +122,7 @@ export function hearLeaderOnly(context: ServerContext, event: AppendRequest): Ru
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
 
-/** Restarts the election timer: a fragment of the leader's large message counts as a heartbeat. */
+/** Restarts the election timer when a fragment of a large message arrives from the leader. */
 export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): RuleResult {
   const patch = recordLeaderContact(context, event);
   const { pace = context.pace } = patch;

@@ -186,7 +186,7 @@ function advanceCommitIndex(
   return { patch: { leadership: withNoticeScheduled, commitIndex: quorumIndex }, effects };
 }
 
-/** The sender of a response, its arrival time (`atMs`), and its request's send time (`sentMs`). */
+/** The sender of a response, when it arrived (`atMs`), and when the request was sent (`sentMs`). */
 interface ResponseTiming {
   readonly from: ServerId;
   readonly atMs: number;
@@ -291,8 +291,8 @@ export function appendAndReplicate(
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });
-  // A configuration entry may be appended during any heartbeat. In that case, keep the early
-  // heartbeat that is scheduled to announce a commit.
+  // A heartbeat may append a configuration entry at any time. Such an entry must not cancel the
+  // early heartbeat that is scheduled to announce a commit.
   const leadership = changesMembers
     ? withProgress
     : cancelCommitNotice(nextContext, withProgress, atMs, effects);

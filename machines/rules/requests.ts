@@ -47,7 +47,7 @@ export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boo
   return isNext && freeWindowSlots(client) > 0;
 }
 
-/** Whether a response is stale. A result from an earlier attempt of a pending request is not. */
+/** Whether a response is stale: it answers an old attempt, and completes no pending request. */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isForCurrentAttempt(client, event);
 }

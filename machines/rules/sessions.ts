@@ -100,15 +100,14 @@ export function loseSession(
 }
 
 /**
- * Abandons an idle session and queues the command for a new session. The idle session may have
- * expired, and the command's outcome would then be `unknown`. The servers expire the abandoned
+ * Abandons an idle session and queues the command for a new one. If the command were sent in a
+ * session that has expired, its outcome would be `unknown`. The servers expire the abandoned
  * session on their own.
  */
 export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   return keepWaiting({ ...client, sessionId: 0 }, event);
 }
 
-/** Sends the request that closes the session. */
 export function closeSession(client: ClientContext, { atMs }: { atMs: number }): ClientRuleResult {
   return sendRequests(client, [internalRequest(closeRequestId, 'closeSession')], atMs);
 }

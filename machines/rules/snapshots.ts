@@ -145,7 +145,7 @@ export function isWantedChunk(context: ServerContext, event: SnapshotRequest): b
   return installation.isChunkWanted(context.installation, event);
 }
 
-/** Writes a snapshot chunk (Figure 13, steps 2 and 3). The response follows on `chunkStored`. */
+/** Writes a snapshot chunk (Figure 13, steps 2 and 3). The response is sent after the write. */
 export function takeChunk(context: ServerContext, event: SnapshotRequest): RuleResult {
   const { base, offset, bytes, isLast } = event;
   const { patch, effects } = withLeaderContact(context, event, [
@@ -233,7 +233,6 @@ export function abandonInstallation(
   return isCurrentSnapshot ? { patch: { installation: undefined }, effects: [] } : noChange;
 }
 
-/** Records the contact with the leader and restarts the election timer. */
 function withLeaderContact(
   context: ServerContext,
   event: SnapshotRequest,

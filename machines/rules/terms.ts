@@ -40,12 +40,10 @@ export function ignore(_context: ServerContext, _event: EventOf<Message['type']>
   return noChange;
 }
 
-/** Records the disk's health. */
 export function noteDisk(_context: ServerContext, { disk }: EventOf<'diskChanged'>): RuleResult {
   return { patch: { disk }, effects: [] };
 }
 
-/** Records the latest latency measurements. */
 export function notePace({ pace }: ServerContext, event: EventOf<'paceMeasured'>): RuleResult {
   const { syncMs, pauseMs, crowdMs } = event;
   return { patch: { pace: { ...pace, syncMs, pauseMs, crowdMs } }, effects: [] };

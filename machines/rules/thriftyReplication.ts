@@ -31,7 +31,7 @@ export function deferUnneededFollowers(
   return patchLeadership(leadership, { spared: unneeded });
 }
 
-/** Like `sendEntries`, but holds entries for a deferred follower back until they fill a batch. */
+/** Like `sendEntries`, but a follower that the quorum does not need gets only full batches. */
 export function sendUnlessDeferred(
   context: ServerContext,
   to: ServerId,

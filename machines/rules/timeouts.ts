@@ -10,7 +10,6 @@
 import type { ServerContext } from '../context.js';
 import type { SetTimer } from '../effects.js';
 
-/** The inputs from which a timeout is computed. */
 type TimeoutInputs = Pick<ServerContext, 'settings' | 'pace'>;
 
 /** The maximum factor by which measurements may scale a configured timeout. */

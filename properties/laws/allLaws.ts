@@ -1,7 +1,7 @@
 /**
  * The complete list of invariants for one Raft group: protocol, disks, clients, membership and
- * liveness. The list also includes observers. An observer checks nothing and only counts
- * situations.
+ * liveness. The list also includes observers, which check nothing. They only count how often
+ * certain situations occur, for coverage.
  */
 import type { Law } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';

@@ -18,7 +18,6 @@ export interface RepairOptions extends ServersOptions {
 
 const pollIntervalMs = 200;
 
-/** How long a command waits for the groups to carry out a repair, in ms. */
 const reconcileTimeoutMs = 20_000;
 
 /**

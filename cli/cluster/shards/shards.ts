@@ -29,7 +29,7 @@ export interface ShardsOptions extends ServersOptions {
   readonly json?: boolean;
   /** Prints what the change would move, and changes nothing. */
   readonly dryRun?: boolean;
-  /** The rate limit for slot moves, in bytes per second, or 0 for none. Set before the change. */
+  /** A rate limit for slot moves to set before the change, in bytes per second. 0 is unlimited. */
   readonly rate?: number;
 }
 

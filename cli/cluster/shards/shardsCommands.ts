@@ -82,7 +82,7 @@ function groupsValue(text: string, previous: readonly string[] = []): readonly s
 /** Parses a rate in bytes per second: `10mb`, or `10mb/s`. */
 const rateValue = (text: string): number => memorySizeValue(text.replace(/\/s$/u, ''));
 
-/** Parses `main/2=host:port,host:port`. */
+/** Parses the name and the server addresses of a new group: `main/2=host:port,host:port`. */
 export function newGroupValue(text: string): AddressesByGroup {
   const [name = '', addresses = ''] = text.split(/=(.*)/su);
   if (addresses === '') {

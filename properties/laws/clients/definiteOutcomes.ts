@@ -20,7 +20,7 @@ class DefiniteOutcomesWatch implements Watch {
     'a request was unknown': 0,
     'a client moved': 0,
   };
-  /** Each command's log index, under both of its ids: index and term, and session and sequence. */
+  /** The log index of each applied command. It is keyed by both index/term and session/sequence. */
   readonly #executedAtIndex = new Map<string, number>();
   /** Maps each command that was reported as not done to the client that received the report. */
   readonly #notDoneClients = new Map<string, number>();

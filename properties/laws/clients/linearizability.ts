@@ -84,7 +84,6 @@ function isDone({ outcome, returned }: Operation): boolean {
   return outcome === 'done' && returned !== undefined;
 }
 
-/** Whether any two operations overlap in time. */
 function hasOverlap(history: readonly Operation[]): boolean {
   let latestReturnMs = Number.NEGATIVE_INFINITY;
   for (const { called, returned = Number.POSITIVE_INFINITY } of history) {

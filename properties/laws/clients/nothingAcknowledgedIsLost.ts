@@ -42,7 +42,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
     this.#newestTerm = Math.max(this.#newestTerm, currentTerm);
     if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
     const { index, since } = this.#lastAcknowledged;
-    // A leader of an older term can be elected late. It is allowed to lack the entry.
+    // A leader of an older term may be elected after the acknowledgement, and may lack the entry.
     if (index === 0 || currentTerm <= since) return undefined;
     this.sometimes['a leader was elected after an acknowledgement']++;
     // By Log Matching, a log that has the last acknowledged entry also has all earlier ones.

@@ -8,7 +8,7 @@ import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-/** A command's sequence number must be less than this far above the first unacknowledged one. */
+/** The size of a session's window of sequence numbers, from the first unacknowledged one. */
 const requestsInFlightMax = 256;
 
 export const sessionsFollowTheLog: Law = {
@@ -35,7 +35,7 @@ class SessionsWatch implements Watch {
   #lastIndex = 0;
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
-    // Skip an entry that some server has applied before. New entries arrive here in log order.
+    // Skip entries that another server has already applied. The rest arrive in log order.
     if (entry.index <= this.#lastIndex) return undefined;
     this.#lastIndex = entry.index;
     const { kind, sessionId, index } = entry;

@@ -1,6 +1,6 @@
 /**
- * State, sessions, configuration and log time are functions of the log. So snapshots at the same
- * index are byte-identical on all servers, whether taken locally or received (§7, thesis §6.3).
+ * Checks that snapshots at the same index are byte-identical on all servers, whether taken locally
+ * or received. Everything in a snapshot is a function of the log (§7, thesis §6.3).
  */
 import type { Law } from '../../../sim/law.js';
 
