@@ -7,7 +7,7 @@ import type { Schedule } from '../../sim/schedule.js';
 const baseQuietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
-/** Extra time for slow disks, in fsyncs. An election and its first commit take about ten. */
+/** Slow disks get the time of this many extra fsyncs. An election plus a commit need about ten. */
 const extraSyncCount = 50;
 /** The duration, in ms, given to a permanent fault. It outlasts every deadline for progress. */
 export const permanentFaultMs = 40_000;

@@ -189,7 +189,7 @@ class ElectionSituations implements Watch {
     'a leader of an older term was rejected': 0,
     'a leader that no quorum answered stepped down': 0,
   };
-  /** The candidates of each term. */
+  /** The servers that were candidates, by term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
   /** The term of the last deposed leader that was counted, to avoid counting it twice. */

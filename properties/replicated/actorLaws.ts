@@ -27,7 +27,6 @@ export function actorLaws(observer: PeerObserver): readonly GroupsLaw[] {
   return [eventLaw, messageLaw, timerLaw, activityLaw, progressLaw].map((law) => law(observer));
 }
 
-/** Returns the first problem that `check` finds. */
 function firstProblem<T>(items: Iterable<T>, check: (item: T) => string | undefined) {
   for (const item of items) {
     const problem = check(item);

@@ -45,7 +45,7 @@ export class PeerObserver {
   readonly logTimesMs = new Map<string, number>();
   /** The version of the machines in each group's log. */
   readonly releases = new Map<string, number>();
-  /** The number of chunks that a shard move produced with more chunks still to follow. */
+  /** The number of chunks that shard moves have sent, not counting the last chunk of each move. */
   partialChunks = 0;
   /** The peers that changed in the latest call of `record`, each with its previous state. */
   changes: readonly (readonly [peer: Peer, previous: Peer | undefined])[] = [];
@@ -89,7 +89,7 @@ export class PeerObserver {
         logTimeMs: () => logTimeMs,
         linesOf(key) {
           const shard = shardOf('peer', key);
-          // A chunk always holds at least one record: here the peer, which is alone in its shard.
+          // A chunk always holds at least one record. Here that is the shard's only peer.
           const { piece } = machine.give({ first: shard, last: shard }, undefined, 1);
           const [header, line] = decoder.decode(piece).split('\n');
           return [header!, line?.startsWith('[') === true ? line : undefined];

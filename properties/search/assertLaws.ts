@@ -76,8 +76,8 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
    */
   readonly reportDirectory?: string;
   /**
-   * The number of alternative continuations to play from each of 60 points in a failing run
-   * (default 5). The report page shows how many continuations fail. With 0, none are played.
+   * The number of alternative continuations to simulate from each of 60 points in a failing run
+   * (default 5, 0 for none). The report page shows how many of them fail.
    */
   readonly reportFutures?: number;
   /** Whether to measure transition coverage (default false). It costs about 5% of speed. */

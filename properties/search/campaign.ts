@@ -15,7 +15,7 @@ import { mergeCoverage, type Transitions } from './transitionCounter.js';
 export type { Case } from '../../sim/format/scheduleFormat.js';
 
 export interface CampaignOptions<C> {
-  /** The generator of schedules. */
+  /** The fast-check generator from which each run's schedule is drawn. */
   readonly schedules: fc.Arbitrary<Schedule<C>>;
   readonly play: (testCase: Case<C>) => Run;
   /** Total number of runs (default 300). */

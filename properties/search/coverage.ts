@@ -9,7 +9,7 @@ import { targetedSchedules, targetedSeedCount } from './targetedSchedules.js';
 import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableAreNotTaken } from './unreachableTransitions.js';
 
-/** Transitions that at most one random run in 200 takes. Each has a hand-written schedule too. */
+/** Transitions taken by at most one random run in 200. A hand-written schedule targets each. */
 export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
   'follower: RequestVoteResponse line 1',
@@ -30,7 +30,7 @@ export const rareTransitions: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/** With this many runs, a campaign must take every transition that is not rare or unreachable. */
+/** A campaign of at least this many runs must take all transitions but rare or unreachable ones. */
 export const runsToCover = 3_000;
 
 /**

@@ -10,11 +10,10 @@ import type { FaultSketch } from './faultGenerators.js';
 
 export interface FaultChain<C> {
   readonly links: readonly FaultSketch[];
-  /** The client requests during the chain. */
   readonly load: readonly LoadItem<C>[];
 }
 
-/** One fault in a chain of faults, with its client requests. Its start time is still relative. */
+/** One fault in a chain, with its client requests. It is timed relative to the previous fault. */
 interface ChainLink<C> {
   readonly sketch: Omit<FaultSketch, 'at' | 'dur' | 'when'>;
   readonly dur: number;
@@ -30,7 +29,9 @@ interface ChainLink<C> {
   readonly reads: readonly unknown[];
 }
 
-/** The servers that chained faults prefer: the leader, its successor, and those it depends on. */
+/**
+ * The likeliest targets of chained faults: the leader, its successor, and servers it depends on.
+ */
 const preferredTargets: readonly Target[] = [
   'leader',
   'elected',

@@ -13,7 +13,7 @@ import {
   targetOf,
 } from '../../sim/faults/fault.js';
 
-/** Generates a fault's start, in ms. Half of the starts cluster every 250 ms, so faults overlap. */
+/** Generates a start time in ms. Half fall just after a multiple of 250, so that faults overlap. */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarterSecondAndOffset = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
   return fc.oneof(
@@ -33,7 +33,9 @@ export function isSketchedKind(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 
-/** Random parameters that fit any kind of fault. `kind` is an index into the enabled kinds. */
+/**
+ * Random parameters from which any kind of fault can be built. `kind` indexes the enabled kinds.
+ */
 export interface FaultSketch {
   readonly at: number;
   readonly dur: number;
@@ -77,7 +79,6 @@ function arbitraryTrigger(): fc.Arbitrary<Deed> {
   );
 }
 
-/** Upper bound for the delay of a replayed message, in ms. */
 const replayDelayMaxMs = 2_000;
 
 export function faultWindow(

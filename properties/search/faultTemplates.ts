@@ -12,7 +12,7 @@ import { targetedSchedules } from './targetedSchedules.js';
 /** Settings with which a leader's lease expires before its next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
-/** Faults for a leader that serves reads. Most are pauses, which can make a leader stale. */
+/** The kinds of fault to inject into a leader. Most are pauses, which can make its reads stale. */
 const leaderFaultKinds = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
@@ -170,7 +170,7 @@ export function arbitraryTemplate<C>(options: TemplateOptions<C>): fc.Arbitrary<
     { arbitrary: abortedTransfer(at, generators), weight: 3 },
     { arbitrary: crashesAtRotation(at, generators), weight: 3 },
     { arbitrary: longBacklog(at, generators), weight: 3 },
-    // This template gets a higher weight, because it stands for many hand-written schedules.
+    // This template gets a higher weight, because it picks among many hand-written schedules.
     { arbitrary: targetedTemplate(command), weight: 4 },
   );
 }
@@ -233,7 +233,6 @@ export function readLoad<C>(
   });
 }
 
-/** Generates an array of `minLength` to `maxLength` elements. */
 export function arrayOf<T>(
   element: fc.Arbitrary<T>,
   minLength: number,

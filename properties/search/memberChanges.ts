@@ -7,7 +7,7 @@ import type { FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { arbitraryTarget, arbitraryTime } from './faultGenerators.js';
 
-/** Cluster sizes, spare servers included. Most allow several membership changes. */
+/** The cluster sizes to draw from, including spare servers. Large sizes allow more changes. */
 const clusterSizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
 
 interface ChangeSketch {

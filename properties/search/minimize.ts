@@ -1,9 +1,8 @@
 /**
  * Shrinks a failing schedule by delta debugging. It first removes everything after the violation.
  * It then removes faults and requests in ever smaller groups, resets settings, and finally shortens
- * the faults.
- * This works because the parts of a schedule are independent. Each fault heals by itself, random
- * choices are keyed by their purpose, and anything that the schedule does not list is benign.
+ * the faults. This works because the parts of a schedule are independent: each fault ends by
+ * itself, each purpose has its own random stream, and nothing fails unless the schedule says so.
  */
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
@@ -144,7 +143,6 @@ function simplifications<C>({
   return candidates.filter(hasValidSettings);
 }
 
-/** The values that apply if a schedule omits them. */
 const defaults = { segmentBytes: 256 * 1_024, sessionsMax: 4_096 } as const;
 
 function defaultFor(name: keyof typeof defaults): Partial<typeof defaults> {

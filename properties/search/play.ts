@@ -1,4 +1,4 @@
-/** Runs one case in the simulator, on the built-in running sum or on another state machine. */
+/** Runs one test case (a schedule and a seed) in the simulator, with any state machine. */
 import { fromReducer } from '../../actors/applying/fromReducer.js';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import { clientMachine } from '../../machines/client/client.js';

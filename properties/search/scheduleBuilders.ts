@@ -35,7 +35,6 @@ export function slowLink(
   return faultFrom(at, { kind: 'slowLink', server, to, extraMs }, dur);
 }
 
-/** Drops all messages of this type. */
 export function dropMessages(
   at: number,
   type: Extract<Fault, { kind: 'lossOf' }>['type'],
@@ -55,7 +54,6 @@ export const firstServerLeads = [
   faultFrom(0, { kind: 'kill', server: 0 }, 1),
 ] as const;
 
-/** Cuts a server off from all others. */
 export function isolateServer(
   at: number,
   server: number | 'leader' | 'follower',

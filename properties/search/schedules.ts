@@ -1,7 +1,7 @@
 /**
- * The fast-check generator of schedules: faults, client requests and settings. Fault windows use
- * absolute times and heal by themselves, and anything that is not listed is benign. So shrinking
- * can remove any part of a schedule without shifting the rest.
+ * The fast-check generator of schedules: faults, client requests and settings. Each fault has an
+ * absolute start time and ends by itself, and nothing fails unless the schedule says so. Shrinking
+ * can therefore remove any part of a schedule without shifting the rest.
  */
 import * as fc from 'fast-check';
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
@@ -72,7 +72,6 @@ const permanentKinds = [
   ...(['duplication', 'replay', 'wipe', 'bitRot', 'loseFile'] as const),
 ];
 
-/** Generates a permanent fault. */
 function permanentFault(): fc.Arbitrary<Fault> {
   const parameters = fc.record({
     kind: fc.constantFrom(...permanentKinds),
@@ -115,7 +114,7 @@ function arbitraryKinds(allowedKinds: readonly FaultKind[]): fc.Arbitrary<readon
   );
 }
 
-/** The random parts of a schedule, before fault parameters become concrete faults. */
+/** The randomly drawn parts of a schedule, before they are turned into concrete faults. */
 interface ScheduleDraft<C> {
   readonly kinds: readonly SketchedKind[];
   readonly windows: readonly FaultSketch[];
@@ -162,8 +161,7 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
         maxLength: Math.min(2, options.loadMax ?? 2),
         size: 'max',
       }),
-      // These fields must stay last, because moving them would change the schedule that each seed
-      // produces.
+      // These fields must stay last. Moving them would change the schedule that each seed produces.
       fewRecords: fc.nat(11).map((drawn) => tinySegmentLimits[11 - drawn] ?? {}),
       areAllSlow: fc.nat(11).map((drawn) => drawn === 11),
     })
@@ -212,8 +210,7 @@ function assertKinds(kinds: readonly string[]): void {
 
 /**
  * Generates a run's faults and client requests. Some runs get many independent faults. The others
- * get a few independent faults plus one or two chains (faults that are timed relative to each
- * other).
+ * get a few, plus one or two chains of faults that are timed relative to each other.
  */
 function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
   const { windowsMax = 24, loadMax = 60, query = fc.constant(undefined) } = options;

@@ -202,8 +202,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
     dropMessages(300, 'RequestVoteResponse', 300),
     dropMessages(530, 'PreVoteResponse'),
   ),
-  // A vote response from a newer term arrives only after the leader has lost its quorum and stepped
-  // down.
+  // A vote response from a newer term arrives after the leader has stepped down without a quorum.
   'follower: RequestVoteResponse line 1': lateRequest(
     600,
     dropMessages(300, 'RequestVoteResponse', 500),

@@ -53,7 +53,7 @@ export class TransitionCounter {
     return Object.assign(Object.create(machine), overrides);
   }
 
-  /** Registers a machine's transitions without instrumenting it. Report each one with `take`. */
+  /** Registers a machine's transitions without instrumenting it. Call `take` when one is taken. */
   register(machine: AnyStateMachine): void {
     for (const name of transitionNames(machine.root).values()) {
       if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);

@@ -70,7 +70,7 @@ export const unaffectedChallenge: ShardScenario = {
   },
 };
 
-/** A group serves shards from a live group without waiting for those of a failed group. */
+/** A group serves the shards it got from a live group while it waits for those of a failed one. */
 export const partialChallenge: ShardScenario = {
   row: 'S14',
   name: 'Partial',
@@ -95,7 +95,6 @@ export const partialChallenge: ShardScenario = {
   },
 };
 
-/** The keys that the plan assigns to a group. */
 function keysOwnedBy(lab: ShardLab, texts: ExpectedValues, group: number): readonly string[] {
   return texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) === group);
 }

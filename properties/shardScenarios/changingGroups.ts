@@ -50,7 +50,7 @@ export const rejection: ShardScenario = {
   },
 };
 
-/** The largest allowed log size: eight times the size at which the labs take a snapshot. */
+/** The largest allowed log size: eight times the snapshot threshold of the MIT 6.5840 labs. */
 const raftStateBytesMax = 8_000;
 
 /** A group that has left can be shut down, because another group now serves its data. */
@@ -174,7 +174,7 @@ interface AppendScenarioOptions {
   readonly joined: readonly number[];
   /** The number of characters per append. */
   readonly length: number;
-  /** The pause between appends, in ms. A short pause is used if the original MIT test has none. */
+  /** The pause between appends, in ms. Where the original MIT test has none, it is kept short. */
   readonly everyMs: number;
   readonly change: (lab: ShardLab) => void;
 }

@@ -12,10 +12,9 @@ import type { ShardScenario } from './shardScenario.js';
 
 const shardCount = 10;
 const commonSettings = { groups: 0, shards: shardCount } as const;
-/** The number of concurrent clients. */
 const clientCount = 10;
 
-/** As groups join and leave, the plan contains exactly the current ones. */
+/** As groups join and leave, the shard plan lists exactly the groups that are current members. */
 export const joinAndLeave: ShardScenario = {
   ...commonSettings,
   row: 'C1',

@@ -77,7 +77,7 @@ export const joinBasic: ShardScenario = {
   },
 };
 
-/** A source group deletes the data that has moved. */
+/** After shards have moved, the group that they came from deletes their data. */
 export const deleteBasic: ShardScenario = {
   row: '5A4',
   name: 'DeleteBasic',

@@ -35,7 +35,7 @@ export interface ShardSearch<C, R = unknown, Q = never, A = never>
    * client or for the default model.
    */
   readonly stateMachine: (server?: GroupServer) => Shardable<C, R, Q, A>;
-  /** Generates the clients' commands. Those that access `'all'` shards are left out. */
+  /** Generates the clients' commands. A command that accesses `'all'` shards is never sent. */
   readonly command: fc.Arbitrary<C>;
   /** Generates the clients' queries. Default: none. */
   readonly query?: fc.Arbitrary<Q>;
@@ -55,7 +55,7 @@ export interface ShardSearch<C, R = unknown, Q = never, A = never>
   readonly servers?: number | readonly number[];
   /** The allowed fault kinds. If set, no group is lost or cut off, and clocks have no skew. */
   readonly faults?: readonly FaultKind[];
-  /** Further invariants. */
+  /** Invariants to check in addition to the built-in ones. */
   readonly laws?: readonly GroupsLaw[];
   /** Number of schedules to run (default 100). */
   readonly runs?: number;
@@ -64,7 +64,7 @@ export interface ShardSearch<C, R = unknown, Q = never, A = never>
 type AnySearch = ShardSearch<unknown, unknown, unknown, unknown>;
 type Requests = readonly unknown[];
 
-/** The operator adds the groups to the plan at this time, in virtual ms. */
+/** The virtual time, in ms, at which the simulated operator adds the groups to the shard plan. */
 const joinAtMs = 500;
 const clientCount = 5;
 /** How many commands are sampled to find the shards in use. Generated moves prefer those shards. */

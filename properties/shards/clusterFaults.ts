@@ -3,8 +3,8 @@
  * faults, changes of the plan, clock skew and the loss of a group. The search of the key-value
  * service and the search of a user's state machine share it.
  *
- * Events cluster around a few moments. A change of the plan starts at each moment, so that requests
- * and faults meet shards in migration.
+ * Requests and faults are concentrated around the times at which the shard plan changes, so that
+ * they often hit shards in migration.
  */
 import * as fc from 'fast-check';
 import type { Settings } from '../../machines/settings.js';
@@ -23,7 +23,7 @@ import { pickGroup, windowOf } from './shardSchedules.js';
 
 /** The time by which the groups have elected leaders and joined the plan, in virtual ms. */
 const readyMs = 1_000;
-/** The end of the phase with requests and faults. */
+/** The virtual time, in ms, at which requests and faults end. */
 const faultPhaseMs = 3_000;
 /** The time that the cluster gets to recover. It exceeds every timeout and retry delay. */
 const recoveryMs = 15_000;
@@ -38,7 +38,7 @@ const leaderFaultKinds: readonly FaultKind[] = [
   ...(['crash', 'kill', 'pause', 'isolate', 'transfer', 'mute', 'deafen', 'clog'] as const),
 ];
 
-/** The faults of one server that may last forever. */
+/** The kinds of single-server fault that may last until the end of a run. */
 const permanentKinds: readonly SketchedKind[] = [
   ...(['crash', 'pause', 'isolate', 'mute', 'deafen', 'clog', 'stallDisk', 'fullDisk'] as const),
   ...(['drift', 'impatient', 'duplication'] as const),
@@ -75,7 +75,7 @@ export function draftTime(): fc.Arbitrary<DraftTime> {
 
 export interface ClusterFaults {
   readonly schedule: Omit<GroupsSchedule, 'load'>;
-  /** The operator's changes of the plan. A `join` names no addresses. */
+  /** The operator's changes to the shard plan. The `join` events carry no addresses. */
   readonly planEvents: readonly { readonly at: number; readonly event: ShardsEvent }[];
   readonly timeOf: (time: DraftTime) => number;
 }

@@ -13,11 +13,13 @@ export interface Add {
 
 export const sumShardCount = 8;
 
-/** Blanks (filler items) expire whenever log time passes a multiple of this many ms. */
+/** Filler items expire whenever log time passes a multiple of this many ms. */
 const fillerLifetimeMs = 128;
 const itemsPerChunk = 2;
 
-/** An item with its shard and its number in that shard. A null addend is filler that expires. */
+/**
+ * A stored item: its shard, its sequence number in that shard, and its addend (null for filler).
+ */
 type Item = readonly [shard: number, number: number, addend: number | null];
 
 /** The position of an item: its shard and its sequence number in that shard. */

@@ -5,7 +5,7 @@ import type { Law } from '../../sim/law.js';
 import { permanentFaultMs } from '../laws/quietPeriod.js';
 import { NewestShardStatuses, type ShardView } from '../laws/shards/moveLaws.js';
 
-/** An entry of at least this size exceeds the default limit of a message, in bytes. */
+/** A log entry of at least this many bytes exceeds the default size limit of a message. */
 const largeEntryBytes = 256 * 1_024;
 
 export const snapshotSituations: Law = {
@@ -45,7 +45,7 @@ export const largeEntrySituations: Law = {
   },
 };
 
-/** Counts situations between the groups of a run with this schedule. */
+/** Returns an observer that counts, for coverage, situations that involve several groups. */
 export function clusterSituations(view: ShardView, schedule: GroupsSchedule): GroupsLaw {
   const { groups, sites = groups.map((group) => [group]), clockSkewsMs = [] } = schedule;
   const skewOf = (group: string) =>

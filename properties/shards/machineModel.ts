@@ -1,4 +1,4 @@
-/** The sequential specification of a sharded state machine. Each request is an atomic list. */
+/** The sequential specification of a sharded state machine, for the linearizability check. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Shardable } from '../../services/shardable/shardable.js';
 import type { Model } from '../../sim/linearizability/model.js';

@@ -75,7 +75,7 @@ export class MachineWorkload implements Workload<readonly unknown[]> {
     const input = command ? { commands: command } : { queries: query as readonly unknown[] };
     const shards = this.#shardsOf(input);
     const lostCount = shards.filter((shard) => this.#lostShards.has(shard)).length;
-    // Skip a request on both lost and intact shards: its effect on the intact ones is unknown.
+    // Skip a request that spans lost and intact shards, since it may be applied only in part.
     if (lostCount > 0 && lostCount < shards.length) return;
     const { clock, tracer } = this.#context;
     const kind = command ? 'command' : 'query';

@@ -22,7 +22,6 @@ import type { ShardView } from '../laws/shards/moveLaws.js';
 import { movesFinish, oneOwner, planIsCarriedOut } from '../laws/shards/moveLaws.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
-/** A schedule with its seed. */
 export interface ShardsCase {
   readonly schedule: GroupsSchedule;
   readonly seed: number;
@@ -79,7 +78,7 @@ const sumsModel: Model<number, Add | undefined, number> = {
   },
 };
 
-/** The per-group invariants only check that replicas agree. Single-cluster runs check the rest. */
+/** Within each group, check only that replicas agree. Single-group searches check the rest. */
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
@@ -89,7 +88,7 @@ export const shardLaws: readonly GroupsLaw[] = [
   ...linearizability(sumsModel),
 ];
 
-/** Returns the factory of sharded state machines. `first` names the first group. */
+/** Returns a factory of sharded state machines. The group `first` initially owns all shards. */
 export function shardedSums(first: string) {
   return ({ group, execute }: GroupServer): StateMachine<any, any, any, any> =>
     sharded(expiringSums(), { group, isFirst: group === first, neighbours: { execute } });

@@ -14,7 +14,7 @@ import { moveCommand, planCommand } from './runShardSchedule.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
-/** The time that a group gets to recover after the faults. It gets as much again to finish work. */
+/** The time that a group gets to recover after the faults, and again to finish pending work. */
 const recoveryMs = 4_000;
 /** The time, in virtual ms, by which the groups have usually elected leaders. */
 const readyMs = 500;
@@ -65,7 +65,6 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
     });
 }
 
-/** The arbitraries from which a schedule is built. */
 function scheduleParts() {
   const window = fc.record({
     sketch: arbitrarySketch(faultPhaseMs),
@@ -183,7 +182,6 @@ function resolveMidMoveTime(
   return requests[moveIndex % requests.length]!.at + (isPlanned ? 5 : 1) * afterMs;
 }
 
-/** Picks a group by an index modulo the number of groups. */
 export function pickGroup(groups: readonly string[], index: number): string {
   return groups[index % groups.length]!;
 }

@@ -67,7 +67,7 @@ export function transactionsRun(
   for (const { at, client, command } of requests) {
     groups.clock.schedule(at, () => clients.submit(client, command as TransactionRequest));
   }
-  /** Whether a transaction holds a lock on a shard in the newest state of any group. */
+  /** Whether any group, in its newest state, has a shard that is locked by a transaction. */
   const isAnyShardLocked = () =>
     [...lastAppliedByGroup.values()].some(
       ({ machine }) => statusOf(machine).transactions !== undefined,

@@ -1,4 +1,6 @@
-/** A test state machine with one list in each of eight shards. A list records the append order. */
+/**
+ * A test state machine with eight shards. Each holds a list, which reveals the order of appends.
+ */
 import type { Shardable } from '../../services/shardable/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 

@@ -24,7 +24,6 @@ import { exactClock } from '../../sim/time/exactClock.js';
 import type { ListStep, ListValue, Transaction } from '../../sim/transactions/transaction.js';
 import { listShardOf, transactionOf } from './shardedLists.js';
 
-/** A transaction that a client requests. */
 export interface TransactionRequest {
   readonly steps: readonly ListStep[];
   /** The client crashes after sending this many protocol commands. Undefined means never. */
@@ -34,14 +33,13 @@ export interface TransactionRequest {
 type Steps = readonly ListStep[];
 type Output = NonNullable<Transaction['output']>[number];
 
-/** The transaction timeout, in virtual ms. */
 const timeoutMs = 2_500;
 
 const { transactions: codec } = jsonShardCodec;
 
 export class TransactionClients {
   readonly history: Transaction[] = [];
-  /** The number of pending requests, not counting those of clients that are set to crash. */
+  /** The number of pending requests, not counting those of clients that are scheduled to crash. */
   pendingCount = 0;
   /** The number of transaction protocol commands sent so far. */
   sentCommandCount = 0;
@@ -51,7 +49,7 @@ export class TransactionClients {
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** Batches new transactions while one is in flight. Clients that are set to crash bypass it. */
+  /** Batches new transactions while one is in flight. Clients that will crash do not use it. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();

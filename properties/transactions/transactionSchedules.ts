@@ -12,7 +12,7 @@ import type { TransactionRequest } from './transactionClients.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const faultPhaseMs = 2_500;
-/** The time that a group gets to recover after the faults. It gets as much again to finish work. */
+/** The time that a group gets to recover after the faults, and again to finish pending work. */
 const recoveryMs = 4_000;
 /** The time, in ms, at which the shards are distributed over the groups. */
 const initialMovesAtMs = 500;
@@ -114,7 +114,6 @@ function transactionSketch() {
   return fc.oneof({ weight: 9, arbitrary: singleClient }, { weight: 1, arbitrary: burst });
 }
 
-/** A final read of all lists in one transaction. */
 const lastRead: GroupLoadItem = {
   at: faultPhaseMs + recoveryMs / 2,
   client: 9,

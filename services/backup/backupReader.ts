@@ -69,7 +69,7 @@ interface GroupStream {
 }
 
 const firstPauseMs = 125;
-/** The bytes to read per round: in total over all groups, and at least from each group. */
+/** The bytes to read per round, shared among the groups. Each gets at least `chunkBytesMin`. */
 const roundBytes = 512 * 1024;
 const chunkBytesMin = 64 * 1024;
 const outputBytesMax = 1024 * 1024;

@@ -9,7 +9,7 @@ type OnCut = (bases: readonly LogBase[] | BackupError) => void;
 /** How long a server may take to apply the entries that its leader has, in ms. */
 const catchUpMs = 5_000;
 
-/** Tries once to freeze all groups at the same instant. Requests pause for at most `pauseMs`. */
+/** Tries once to freeze all groups at the same instant, pausing requests for at most `pauseMs`. */
 export function captureCut(links: readonly GroupLink[], pauseMs: number, done: OnCut): void {
   // A single group needs only a linearizable read. With several groups, this first request instead
   // checks that all of them respond before any is paused.

@@ -47,7 +47,9 @@ export class GroupLink {
     });
   }
 
-  /** Sends one step. If it succeeds, sends the step that `next` builds from the returned index. */
+  /**
+   * Sends two protocol steps in turn. `next` builds the second from the index the first returns.
+   */
   sendBoth(
     step: BackupStep,
     next: (index: number) => BackupStep,
@@ -58,7 +60,7 @@ export class GroupLink {
     );
   }
 
-  /** Releases the group's frozen state, without waiting. If the request is lost, it expires. */
+  /** Releases the group's frozen state without waiting. The state also expires on its own. */
   close(): void {
     this.#port.request(encodeBackupRequest({ id: this.#id, type: 'close' }), () => {});
   }

@@ -98,7 +98,7 @@ function validateOwners(groups: MetadataByGroup, plan: ShardConfiguration): stri
     : `shard ${nextShard} is in a group that was not included`;
 }
 
-/** Checks that each unfinished move's destination is in the backup, as it may own the shards. */
+/** Checks that the backup has the destination group of each unfinished shard move. */
 function validateMoves(groups: MetadataByGroup): string | undefined {
   const move = [...groups.values()]
     .flatMap((metadata) => metadata?.open ?? [])

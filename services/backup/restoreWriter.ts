@@ -22,7 +22,6 @@ import { BackupDecoder, BackupError, type BackupHeader } from './backupFormat.js
 import { MetadataParser } from './groupMetadata.js';
 import { type NewCluster, restoredMetadata } from './restoredMetadata.js';
 
-/** A backup whose checksums have been verified. */
 export interface VerifiedBackup {
   readonly header: BackupHeader;
   /** The shard metadata of each group and its size in bytes, in the order of the header. */

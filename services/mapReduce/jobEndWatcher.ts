@@ -15,7 +15,6 @@ interface WatchedJob {
 export class JobEndWatcher {
   readonly #connection: ActorConnection;
   readonly #clock: Clock;
-  /** The watched jobs, by name. */
   readonly #watched = new Map<string, WatchedJob>();
 
   constructor(connection: ActorConnection, clock: Clock = systemClock()) {

@@ -58,7 +58,7 @@ export class DurableDisk {
     return index < this.baseIndex || this.termAt(index) === term;
   }
 
-  /** Splits a write into parts, in the order they reach the disk: term and vote, base, entries. */
+  /** Splits a write into its parts, in the order they reach the disk: vote, log base, entries. */
   static partsOf(write: Persist): readonly Persist[] {
     const { base, entries } = write;
     const termAndVote = { ...write, base: undefined, entries: [] };

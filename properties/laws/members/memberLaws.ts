@@ -22,7 +22,6 @@ class RetiredIdsWatch implements Watch {
   /** The ids of all removed servers, according to the latest committed configuration. */
   #retired: readonly ServerId[] = [];
   #committedConfigIndex = 0;
-  /** The configuration that was checked most recently. */
   #lastChecked: Configuration | undefined;
 
   step(server: ServerId, { after }: ServerStep): string | undefined {

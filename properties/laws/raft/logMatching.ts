@@ -24,7 +24,6 @@ export const logMatching: Law = {
 
 class LogMatchingWatch implements Watch {
   readonly sometimes = { 'an entry was in two logs': 0, 'a suffix was overwritten': 0 };
-  /** The first entry seen for each index and term. */
   readonly #seenEntries: Map<number, SeenEntry>[] = [];
 
   started(server: ServerId, { after }: ServerStep): string | undefined {

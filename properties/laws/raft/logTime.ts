@@ -1,4 +1,4 @@
-/** Checks that log time, the state machines' only clock, never decreases along the log. */
+/** Checks that entry timestamps, the state machines' only clock, never decrease along the log. */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 

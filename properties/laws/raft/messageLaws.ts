@@ -20,7 +20,6 @@ export const faithfulMessages: Law = {
 
 class FaithfulMessagesWatch implements Watch {
   readonly sometimes = { 'a message arrived as it was sent': 0 };
-  /** All messages sent so far, as text. */
   readonly #sentMessages = new Set<string>();
 
   step(server: ServerId, { event, effects }: ServerStep): string | undefined {
@@ -148,9 +147,9 @@ function canCampaign({ id, configuration, disk }: ServerContext): boolean {
 }
 
 /**
- * A leader has every committed entry, so the consistency check must pass at a committed index
- * (Figure 2, AppendEntries rule 2; §5.4). A follower that mistook a compacted entry for a conflict
- * would make its leader resend from the start.
+ * A follower must not reject an AppendEntries whose `prevLogIndex` it has already committed, since
+ * every leader has that entry (Figure 2, AppendEntries rule 2; §5.4). A follower that mistook a
+ * compacted entry for a conflict would make its leader resend from the start.
  */
 export const committedEntriesMatch: Law = {
   name: 'Committed Entries Match',

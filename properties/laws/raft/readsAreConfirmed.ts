@@ -24,12 +24,11 @@ interface LeaderMessage {
   readonly sentMs: number;
 }
 
-/** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
   /** The cluster's commit index when the read arrived. */
   readonly committed: number;
-  /** The latest term that had a leader when the read arrived. */
+  /** The highest term in which a leader had been elected when the read arrived. */
   readonly electedTerm: number;
 }
 
@@ -56,7 +55,7 @@ class ConfirmedReadsWatch implements Watch {
   /** The latest message that each follower has received from each leader. */
   readonly #lastReceived = new Map<string, LeaderMessage>();
   #commitIndex = 0;
-  /** The latest term that had a leader. */
+  /** The highest term in which a leader has been elected so far. */
   #electedTerm = 0;
 
   started(server: ServerId): undefined {

@@ -55,7 +55,7 @@ class EqualStateWatch implements Watch {
 /** Whether two outcomes are equal, with a fast path for primitives and bytes. */
 function isSameOutcome(a: Outcome, b: Outcome): boolean {
   if (a.type === 'done' && b.type === 'done' && a.value === b.value) return a.index === b.index;
-  // A deferred result cannot be compared: only the server with the waiting client computes it.
+  // Skip lazily computed results: only the server that the client waits on computes them.
   if ([a, b].some((item) => item.type === 'done' && item.value instanceof DeferredResult))
     return true;
   if (a.type === 'done' && b.type === 'done' && a.value instanceof Uint8Array) {

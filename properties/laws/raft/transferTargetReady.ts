@@ -38,7 +38,7 @@ class TransferTargetWatch implements Watch {
       if (isComparable && successor.log.termAt(lastIndex) !== lastTerm) {
         return `${server} hands over to ${effect.to}, which does not have entry ${lastIndex}`;
       }
-      // The target of TimeoutNow has acknowledged entries in this term, so its own term cannot be
+      // The target of TimeoutNow has acknowledged entries in this term, so its term cannot be
       // lower.
       if (successor.currentTerm < currentTerm) {
         return `${server} hands over to ${effect.to}, which does not know term ${currentTerm}`;

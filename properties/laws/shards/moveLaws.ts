@@ -18,11 +18,11 @@ export interface ShardView {
   readonly shardCount: number;
   /** Returns the shard status. Repeated calls return the same object until the status changes. */
   statusOf(machine: StateMachine<any, any, any, any>): ShardStatus;
-  /** Whether the machine serves `shard` without a redirect. By default, its status decides. */
+  /** Whether the machine serves `shard` without a redirect. Default: derived from `statusOf`. */
   serves?(machine: StateMachine<any, any, any, any>, shard: number): boolean;
 }
 
-/** Returns the view of a state machine that `sharded` has wrapped. */
+/** Returns a `ShardView` for state machines that are wrapped with `sharded`. */
 export function statusView(shardCount: number): ShardView {
   const statusOf: ShardView['statusOf'] = (machine) =>
     (machine as ShardedStateMachine<any, any, any, any>).shardStatus();
@@ -65,7 +65,7 @@ export class NewestShardStatuses {
   }
 }
 
-/** The invariant that no shard is lost or served by two groups, in the groups' newest states. */
+/** Returns the invariant that no shard is ever lost, or served by two groups at once. */
 export function oneOwner(view: ShardView): GroupsLaw {
   return {
     name: 'One Owner',
@@ -89,7 +89,7 @@ class OneOwnerWatch implements GroupsWatch {
   readonly #pastOwners = new Map<number, Set<string>>();
   /** Groups that were restored after losing their majority, and have yet to apply the recovery. */
   readonly #rolledBackGroups = new Set<string>();
-  /** Whether any group has lost its majority. Shards may then be unowned until the faults end. */
+  /** Whether any group has lost its majority. If so, shards may lack an owner until faults end. */
   #hasLostGroup = false;
 
   constructor(view: ShardView) {

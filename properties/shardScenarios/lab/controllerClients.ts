@@ -110,7 +110,7 @@ export class LabController {
   }
 }
 
-/** The timeout for a group's status. A group that times out counts as not yet matching the plan. */
+/** Timeout for fetching a group's status. On timeout, the group counts as behind the plan. */
 const statusTimeoutMs = 500;
 const pollMs = 20;
 
@@ -143,7 +143,6 @@ export class LabPlan {
     this.#lab.finish(this.leaveTask(...groups));
   }
 
-  /** Fetches the latest configuration. */
   refresh(): void {
     this.#latest = this.#lab.finish(this.#controller.query());
   }

@@ -30,7 +30,7 @@ import {
   standaloneController,
 } from './controllerClients.js';
 
-/** The poll interval for new configurations, in ms. */
+/** How often the controller is polled for new shard configurations. */
 const pollMs = 50;
 
 /** Sends each new configuration to every group. A group that is down gets it once it is back up. */
@@ -78,7 +78,7 @@ export interface ShardLabOptions {
 }
 
 export class ShardLab extends LabTime {
-  /** The cluster that holds the plan. */
+  /** The controller cluster, which stores the assignment of shards to groups. */
   readonly controller: Lab;
   readonly groups: readonly Lab[];
   readonly plan: LabPlan;
@@ -192,7 +192,6 @@ export class ShardLab extends LabTime {
   }
 }
 
-/** The state machine of a standalone controller. */
 const controllerMachine = (shards?: number) => replicate({ shards: shardsMachine(shards) });
 
 /**

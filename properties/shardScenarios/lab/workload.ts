@@ -102,11 +102,10 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
-/** The maximum pause between calls is this times the client count, for a constant total rate. */
+/** Multiplied by the number of clients, this gives each client's maximum pause between calls. */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {
-  /** The number of concurrent clients. */
   readonly count: number;
   readonly keys: readonly string[];
 }

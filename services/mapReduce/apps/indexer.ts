@@ -1,4 +1,4 @@
-/** For each word, lists the number and the names of the files that contain it. */
+/** The indexer app: for each word, lists how many files contain it, and their names. */
 import type { MapReduceApp } from '../job/app.js';
 import { findWords } from './words.js';
 

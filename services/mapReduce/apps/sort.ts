@@ -4,7 +4,9 @@
  */
 import type { MapReduceApp } from '../job/app.js';
 
-/** Lines that start with ASCII are spread over the partitions. All others go to the last one. */
+/**
+ * The number of ASCII codes. Lines that start with any other character go to the last partition.
+ */
 const asciiCount = 128;
 
 export const sort: MapReduceApp<number> = {

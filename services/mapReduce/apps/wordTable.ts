@@ -15,9 +15,9 @@ const lineFeed = 10;
 /** The layout of an entry: the word's hash, its offset in the word buffer, and its count. */
 const [hashField, offsetField, countField, entryWidth] = [0, 1, 2, 3];
 
-/** A letter can start a word. A combining mark or zero-width joiner can only continue one. */
+/** Character classes. A letter can start a word. A mark or zero-width joiner only continues one. */
 const [nonLetter, letter, joiner] = [0, 1, 2];
-/** The character classes of the code points below 0x3000. */
+/** A lookup table with the character class of each code point below 0x3000. */
 let characterClasses: Uint8Array | undefined;
 
 function buildClassTable(): Uint8Array {
@@ -164,7 +164,6 @@ export class WordTable {
   }
 }
 
-/** The class of the multi-byte character that starts at `offset`. */
 function classOfMultiByte(text: Uint8Array, offset: number): number {
   const [first, second, third, fourth] = [
     text[offset]!,

@@ -44,7 +44,7 @@ function createZstd(name: string): zlib.Gunzip {
   throw new Error(`${name} is compressed, and Node ${process.version} cannot read zstd: ${remedy}`);
 }
 
-/** Feeds the input to a decompressor. If it stops early, the rest must be only null bytes. */
+/** Feeds the input to a decompressor. If that stops early, only null bytes may remain. */
 async function feedDecompressor(input: Bytes, stream: zlib.Gunzip): Promise<void> {
   let offset = 0;
   for await (const chunk of input) {

@@ -1,4 +1,4 @@
-/** Detects input files deleted or truncated after submission. Appending to them is allowed. */
+/** Detects input files that were deleted or truncated after submission. Appending is allowed. */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Assignment, Perform } from '../job/assignment.js';

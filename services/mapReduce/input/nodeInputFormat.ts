@@ -63,7 +63,7 @@ const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy
 ];
 // oxlint-enable no-control-regex
 
-/** The extensions of Hadoop's block codecs, whose files start with a length, not a signature. */
+/** The file extensions of Hadoop's block codecs. Such files have no signature to detect them by. */
 const hadoopBlockExtension = /\.(?:snappy|lz4|lzo_deflate)$/u;
 
 /**

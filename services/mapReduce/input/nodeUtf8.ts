@@ -16,7 +16,6 @@ export function assertUtf8(text: string, bytes: Uint8Array, name: string, from: 
   );
 }
 
-/** The offset of the first invalid byte. */
 function firstInvalidOffset(text: string, bytes: Uint8Array): number {
   for (
     let index = text.indexOf(replacementCharacter);
@@ -29,7 +28,6 @@ function firstInvalidOffset(text: string, bytes: Uint8Array): number {
   }
 }
 
-/** Removes a leading byte-order mark. */
 export function stripBom(text: string): string {
   return text.startsWith('\ufeff') ? text.slice(1) : text;
 }

@@ -15,7 +15,7 @@ export interface Assignment {
   readonly reduces: readonly number[];
   /** The byte ranges of the input records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];
-  /** Whether the worker tracks its current record, to find the cause of a crash. Set on retries. */
+  /** Whether to record each input record before mapping it, to trace a crash. Set on retries. */
   readonly isCareful: boolean;
 }
 
@@ -33,7 +33,6 @@ export class RecordFailure extends Error {
   }
 }
 
-/** The message of a thrown value. */
 export function errorMessageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

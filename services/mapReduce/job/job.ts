@@ -104,7 +104,7 @@ export const job = jobSetup.createMachine({
       after: stageTransitions('reducing').after,
       on: { ...stageTransitions('reducing').on, cancel: 'cancelled' },
     },
-    // This stage cannot be cancelled. It is quick, and cancelling would publish only some outputs.
+    // This stage cannot be cancelled: that would leave only some of the outputs published.
     publishing: {
       always: [
         { guard: 'hasFailed', target: 'failed' },

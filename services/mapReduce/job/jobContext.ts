@@ -7,14 +7,16 @@ export type JobStage = 'mapping' | 'reducing' | 'publishing';
 /** One execution of a task by one worker. */
 export interface Attempt {
   readonly task: number;
-  /** The attempt's id, unique and increasing within the job. Its file names contain the id. */
+  /**
+   * The attempt's id, unique and increasing within the job. It is part of its output file names.
+   */
   readonly token: number;
   readonly worker: string;
   /** The deadline, in log time (ms since 1970). */
   readonly untilMs: number;
   /** Whether the attempt has timed out, in which case its task has been requeued. */
   readonly isLate: boolean;
-  /** The number of this task's records that were marked as skipped when the attempt started. */
+  /** How many of this task's input records had been marked as skipped when the attempt started. */
   readonly leftOut: number;
 }
 
@@ -74,5 +76,4 @@ export type JobEvent =
     }
   | { readonly type: 'cancel' };
 
-/** The job event of the given type. */
 export type JobEventOf<T extends JobEvent['type']> = Extract<JobEvent, { type: T }>;

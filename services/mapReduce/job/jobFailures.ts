@@ -19,7 +19,6 @@ const attemptsForBadRecord = 3;
 /** Failure reasons come from user code, so they are truncated to this length. */
 export const reasonLengthMax = 500;
 
-/** The reason for a failed attempt, and the record that caused it, if known. */
 interface Failure {
   readonly reason: string;
   readonly record: TaskRecord | undefined;
@@ -64,7 +63,6 @@ function recordOf(
     : undefined;
 }
 
-/** Whether two input records are the same, that is, have the same task and start offset. */
 function isSameRecord(record: TaskRecord, other: TaskRecord): boolean {
   return record.task === other.task && record.from === other.from;
 }

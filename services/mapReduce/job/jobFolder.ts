@@ -1,6 +1,5 @@
 /** The paths of a job's files. Each job has a private folder inside the output folder. */
 
-/** The name prefix of job folders. */
 export const jobFolderPrefix = '.mapreduce-';
 
 /** Whether a file name is that of a job output. */

@@ -6,15 +6,15 @@
 import type { Parameters } from './app.js';
 
 export interface InputFile {
-  /** The file name that map receives, relative to `inFolder`. With `parts`, it is only a label. */
+  /** The file name that map receives, relative to `inFolder`. Only a label if `parts` is set. */
   readonly name: string;
   readonly bytes: number;
   /** The file's path, if it differs from `name`. */
   readonly path?: string | undefined;
   /**
-   * The files that one task reads in full, if this entry is not split: either several small files,
-   * or one file that cannot be split. The task's byte offsets refer to the concatenation of these
-   * files, in which an empty file counts as one byte.
+   * Set if one task reads this entry in full, instead of in splits. It lists either several small
+   * files, or one file that cannot be split. The task's byte offsets refer to the concatenation of
+   * these files, in which an empty file counts as one byte.
    */
   readonly parts?: readonly InputPart[] | undefined;
 }
@@ -40,7 +40,7 @@ export interface JobPlan {
   readonly splitBytes: number;
   /** How long an attempt may take before its task is reassigned, in ms of log time. */
   readonly taskTimeoutMs: number;
-  /** The time limit of one task, in ms. The worker is then killed, and the attempt fails. */
+  /** The hard time limit of one attempt, in ms. Exceeding it kills the worker process. */
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
@@ -77,7 +77,7 @@ export const planLimits = {
 /** A range of bytes in a file. */
 export interface ByteRange {
   readonly from: number;
-  /** The exclusive end. */
+  /** The offset just past the last byte of the range. */
   readonly to: number;
 }
 

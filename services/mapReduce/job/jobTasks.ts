@@ -13,7 +13,7 @@ export function submitJob(initialContext: JobContext, plan: JobPlan): JobContext
   return { ...initialContext, plan, tasks, submittedMs: now() };
 }
 
-/** Starts the next stage, and stores the tokens of the previous stage's successful attempts. */
+/** Starts the next stage, and stores the ids of the previous stage's successful attempts. */
 export function enterStage(
   context: JobContext,
   stage: Exclude<JobStage, 'mapping'> | 'ended',
@@ -40,7 +40,6 @@ export function currentAttemptOf({ attempts }: JobContext, worker: string): Atte
   return attempts.find((attempt) => attempt.worker === worker && !attempt.isLate);
 }
 
-/** Whether any task can be assigned. */
 export function hasAssignableTask({ again: retryQueue, next, tasks }: JobContext): boolean {
   return retryQueue.length > 0 || next < tasks.length;
 }
@@ -95,14 +94,14 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
 /** Completes a task with the attempt `token`. Later stages read only that attempt's files. */
 export function completeAttempt(context: JobContext, token: number): Partial<JobContext> {
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
-  // Records that were marked as skipped after this attempt started were processed by it after all,
-  // so remove them from the skipped list.
+  // This attempt processed the records that were marked as skipped after it started, so remove
+  // those from the skipped list.
   let keptCount = 0;
   const skipped = context.skipped.filter((item) => item.task !== task || keptCount++ < leftOut);
   return { ...finishTask(context, task, token), skipped };
 }
 
-/** Marks a task as finished with the given token, and drops its attempts. */
+/** Marks a task as finished by the attempt `token`, and drops all of the task's attempts. */
 export function finishTask(context: JobContext, task: number, token: number): Partial<JobContext> {
   return {
     tasks: context.tasks.with(task, token),

@@ -36,7 +36,6 @@ interface JobOwner {
   readonly begun: string;
 }
 
-/** Records this process as the owner of a job's folder. */
 function claimJobFolder(folder: string): void {
   const owner: JobOwner = {
     machine: machineIdentity(),
@@ -78,7 +77,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Identifies the host, the boot and the pid namespace, which differs between containers. */
+/** Returns a string that identifies this host, this boot and this pid namespace (container). */
 function machineIdentity(): string {
   const bootId = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
   return [hostname(), bootId, readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))]
@@ -142,7 +141,7 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
   }
 }
 
-/** Deletes a renamed folder. It retries, because writes in progress may still add files. */
+/** Deletes a folder. It retries, because a worker's writes in progress may still add files. */
 function removeWithRetries(folder: string): void {
   for (let retriesLeft = 3; ; retriesLeft--) {
     try {

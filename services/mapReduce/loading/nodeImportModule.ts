@@ -14,7 +14,7 @@ const formats: Readonly<Record<string, string>> = {
   '.cts': 'commonjs-typescript',
 };
 
-/** The URLs that have been checked, and given a load hook if needed. */
+/** The URLs of modules that were already inspected, and got a loader hook if they needed one. */
 const preparedUrls = new Set<string>();
 
 /** Returns the module's exports. Rejects like `import`. */

@@ -1,6 +1,6 @@
 /** Selects the Node flags that a child process should inherit. */
 
-/** Removes inline programs (`--eval` and the like), which the child would run again. */
+/** Returns the flags without `--eval` and similar ones, whose code the child would run again. */
 export function inheritedFlags(flags: readonly string[]): string[] {
   const takesNextArgument = (flag = ''): boolean =>
     /^(?:-[ep]+|--eval|--print|--input-type)$/u.test(flag);

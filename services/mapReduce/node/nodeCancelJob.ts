@@ -29,7 +29,6 @@ export async function cancelJob(connection: ActorConnection, name: string): Prom
   discardJobFolder(plan, name);
 }
 
-/** The error for an unknown job name. */
 export function unknownJobError(name: string): JobRefused {
   return new JobRefused(`there is no job ${name}: "mapreduce status" lists the running jobs`);
 }

@@ -34,7 +34,6 @@ export interface JobsConnection extends ActorConnection {
 export function connectTo(entrance: Entrance): JobsConnection {
   const port = createClientPort(entrance);
   const client = createClient<any, any, any, any>({ port });
-  /** The latest connection failure for each server. */
   const failureReasons = new Map<string, string>();
   port.notices$.subscribe((notice) => {
     if (notice.type === 'refused') failureReasons.set(notice.peer, notice.reason);

@@ -33,7 +33,7 @@ import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
 
-/** Above this many files, small files share tasks, because the overhead per task would dominate. */
+/** With more files than this, small files are combined, to limit the overhead per task. */
 const uncombinedFilesMax = 100;
 /** Small files are combined into about this many tasks, or more if there are many processors. */
 const combinedTasksMin = 16;

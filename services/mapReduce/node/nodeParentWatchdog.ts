@@ -1,10 +1,9 @@
-/** Kills a worker whose parent has died. It polls from a thread, since `map` may never return. */
+/** Kills a worker whose parent has died. A separate thread polls, since `map` may never return. */
 import { Worker } from 'node:worker_threads';
 
-/** The watchdog's poll interval, in ms. */
 const pollMs = 1_000;
 
-/** The watchdog's source. The parent is dead if this process was reparented or the pid is gone. */
+/** The watchdog thread's code. It takes a changed or missing parent pid as the parent's death. */
 const watchdogSource = `
   const process = require('node:process');
   const { workerData: parent } = require('node:worker_threads');

@@ -143,7 +143,7 @@ function workerCount({ cluster, workers }: MapReduceOptions): number {
   return count;
 }
 
-/** Removes a folder only if it is empty, because other programs may have written to it. */
+/** Removes a folder only if it is empty, because other programs may have put files in it. */
 function removeFolderIfEmpty(folder: string): void {
   try {
     rmdirSync(folder);
@@ -199,7 +199,7 @@ class Run implements MapReduceRun {
     const workersFinished = runWorkersAt(connection, { workers, memoryBytes, signal });
     let finalSnapshot: JobSnapshot | undefined;
     try {
-      // The workers finish before the job has ended only if they fail.
+      // If the workers finish before the job has ended, they have failed.
       finalSnapshot = await Promise.race([watch.ended, workersFinished.then(() => undefined)]);
       return this.#result(finalSnapshot);
     } finally {
@@ -211,7 +211,7 @@ class Run implements MapReduceRun {
     }
   }
 
-  /** Watches the job and reports progress. `ended` yields the final snapshot, unless detached. */
+  /** Watches the job and reports progress. `ended` resolves with the job's final snapshot. */
   #watch() {
     const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;

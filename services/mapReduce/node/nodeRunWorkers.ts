@@ -14,7 +14,6 @@ import { runWorkerLoop } from './nodeWorker.js';
 import { workersMax } from './nodeWorkerCount.js';
 import { takeWorkerProcess, type WorkerProcess } from './nodeWorkerProcess.js';
 
-/** The delay before a dead process is replaced, in ms. */
 const restartDelayMs = 100;
 /** The pool gives up after this many consecutive processes die during startup. */
 const startupFailuresMax = 5;

@@ -103,7 +103,7 @@ async function workOnNextJob(
   return false;
 }
 
-/** Whether a queued job has ended. If its plan is missing, the job ended long ago. */
+/** Whether a queued job has ended. A job without a plan ended so long ago that it was deleted. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }

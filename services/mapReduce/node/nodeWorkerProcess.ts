@@ -28,7 +28,7 @@ const memoryVariables = {
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
 };
 
-/** Prestarted processes that no worker has taken yet. */
+/** Processes that were started in advance, and that no worker uses yet. */
 const prestartedProcesses: WorkerProcess[] = [];
 
 /** Starts worker processes in advance. Returns a function that kills those still unused. */
@@ -43,7 +43,6 @@ export function takeWorkerProcess(): WorkerProcess {
   return prestartedProcesses.shift() ?? new WorkerProcess();
 }
 
-/** The callbacks that settle the current task. */
 interface CurrentTask {
   readonly token: number;
   readonly done: () => void;
@@ -61,9 +60,7 @@ export class WorkerProcess {
   readonly #crashNote = new CrashNoteFile();
   #currentTask: CurrentTask | undefined;
   #uncaughtErrorMessage: string | undefined;
-  /** The reason that was passed to `kill`. */
   #killReason: string | undefined;
-  /** The description of how the process ended. */
   #endDescription: string | undefined;
 
   constructor() {

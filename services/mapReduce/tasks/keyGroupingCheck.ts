@@ -1,6 +1,6 @@
 /** Detects ungrouped input to a streaming reducer: a key's lines must be adjacent. */
 
-/** The default size limit, in characters, of each of the two generations of remembered keys. */
+/** Seen keys are kept in two sets, old and new. This is each set's default limit, in characters. */
 const lengthMaxDefault = 8 * 1024 * 1024;
 /** The estimated overhead per key, in characters. */
 const keyOverhead = 48;

@@ -38,7 +38,6 @@ function isBefore(a: RunHead, b: RunHead, order: KeyOrder): boolean {
   return (order(a.entry.key, b.entry.key) || a.runIndex - b.runIndex) < 0;
 }
 
-/** Inserts a run's head into the heap. */
 function siftUp(heap: RunHead[], head: RunHead, order: KeyOrder): void {
   let index = heap.length;
   for (; index > 0; ) {

@@ -32,7 +32,7 @@ export class RunFile {
     if (this.#pendingLength >= bufferLength) this.#flush();
   }
 
-  /** Writes pairs and flushes the buffer at once. That saves memory if many files are open. */
+  /** Writes pairs and flushes the buffer immediately, which saves memory if many files are open. */
   writePairs(entries: Iterable<KeyValues>): void {
     for (const entry of entries) this.write(pairLine(entry));
     this.#flush();

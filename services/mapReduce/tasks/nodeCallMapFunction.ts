@@ -2,11 +2,11 @@
  * Calls a map function and detects pairs that it emits after returning. Otherwise a forgotten
  * `await` would silently drop pairs.
  *
- * A call that started nothing asynchronous is finished when it returns. For other calls, garbage
- * collection shows whether they are finished. Code that may still emit retains the call's `emit`.
- * Pending work retains the call's async context. The task waits for a call only while both are
- * retained. Either one alone is harmless: an app may keep `emit` in a variable, or keep a
- * connection open for the next call.
+ * A call that started nothing asynchronous is finished when it returns. Other calls are judged by
+ * garbage collection: code that may still emit keeps the call's `emit` reachable, and pending work
+ * keeps its async context reachable. The task waits for a call only while both are reachable.
+ * Either one alone is harmless: an app may keep `emit` in a variable, or keep a connection open for
+ * the next call.
  */
 
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
@@ -26,7 +26,6 @@ const remedy = 'it must await all work that emits';
 /** Keeps a map call's context object reachable while any asynchronous work of that call exists. */
 const context = new AsyncLocalStorage<object>();
 
-/** A call that started asynchronous work. */
 interface AsyncCall {
   readonly emit: WeakRef<Emit<Json>>;
   readonly context: WeakRef<object>;

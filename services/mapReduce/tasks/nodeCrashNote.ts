@@ -1,5 +1,5 @@
 /**
- * A worker's crash note: records the input record that its process was mapping when it died.
+ * Tells the parent process which input record a worker was mapping when it died (a crash note).
  *
  * In the MapReduce paper (§4.6) a signal handler sends this note, but no handler runs for
  * `process.exit` or `SIGKILL`. So the worker writes each record's range, before mapping it, to a

@@ -14,7 +14,7 @@ import { LineSplitter } from './nodeLineSplitter.js';
 import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, outputLines, pairLine } from './pairLine.js';
 
-/** The map function is called with batches of whole lines of about this many characters. */
+/** The map function receives whole lines, in batches of about this many characters. */
 const batchLength = 4 * 1024 * 1024;
 const bytesMax = 64 * 1024 * 1024;
 

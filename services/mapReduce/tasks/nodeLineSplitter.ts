@@ -4,7 +4,6 @@ import { assertUtf8 } from '../input/nodeUtf8.js';
 const lineFeed = 10;
 const carriageReturn = 13;
 
-/** The default maximum line length, in bytes. */
 const lineBytesMaxDefault = 128 * 1024 * 1024;
 
 export interface LineSplitterOptions {
