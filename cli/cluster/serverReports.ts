@@ -60,7 +60,7 @@ export async function fetchReport(
   throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
-/** Returns the report of the leader with the highest term, since a deposed one may still lead. */
+/** Returns the leader's report. If several servers claim to lead, the highest term wins. */
 export function leaderReport(
   results: readonly Pick<ReportResult, 'report'>[],
 ): KvReport | undefined {

@@ -92,7 +92,7 @@ export const requiredSituations: readonly string[] = [
   'the cluster was left alone, and went on',
 ];
 
-/** Situations that occur once in hundreds of runs. Only campaigns of `manyRuns` must reach them. */
+/** Rare situations, seen once in hundreds of runs. Required only with at least `manyRuns` runs. */
 export const requiredOfLongCampaigns: readonly string[] = [
   'recovery cut a torn batch off',
   'a leader with a bad disk was about to hand over',

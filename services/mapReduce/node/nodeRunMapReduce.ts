@@ -211,7 +211,7 @@ class Run implements MapReduceRun {
     }
   }
 
-  /** Watches the job and reports progress. `ended` resolves with the job's final snapshot. */
+  /** Watches the job and reports progress. `ended` gets the last snapshot, or none on detaching. */
   #watch() {
     const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;

@@ -103,7 +103,7 @@ async function workOnNextJob(
   return false;
 }
 
-/** Whether a queued job has ended. A job without a plan ended so long ago that it was deleted. */
+/** Whether a queued job has ended. A missing plan means that the job ended long ago. */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
