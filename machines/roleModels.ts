@@ -22,9 +22,7 @@ export type RoleModelEvent =
   | { type: 'PreVoteResponse'; isRefused?: boolean }
   | { type: 'RequestVoteRequest'; from?: Peer; term?: RelativeTerm; isLogBehind?: boolean }
   | { type: 'RequestVoteResponse'; term?: RelativeTerm; isRefused?: boolean }
-  /**
-   * `carries` picks the content: a new entry, a commit of the whole log, or non-contiguous entries.
-   */
+  /** The request `carries` a new entry, a commit of the whole log, or non-contiguous entries. */
   | { type: 'AppendEntriesRequest'; term?: RelativeTerm; carries?: 'entry' | 'commit' | 'gap' }
   /** Unless `isRefused` is set, the response acknowledges the leader's whole log. */
   | { type: 'AppendEntriesResponse'; term?: RelativeTerm; isRefused?: boolean };

@@ -111,9 +111,7 @@ function headAttributes(state: ChartState): readonly string[] {
   return state.states.length > 0 ? [`lhead=${clusterOf(state)}`] : [];
 }
 
-/**
- * Returns the node that a state's arrows attach to. For a compound state, it is the initial dot.
- */
+/** Returns the node that a state's arrows attach to: for a compound state, its initial dot. */
 function anchorOf({ id, states }: ChartState): string {
   return states.length > 0 ? `start of ${id}` : id;
 }

@@ -124,9 +124,7 @@ function arrowLines(region: string | undefined, context: WriteContext): readonly
     });
 }
 
-/**
- * Lists as text the arrows from `state` that cross a region's border, which PlantUML can't draw.
- */
+/** Lists as text the arrows that PlantUML cannot draw, because they cross a region's border. */
 function undrawnArrowTexts(state: ChartState, context: WriteContext): readonly string[] {
   return context.arrows
     .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, context))

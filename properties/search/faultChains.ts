@@ -29,9 +29,7 @@ interface ChainLink<C> {
   readonly reads: readonly unknown[];
 }
 
-/**
- * The likeliest targets of chained faults: the leader, its successor, and servers it depends on.
- */
+/** Chained faults mostly target the leader, its successor, and the servers that it depends on. */
 const preferredTargets: readonly Target[] = [
   'leader',
   'elected',

@@ -33,9 +33,7 @@ export function isSketchedKind(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 
-/**
- * Random parameters from which any kind of fault can be built. `kind` indexes the enabled kinds.
- */
+/** Random parameters for building any kind of fault. `kind` indexes the list of enabled kinds. */
 export interface FaultSketch {
   readonly at: number;
   readonly dur: number;

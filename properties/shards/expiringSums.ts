@@ -17,9 +17,7 @@ export const sumShardCount = 8;
 const fillerLifetimeMs = 128;
 const itemsPerChunk = 2;
 
-/**
- * A stored item: its shard, its sequence number in that shard, and its addend (null for filler).
- */
+/** A stored item: its shard, its sequence number there, and its addend (null for filler). */
 type Item = readonly [shard: number, number: number, addend: number | null];
 
 /** The position of an item: its shard and its sequence number in that shard. */

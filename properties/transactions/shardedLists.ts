@@ -1,6 +1,4 @@
-/**
- * A test state machine with eight shards. Each holds a list, which reveals the order of appends.
- */
+/** A test state machine with eight shards. Each holds a list that shows the order of appends. */
 import type { Shardable } from '../../services/shardable/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 

@@ -47,9 +47,7 @@ export class GroupLink {
     });
   }
 
-  /**
-   * Sends two protocol steps in turn. `next` builds the second from the index the first returns.
-   */
+  /** Sends `first` and, if it succeeds, a second step that `next` builds from its log index. */
   sendBoth(
     step: BackupStep,
     next: (index: number) => BackupStep,

@@ -4,9 +4,7 @@
  */
 import type { MapReduceApp } from '../job/app.js';
 
-/**
- * The number of ASCII codes. Lines that start with any other character go to the last partition.
- */
+/** The number of ASCII codes. Lines that start with other characters go to the last partition. */
 const asciiCount = 128;
 
 export const sort: MapReduceApp<number> = {

@@ -7,9 +7,7 @@ export type JobStage = 'mapping' | 'reducing' | 'publishing';
 /** One execution of a task by one worker. */
 export interface Attempt {
   readonly task: number;
-  /**
-   * The attempt's id, unique and increasing within the job. It is part of its output file names.
-   */
+  /** The attempt's id, unique and increasing within the job. Its output files are named by it. */
   readonly token: number;
   readonly worker: string;
   /** The deadline, in log time (ms since 1970). */
