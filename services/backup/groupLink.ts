@@ -47,7 +47,7 @@ export class GroupLink {
     });
   }
 
-  /** Sends `first` and, if it succeeds, a second step that `next` builds from its log index. */
+  /** Sends `step`. If it succeeds, passes its log index to `next`, and sends that step too. */
   sendBoth(
     step: BackupStep,
     next: (index: number) => BackupStep,
